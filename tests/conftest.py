@@ -31,12 +31,17 @@ from orders.handlers.stripe.client import clock_at
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
 from sarvex.database.pool import Pool
-from tests import proof
-from tests.cleaning import Snapshot
-from tests.databases import own_database
-from tests.processes import LONG_DATABASE_WAITS, api_bases, sandbox_process, web_process
-from tests.shop import Shop, open_shop
-from tests.threads import connections_kept
+from tests.support.database.cleaning import Snapshot
+from tests.support.database.databases import own_database
+from tests.support.database.threads import connections_kept
+from tests.support.deployment.processes import (
+    LONG_DATABASE_WAITS,
+    api_bases,
+    sandbox_process,
+    web_process,
+)
+from tests.support.runner import proof
+from tests.support.shops.shop import Shop, open_shop
 
 hypothesis.settings.register_profile("untimed", deadline=None)  # a busy machine is not a failure
 hypothesis.settings.load_profile("untimed")
@@ -175,7 +180,7 @@ def web(database: str, stripe_url: str, tmp_path_factory: pytest.TempPathFactory
         folder,
         database=database,
         stripe=stripe_url,
-        wsgi="tests.patient_wsgi",
+        wsgi="tests.support.deployment.patient_wsgi",
         SARVEX_DUPLICATE_WAIT="60",  # fifty at once may take long on a busy machine
         EMAIL_HOST="127.0.0.1",  # so that mails are offered; nothing here sends them
         DEFAULT_FROM_EMAIL="sarvex@example.com",

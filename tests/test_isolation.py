@@ -4,9 +4,9 @@ import pytest
 from django.contrib.auth.models import Group
 from django.db import DatabaseError, connection
 
-from tests.cleaning import Snapshot
-from tests.midnight import seconds_to_wait
-from tests.shop import open_shop
+from tests.support.database.cleaning import Snapshot
+from tests.support.runner.midnight import seconds_to_wait
+from tests.support.shops.shop import open_shop
 
 
 def test_cleaning_restores_the_initial_rows_and_keeps_the_triggers(acme, initial_rows):

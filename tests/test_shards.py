@@ -6,8 +6,8 @@ import pytest
 import yaml
 
 from sarvex.dev.servers import CHECKOUT
-from tests.shards import parse_shard
-from tests.tiers import TARGETS
+from tests.support.runner.shards import parse_shard
+from tests.support.runner.tiers import TARGETS
 
 pytestmark = pytest.mark.slow
 
@@ -21,7 +21,16 @@ def test_each_file_is_in_exactly_one_shard(tmp_path):
 
     output = "".join(
         subprocess.check_output(
-            [sys.executable, "-m", "pytest", "-p", "tests.shards", "--co", "-q", option],
+            [
+                sys.executable,
+                "-m",
+                "pytest",
+                "-p",
+                "tests.support.runner.shards",
+                "--co",
+                "-q",
+                option,
+            ],
             cwd=tmp_path,
             env={"PYTHONPATH": str(CHECKOUT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
             text=True,

@@ -53,7 +53,16 @@ def run(tmp_path):
             (tmp_path / name).parent.mkdir(exist_ok=True)
             (tmp_path / name).write_text(f"import pytest\n{text}")
         result = subprocess.run(
-            [sys.executable, "-m", "pytest", "-p", "tests.tiers", "-s", "-rp", *arguments],
+            [
+                sys.executable,
+                "-m",
+                "pytest",
+                "-p",
+                "tests.support.runner.tiers",
+                "-s",
+                "-rp",
+                *arguments,
+            ],
             cwd=tmp_path,
             env={"PYTHONPATH": str(CHECKOUT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
             capture_output=True,

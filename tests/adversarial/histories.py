@@ -15,9 +15,9 @@ from orders.payments import look_up
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.sandbox.client import SandboxRefused
-from tests.shop import new_key, open_shop_at
-from tests.staff_actions import mark_failed
-from tests.users import staff_of
+from tests.support.shops.shop import new_key, open_shop_at
+from tests.support.shops.staff_actions import mark_failed
+from tests.support.shops.users import staff_of
 
 FAULTS = ("drop_after", "drop_after", "drop_before", "error_after", "empty", "rate_limited")
 FAULT_RATE = 0.4

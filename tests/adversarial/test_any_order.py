@@ -32,10 +32,10 @@ from orders.payments.retries import keys
 from orders.payments.sync import provider_changes
 from orders.reconciliation.receive_event import take_up_due_events
 from orders.sandbox.client import SandboxControl, SandboxRefused
-from tests import proof
-from tests.books import assert_matches_provider
-from tests.shop import Reply, Shop, new_key, open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.providers.books import assert_matches_provider
+from tests.support.runner import proof
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, Shop, new_key, open_shop
 
 TOKENS = [
     "pm_card_visa", "pm_card_visa_chargeDeclined", "pm_sandbox_drop_before",

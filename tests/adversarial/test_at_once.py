@@ -9,10 +9,10 @@ import pytest
 import requests
 
 from orders.sandbox.client import SandboxControl
-from tests import proof
-from tests.processes import web_process
-from tests.shop import Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.deployment.processes import web_process
+from tests.support.runner import proof
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 
 class TestFiftyConcurrentDuplicates:

@@ -6,12 +6,12 @@ from collections import Counter
 import pytest
 
 from orders.models import Operation
-from tests.buyer import Tab, add_public_keys
-from tests.proof import times
 from tests.protocols.buyers import BUYERS, DECLINED, NativeBuyer
-from tests.shop import new_key
-from tests.stores import add_product, stock_of
-from tests.threads import at_once
+from tests.support.buyers.buyer import Tab, add_public_keys
+from tests.support.database.threads import at_once
+from tests.support.runner.proof import times
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, stock_of
 
 RACES = 100
 STEP = 0.01  # seconds

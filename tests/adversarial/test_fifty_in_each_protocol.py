@@ -9,9 +9,9 @@ import pytest
 
 from orders.models import Order
 from tests.protocols.buyers import BUYERS, PAID, PENDING, TOO_LATE, NativeBuyer
-from tests.shop import new_key
-from tests.stores import add_product
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product
 
 
 @pytest.fixture

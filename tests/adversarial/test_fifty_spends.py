@@ -8,11 +8,11 @@ from itertools import chain, cycle, islice
 
 import pytest
 
-from tests.cards import card_from, issuing_of, post_card
-from tests.mandates import new_mandate, spent_and_held
-from tests.payouts import connect, execute, new_beneficiary
-from tests.shop import new_key, open_shop
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.spending.cards import card_from, issuing_of, post_card
+from tests.support.spending.mandates import new_mandate, spent_and_held
+from tests.support.spending.payouts import connect, execute, new_beneficiary
 
 AMOUNT, LIMIT_EXCEEDED = 3500, "mandate_limit_exceeded"
 

@@ -13,9 +13,9 @@ import pytest
 
 from orders.models import Operation, OrphanCharge, ProviderEvent
 from orders.webhooks.publish import publish_events
-from tests import proof
 from tests.adversarial.histories import History
-from tests.variants import VARIANTS
+from tests.support.providers.variants import VARIANTS
+from tests.support.runner import proof
 
 STEPS = 30
 FIELDS = ("status", "payment", "amount_captured", "amount_refunded")

@@ -17,11 +17,11 @@ from orders.models import Merchant, Operation
 from orders.payments.look_up import look_up
 from orders.reconciliation.check_mandates import check_mandates
 from tests.adversarial.test_histories import check_nothing_is_left, seeds
-from tests.mandates import new_mandate, set_limits, spent_and_held
-from tests.modes import go_live
 from tests.protocols.entry_points import ENTRY_POINTS
-from tests.shop import new_key, open_shop
-from tests.stores import add_product, stock_of
+from tests.support.providers.modes import go_live
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product, stock_of
+from tests.support.spending.mandates import new_mandate, set_limits, spent_and_held
 
 HANDLERS = ("stripe", "paypal", "adyen", "braintree", "shop_pay")
 PRICE, STOCK = 1500, 9

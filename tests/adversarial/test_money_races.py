@@ -13,11 +13,11 @@ import pytest
 from idempotency.models import OutboxEvent
 from orders.models import ExternalMovement
 from orders.sandbox.client import SandboxControl
-from tests import proof
-from tests.books import assert_matches_provider, provider_payment
-from tests.shop import Reply, Shop, new_key
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import at_once
+from tests.support.providers.books import assert_matches_provider, provider_payment
+from tests.support.runner import proof
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, Shop, new_key
 
 RUNS = proof.times(quick=15, full=200)
 RETRYABLE = {"operation_in_progress", "idempotency_request_in_progress"}

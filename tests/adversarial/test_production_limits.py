@@ -10,13 +10,13 @@ from itertools import count, cycle, islice
 import pytest
 
 from orders.models import ApiKey, Order
-from tests.mandates import new_mandate, spent_and_held
-from tests.processes import web_process
 from tests.protocols.entry_points import ENTRY_POINTS
-from tests.shop import new_key
-from tests.stores import add_product, stock_of
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import at_once
+from tests.support.deployment.processes import web_process
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, stock_of
+from tests.support.spending.mandates import new_mandate, spent_and_held
 
 CARTS, ALLOWED, PRICE = 80, 60, 1500
 # The only settings of the test run that the server inherits. None is a limit.

@@ -24,11 +24,11 @@ from orders.models import Operation, Order, OrphanCharge
 from orders.payments import look_up
 from orders.reconciliation.after_restore import close_merchants
 from orders.sandbox.client import SandboxControl
-from tests.databases import drop_database, switch_timeline
 from tests.orders.api.late_money import let_days_pass, post_cancel
-from tests.restores import after_restore
-from tests.shop import Reply, Shop, new_key, open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import drop_database, switch_timeline
+from tests.support.database.restores import after_restore
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, Shop, new_key, open_shop
 
 pytestmark = pytest.mark.usefixtures("alone")
 

@@ -15,7 +15,7 @@ from tests.real_shop.conftest import merchant, real_shop, staff  # noqa: F401
 from tests.real_shop.sales import sell
 from tests.real_shop.staff import STOCK
 from tests.real_shop.test_staff_changes import manager, requested, stock  # noqa: F401
-from tests.stores import items
+from tests.support.shops.stores import items
 
 # ruff: noqa: F811
 MUG, TEE, SHIPPING, GOODWILL = 0, 1, "shipping", "goodwill"

@@ -10,8 +10,8 @@ from django.conf import settings
 
 from orders.clock import database_now
 from orders.payments import look_up
-from tests import proof
-from tests.shop import new_key, open_shop
+from tests.support.runner import proof
+from tests.support.shops.shop import new_key, open_shop
 
 HANDLERS = list(settings.PAYMENT_HANDLERS)
 # By default, each handler is the first once and the second once.

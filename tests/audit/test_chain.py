@@ -32,7 +32,7 @@ from tests.audit.forgeries import (
     verified,
 )
 from tests.audit.rules import rolled_back, sql
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -16,7 +16,7 @@ from orders.api.acp.orders import render_order
 from orders.models import AgentSettings, Order, Product
 from tests.orders.api.acp.shops import add_code, add_shipping
 from tests.protocols.acp import ADDRESS, Acp
-from tests.stores import add_download, add_pickup, add_product
+from tests.support.shops.stores import add_download, add_pickup, add_product
 
 FOLDER = Path(os.environ.get("SARVEX_SCHEMAS", "")) / "protocols"
 REQUESTS = {

@@ -31,7 +31,7 @@ from tests.orders.handlers.adyen.support import (
     unknown_charge,
     webhook,
 )
-from tests.shop import new_key, open_shop
+from tests.support.shops.shop import new_key, open_shop
 
 HOST = "https://checkout-test.adyen.com"  # only selects the document's server; nothing is sent
 METADATA = {"sarvex_operation": f"op_{'1' * 32}"}

@@ -10,7 +10,7 @@ from orders.handlers.payment_forms import Browser, OrderDetails
 from tests.conformance.test_adyen import load
 from tests.orders.handlers.adyen.test_card_form import VISIT, form_of
 from tests.orders.handlers.adyen.test_shopper_data import ADDRESS, BUYER, RISK, charge
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 
 def test_the_requests_of_the_buyers_page_match_the_schemas(stripe):

@@ -30,7 +30,7 @@ from tests.orders.handlers.paypal.payout_calls import (
     payout_request,
     payouts_of,
 )
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 
 @pytest.fixture(scope="module")

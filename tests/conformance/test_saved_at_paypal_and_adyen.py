@@ -15,12 +15,12 @@ from paypalserversdk.models.usage_pattern import UsagePattern
 from orders.handlers.registry import handler_for
 from orders.handlers.vaults import SavedMethod
 from orders.models import Merchant
-from tests.budgets import Assistant, stocked
 from tests.conformance.test_adyen import HOST, load
 from tests.conformance.test_paypal import exchanges, schemas  # noqa: F401 (a fixture)
 from tests.orders.management.probes.probing import probe
 from tests.orders.management.probes.test_paypal import approve
-from tests.shop import open_shop
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.shops.shop import open_shop
 
 
 def use_saved_methods(handler):

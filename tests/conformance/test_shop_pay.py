@@ -16,7 +16,7 @@ from orders.base.decline_codes import CONFIDENTIAL_CODES
 from orders.handlers.shop_pay import charges, documents, events, payments, records, tokens
 from orders.handlers.shop_pay.client import API_VERSION
 from tests.orders.handlers.shop_pay.shops import authorize, edited, handler_of, pay
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 FILES = {
     f"/admin/api/{API_VERSION}/graphql.json": f"admin_{API_VERSION}.graphql",

@@ -12,7 +12,7 @@ from orders.handlers.look_up_request import LookUpRequest, Span
 from orders.handlers.payment_forms import Browser
 from orders.handlers.vaults import SavingCharge
 from tests.orders.sandbox.server import RETURN_URL
-from tests.stripe_fields import enter_card, new_visit
+from tests.support.providers.stripe_fields import enter_card, new_visit
 
 CHALLENGED = "pm_card_threeDSecure2Required"
 SHIPPING = {

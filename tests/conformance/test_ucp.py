@@ -18,7 +18,6 @@ from ucp_sdk.models.schemas.shopping.order import Order
 from orders.api.ucp.capabilities import CHECKOUT, LATEST, ORDER, PREVIOUS, VERSIONS
 from orders.models import CheckoutSession, DiscountCode, Product, Store
 from orders.stores.connect import set_store
-from tests.mandates import new_mandate
 from tests.protocols.ucp import (
     ADDRESS,
     Ucp,
@@ -28,7 +27,8 @@ from tests.protocols.ucp import (
     stock_shop,
     stripe_payment,
 )
-from tests.stores import add_download, add_pickup, stop_calling
+from tests.support.shops.stores import add_download, add_pickup, stop_calling
+from tests.support.spending.mandates import new_mandate
 
 FOLDER = Path(os.environ.get("SARVEX_SCHEMAS", "")) / "protocols"
 ERROR = {LATEST: "common/types/error_response.json", PREVIOUS: "shopping/types/error_response.json"}

@@ -23,10 +23,10 @@ from orders.api.ucp.capabilities import LATEST, ORDER, PREVIOUS
 from orders.api.ucp.catalogue import MAX_IDS
 from orders.api.ucp.fulfillment import DEFAULT_OPTION
 from tests.orders.webhooks.sending import sending
+from tests.protocols.signing import Signer, p256
 from tests.protocols.ucp import Ucp, add_hoodies, payment, profile, stock_shop
-from tests.signing import Signer, p256
-from tests.stores import add_product
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.stores import add_product
 
 SPCK = "https://spck.dev/agent"
 CATALOGUE_CHECKS = (

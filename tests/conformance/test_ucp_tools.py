@@ -9,7 +9,7 @@ from orders.api.ucp.tools import TOOLS
 from tests.conformance.test_ucp import ERROR, FOLDER, checked, validator
 from tests.orders.api.ucp.test_tools import UcpTools
 from tests.protocols.ucp import ADDRESS, Ucp, add_hoodies, cart, payment, profile, stock_shop
-from tests.shop import Reply
+from tests.support.shops.shop import Reply
 
 
 @pytest.mark.parametrize("version", VERSIONS)

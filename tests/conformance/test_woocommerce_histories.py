@@ -9,12 +9,12 @@ from orders.stores.woocommerce.values import plain_text
 from tests.conformance.test_woocommerce_orders import replay
 from tests.conformance.woocommerce_cases import load
 from tests.conformance.woocommerce_histories import History, histories, set_up_history
-from tests.order_requests import current, decide, requested
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_notices import add_email, received
-from tests.stores import stop_calling
-from tests.users import member_of
-from tests.vat_shop import units
+from tests.support.buyers.order_requests import current, decide, requested
+from tests.support.shops.stores import stop_calling
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import units
 
 PAID = "Paid: 67.49 USD."
 MOVED = {"line1": "9 New Rd", "city": "San Francisco", "state": "CA", "postal_code": "94103"}

@@ -12,8 +12,8 @@ from orders.models import CheckoutSession, Merchant, Store
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
 from tests.conformance.woocommerce_cases import cases, purchases, set_up
-from tests.shop import new_key
-from tests.stores import change_cart, create_cart, stop_calling
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import change_cart, create_cart, stop_calling
 
 PORTLAND = {"city": "Portland", "state": "OR", "postal_code": "97201", "country": "US"}
 PARIS = {"city": "Paris", "postal_code": "75001", "country": "FR"}

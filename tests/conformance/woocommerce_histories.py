@@ -11,8 +11,8 @@ from orders.stores import poll
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
 from tests.conformance.woocommerce_cases import load, set_up
-from tests.shop import new_key
-from tests.stores import open_cart
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import open_cart
 
 STOCK = 100
 SAVE15 = {"save15": {"discount_type": "percent", "amount": "15"}}

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from tests.crashes.intentions import AMOUNT
-from tests.mandates import new_mandate, spent_and_held
 from tests.protocols.buyers import McpBuyer
-from tests.shop import Reply, Shop, new_key
-from tests.stores import items
+from tests.support.shops.shop import Reply, Shop, new_key
+from tests.support.shops.stores import items
+from tests.support.spending.mandates import new_mandate, spent_and_held
 
 QUANTITY, PRICE = 2, 1500
 STOCK = 1_000_000

@@ -14,7 +14,7 @@ from tests.crashes.point_names import (
     WORKER,
 )
 from tests.crashes.spending.table import SPENDING
-from tests.variants import VARIANTS, Variant
+from tests.support.providers.variants import VARIANTS, Variant
 
 FOLLOW_UPS = ("same key", "new key", "no retry")
 

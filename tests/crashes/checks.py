@@ -10,7 +10,7 @@ from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.models import CheckoutSession, Operation, Order
 from tests.crashes.cells import Cell
 from tests.crashes.intentions import ClientRequest
-from tests.shop import Reply
+from tests.support.shops.shop import Reply
 
 
 def check(

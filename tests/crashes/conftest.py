@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.crashes.stack import DURATIONS, CrashStack, own_stack
-from tests.processes import LONG_DATABASE_WAITS
+from tests.support.deployment.processes import LONG_DATABASE_WAITS
 
 
 @pytest.fixture(scope="package")

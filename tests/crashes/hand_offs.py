@@ -14,7 +14,7 @@ from tests.crashes.steps import (
     wait_until_dead,
     wait_until_idle,
 )
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 PAYMENT = {
     "handler": "stripe",

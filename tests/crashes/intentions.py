@@ -9,8 +9,8 @@ from typing import Any
 import requests
 
 from orders.sandbox.summary import Summary
-from tests.shop import Reply, Shop, new_key
-from tests.variants import STRIPE, Variant
+from tests.support.providers.variants import STRIPE, Variant
+from tests.support.shops.shop import Reply, Shop, new_key
 
 AMOUNT = 3500
 

@@ -9,7 +9,6 @@ from typing import Any
 import requests
 
 from orders.models import Order
-from tests.buyer import Tab, add_public_keys
 from tests.crashes.carts import CartBuyer
 from tests.crashes.cells import CART, PROTOCOLS, Cell
 from tests.crashes.checks import check
@@ -17,8 +16,9 @@ from tests.crashes.intentions import AMOUNT, SPECS, ClientRequest
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import crash, let_time_pass, wait_for, wait_until_idle
 from tests.protocols.buyers import BUYERS, PAID, PENDING, TOO_LATE, Outcome
-from tests.shop import Shop, new_key
-from tests.stores import add_product, open_cart
+from tests.support.buyers.buyer import Tab, add_public_keys
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.stores import add_product, open_cart
 
 
 class PageBuyer:

@@ -16,7 +16,7 @@ from tests.crashes.spending.table import SPENDING
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import crash, let_time_pass, retry_until_final, wait_until_idle
 from tests.crashes.unproven import proof_of, release_and_retry
-from tests.shop import Shop, new_key, open_shop_at
+from tests.support.shops.shop import Shop, new_key, open_shop_at
 
 
 @dataclass

@@ -13,8 +13,8 @@ from tests.crashes.checks import check
 from tests.crashes.point_names import NEVER_SENT
 from tests.crashes.steps import crash, let_time_pass, retry_until_final, wait_for, wait_until_idle
 from tests.orders.handlers.adyen.support import DETAILS, answer_challenge, challenge_payment
-from tests.shop import new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
 
 
 def run_second_request(stack, purchase, cell):

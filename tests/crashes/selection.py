@@ -12,10 +12,10 @@ from functools import cache
 from itertools import cycle
 
 from sarvex.dev.servers import CHECKOUT
-from tests import proof
 from tests.crashes.cells import CART, CELLS, FOLLOW_UPS, PROTOCOLS, SECOND_REQUEST, Cell
 from tests.crashes.point_names import POINTS
 from tests.crashes.spending.table import SPENDING
+from tests.support.runner import proof
 
 # Test a Stripe purchase once at every crash point, cycling through the follow-ups.
 PURCHASES = tuple(zip(POINTS, cycle(FOLLOW_UPS)))

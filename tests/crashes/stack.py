@@ -19,8 +19,8 @@ import requests
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import servers
-from tests.databases import own_database
-from tests.processes import api_bases, free_port, running
+from tests.support.database.databases import own_database
+from tests.support.deployment.processes import api_bases, free_port, running
 
 # Tests advance the database's clock instead of waiting for these. They are long enough that a busy
 # machine never reaches them.

@@ -18,9 +18,9 @@ from tests.crashes.cells import Cell
 from tests.crashes.intentions import ClientRequest
 from tests.crashes.point_names import WAITING
 from tests.crashes.stack import CrashStack
-from tests.shop import Reply, Shop
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, Shop
 
 # Seconds to advance time by: longer than any lease or backoff in `stack.DURATIONS`. A cell advances
 # up to three times. The total must stay below the ten minutes after which a look-up no longer

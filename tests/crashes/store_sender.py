@@ -15,8 +15,8 @@ from django.db.models import F
 from orders.models import Store, StoreOrder
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import wait_for
-from tests.databases import database_url_of
-from tests.processes import running
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import running
 
 # No request times out and no wait ends by the real clock, however busy the machine is.
 TIMEOUT, STALE_AFTER = timedelta(hours=1), timedelta(hours=10)

@@ -13,13 +13,13 @@ from django.db.models.functions import Now
 
 from idempotency.models import OutboxEvent
 from orders.models import StoreOrder
-from tests import proof
 from tests.crashes.steps import let_time_pass, wait_for, wait_until_dead, wait_until_idle
 from tests.crashes.store_sender import STALE_AFTER, let_store_time_pass
-from tests.shop import new_key
-from tests.stores import create_cart, items
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner import proof
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import create_cart, items
 
 SEED, BUYERS = 28, 4
 PURCHASES = proof.times(quick=180, full=500)

@@ -26,8 +26,8 @@ from sarvex.dev.servers import CHECKOUT
 from tests.crashes.carts import CartBuyer
 from tests.crashes.stack import CrashStack, crash_stack
 from tests.protocols.mcp import result_of
-from tests.shop import Reply, Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, Shop, new_key
 
 RETRY_CONCURRENCY = 20
 # Hundreds of concurrent requests on a few cores take seconds to reach submission. A request that

@@ -11,14 +11,14 @@ import pytest
 import requests
 
 from orders.models import Operation, Order, RefundRequest
-from tests import proof
 from tests.crashes.intentions import SPECS, ClientRequest
 from tests.crashes.point_names import WEB
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import let_time_pass, wait_until_idle
-from tests.shop import Shop, new_key, open_shop
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import Form, SignedInUser, staff_of
+from tests.support.runner import proof
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key, open_shop
+from tests.support.shops.users import Form, SignedInUser, staff_of
 
 SETTLING = (
     "web: looked up, nothing written",

@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests import proof
 from tests.crashes.cells import FOLLOW_UPS, Cell
 from tests.crashes.run_cell import run_cell, shop_for
 from tests.crashes.stack import CrashStack, own_stack
-from tests.processes import sandbox_process
-from tests.shop import open_shop
+from tests.support.deployment.processes import sandbox_process
+from tests.support.runner import proof
+from tests.support.shops.shop import open_shop
 
 HOUR = 3600
 POINTS = ("web: provider acted", "web: outcome received, not settled", "worker: provider working")

@@ -11,8 +11,8 @@ from django.core.management import CommandError, call_command
 
 from orders.sandbox.client import SandboxControl
 from tests.crashes.stack import CrashStack, own_stack
-from tests.shop import open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import open_shop
 
 # The command runs against a real stack, so it waits until a crashed sender's lease expires.
 SHORT = {

@@ -11,7 +11,7 @@ from tests.crashes.intentions import ClientRequest
 from tests.crashes.run_cell import run_cell, shop_for
 from tests.crashes.spending import kills
 from tests.crashes.steps import let_time_pass, wait_for
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 STALL = 1.0  # seconds
 

@@ -10,9 +10,9 @@ import pytest
 import requests
 
 from tests.crashes.steps import let_time_pass, wait_until_idle
-from tests.shop import new_key, open_shop
-from tests.stores import add_product, items, open_cart, stock_of
-from tests.threads import Threads, at_once
+from tests.support.database.threads import Threads, at_once
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product, items, open_cart, stock_of
 
 PRICE = 1500
 VISA, DECLINED = "pm_card_visa", "pm_card_chargeDeclined"

@@ -10,8 +10,8 @@ import requests
 from orders.sandbox.client import SandboxControl
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import let_time_pass
-from tests.shop import Shop, open_shop
-from tests.users import Form, member_of
+from tests.support.shops.shop import Shop, open_shop
+from tests.support.shops.users import Form, member_of
 
 POINTS = [
     "web: accept not committed",

@@ -18,9 +18,9 @@ from tests.crashes.steps import wait_for
 from tests.crashes.store_sender import STALE_AFTER, let_store_time_pass, store_sender
 from tests.crashes.store_storm import PRICES, PURCHASES, STOCK, StoreStorm
 from tests.orders.webhooks.receivers import receiver
-from tests.shop import new_key, open_shop
-from tests.stores import stop_calling
-from tests.threads import Threads
+from tests.support.database.threads import Threads
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import stop_calling
 
 
 @pytest.fixture

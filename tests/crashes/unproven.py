@@ -13,9 +13,9 @@ from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation
 from tests.crashes.checks import check
 from tests.crashes.steps import let_time_pass, retry_until_final, wait_for, wait_until_idle
-from tests.shop import new_key
-from tests.staff_actions import mark_failed
-from tests.users import staff_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.staff_actions import mark_failed
+from tests.support.shops.users import staff_of
 
 DAY = 86_400
 

@@ -13,8 +13,8 @@ import pytest
 
 from sarvex.dev import servers
 from sarvex.dev.places import places_of
-from tests.databases import own_database
-from tests.own_postgres import own_postgres
+from tests.support.database.databases import own_database
+from tests.support.database.own_postgres import own_postgres
 
 
 @contextmanager

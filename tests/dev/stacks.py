@@ -13,7 +13,7 @@ from pathlib import Path
 
 from sarvex.dev import liveness, ports, servers
 from sarvex.dev.supervisor import MARK
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 # A stub that is ready on PORT immediately. The real web process is tested elsewhere.
 WEB = """

@@ -13,12 +13,12 @@ from sarvex.dev.burst import Api, Row, at_once
 from sarvex.dev.cart_burst import ALREADY_COMPLETED, PAID, buy_cart
 from sarvex.dev.errand_burst import SKUS, run_errand
 from sarvex.dev.spending_burst import Spender
-from tests.buyer import add_public_keys
-from tests.cards import issuing_of
-from tests.payouts import new_beneficiary
-from tests.processes import web_process
 from tests.protocols.ucp import Ucp
-from tests.stores import add_product
+from tests.support.buyers.buyer import add_public_keys
+from tests.support.deployment.processes import web_process
+from tests.support.shops.stores import add_product
+from tests.support.spending.cards import issuing_of
+from tests.support.spending.payouts import new_beneficiary
 
 ONLY_CARDS_WIN = {"spent": 3, "mandate_limit_exceeded": 13}
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from sarvex.dev.servers import CHECKOUT
 from tests.dev.test_make import program
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 SCRIPT = CHECKOUT / "sarvex/dev/chromium.sh"
 # The programs that the script itself calls.

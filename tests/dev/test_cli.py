@@ -14,7 +14,7 @@ from packaging.requirements import Requirement
 
 from sarvex.cli import APPS
 from sarvex.dev.servers import CHECKOUT
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 PROJECT = tomllib.loads((CHECKOUT / "pyproject.toml").read_text("utf-8"))["project"]
 

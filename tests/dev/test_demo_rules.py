@@ -14,7 +14,7 @@ from sarvex.dev.demo_buyers import NAMES, email_of
 from sarvex.dev.demo_catalogue import CATALOGUE
 from sarvex.dev.mailbox import is_background_mail
 from sarvex.installation import RESOURCES
-from tests.timeouts import eventually
+from tests.support.runner.timeouts import eventually
 
 pytestmark = pytest.mark.fast
 

@@ -25,11 +25,11 @@ from sarvex.dev.samples.stories import STORIES
 from tests.dev.conftest import copy_home
 from tests.dev.stacks import RunningStack
 from tests.dev.test_manage import manage
-from tests.processes import free_port
 from tests.protocols.mcp import buy_with_official_client
-from tests.stripe_fields import enter_card
-from tests.timeouts import TEST_TIMEOUT, eventually
-from tests.users import filled_in
+from tests.support.deployment.processes import free_port
+from tests.support.providers.stripe_fields import enter_card
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
+from tests.support.shops.users import filled_in
 
 
 def table(stack: RunningStack) -> dict[str, list[int]]:

@@ -34,7 +34,7 @@ FILES = {
     "orders/handlers/base.py": BASE,
     "orders/steps.py": 'title = "Look up"',
     "templates/order.html": "<a>{% if paid %}Send receipt{% endif %}</a>{# Mail it #}",
-    "tests/shop.py": "class Shop:\n    def buy(self): ...",
+    "tests/support/shops/shop.py": "class Shop:\n    def buy(self): ...",
     "tests/test_old.py": 'REMOVED = ["PaymentSeen", "docs/gone.md"]',
 }
 

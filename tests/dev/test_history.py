@@ -22,12 +22,12 @@ from sarvex.dev.client import Api
 from sarvex.dev.demo_buyers import BUDGET_BUYER, contact_of
 from sarvex.dev.samples.history import add_history
 from sarvex.dev.samples.past_purchase import PastPurchase
-from tests.budgets import Assistant
-from tests.oauth import token_for
-from tests.processes import api_bases
-from tests.shop import open_shop
-from tests.stores import add_product
-from tests.users import member_of
+from tests.support.buyers.budgets import Assistant
+from tests.support.buyers.oauth import token_for
+from tests.support.deployment.processes import api_bases
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import add_product
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 

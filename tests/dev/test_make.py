@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev.servers import CHECKOUT
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 
 @pytest.fixture

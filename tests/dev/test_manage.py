@@ -15,7 +15,7 @@ from sarvex.dev.places import places_of
 from sarvex.dev.procfile import DEVELOPMENT
 from tests.dev.conftest import clean_up_home, copy_home, short_folder
 from tests.dev.stacks import RunningStack, environment_for, stub_procfile
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 
 def manage(home: Path, *arguments: str, **environment: str) -> subprocess.CompletedProcess[str]:

@@ -18,7 +18,7 @@ from sarvex.dev import endpoints, liveness, postgres, servers
 from sarvex.dev.endpoints import Endpoints
 from sarvex.dev.places import SOCKET_PATH_LIMIT, places_of
 from tests.dev.conftest import clean_up_home
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 
 def command(*arguments: str | Path) -> subprocess.Popen[str]:

@@ -17,7 +17,7 @@ from sarvex.dev.servers import CHECKOUT
 from tests.failover.client import request
 from tests.failover.cluster import MEMBERS, ROLE, Cluster, Leader
 from tests.failover.rig import HOST, TIMEOUT, Failed, Rig, program
-from tests.processes import api_bases
+from tests.support.deployment.processes import api_bases
 
 NODES = ("a", "b")
 MERCHANT = "failover"

@@ -12,7 +12,7 @@ from django.conf import settings
 from sarvex.dev.places import places_of
 from sarvex.dev.programs import postgres_programs
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import own_database
+from tests.support.database.databases import own_database
 
 pytestmark = pytest.mark.system
 

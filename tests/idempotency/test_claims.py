@@ -25,8 +25,8 @@ from tests.idempotency.rows import (
     store_response,
     with_subject,
 )
-from tests.threads import Threads, at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads, at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

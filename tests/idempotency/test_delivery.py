@@ -14,7 +14,7 @@ from idempotency.fair_share import Turns
 from idempotency.models import OutboxEvent
 from tests.audit.rules import rows_read, sql
 from tests.idempotency.rows import a_saved_event, an_event
-from tests.threads import at_once
+from tests.support.database.threads import at_once
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

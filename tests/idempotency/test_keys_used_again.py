@@ -27,7 +27,7 @@ from tests.idempotency.rows import (
     store_response,
     with_subject,
 )
-from tests.threads import at_once
+from tests.support.database.threads import at_once
 
 pytestmark = pytest.mark.slow
 

@@ -12,8 +12,8 @@ from django.test import RequestFactory
 from idempotency import refresh_lock, timeline
 from orders.api import authentication
 from orders.core import rate_counters
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

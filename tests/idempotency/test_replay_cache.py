@@ -13,7 +13,6 @@ from hypothesis import strategies as st
 
 from idempotency import replay_cache
 from idempotency.responses import Answer
-from tests.databases import switch_timeline
 from tests.idempotency.cache_entries import (
     NOON,
     RESPONSE,
@@ -25,6 +24,7 @@ from tests.idempotency.cache_entries import (
     wipe,
 )
 from tests.idempotency.rows import DAY, a_claim, a_response
+from tests.support.database.databases import switch_timeline
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,7 @@ from idempotency import redis_commands, replay_cache
 from idempotency.redis_client import redis_client
 from tests.idempotency.cache_entries import RESPONSE, find, store
 from tests.idempotency.rows import a_claim
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

@@ -22,7 +22,7 @@ from tests.idempotency.rows import (
     release,
     store_response,
 )
-from tests.threads import at_once
+from tests.support.database.threads import at_once
 
 pytestmark = pytest.mark.slow
 

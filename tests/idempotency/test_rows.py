@@ -15,7 +15,7 @@ from idempotency.rows import NotRead, RowLost, later, remembered, write
 from orders.clock import database_now
 from orders.models import CheckoutSession
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

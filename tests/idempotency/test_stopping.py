@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from sarvex.dev.servers import CHECKOUT
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

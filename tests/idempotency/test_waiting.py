@@ -29,8 +29,8 @@ from tests.idempotency.rows import (
     release,
     store_response,
 )
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 TIMEOUT = timedelta(seconds=30)
 CONCURRENCY = 50

@@ -20,9 +20,9 @@ from idempotency.models import Arrival
 from idempotency.write_buffer import BATCH, LaterWriter
 from sarvex.dev.servers import CHECKOUT
 from tests.audit.rules import sql
-from tests.databases import database_url_of
 from tests.idempotency.rows import a_claim
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import database_url_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

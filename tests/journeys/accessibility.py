@@ -6,7 +6,7 @@ So text is measured only until its combination of colours and size has passed on
 
 from axe_playwright_python.base import AXE_SCRIPT
 
-from tests import proof
+from tests.support.runner import proof
 
 # Reading axe from the tab's storage is cheaper than sending it again for each page.
 LOAD = """source => {

@@ -17,8 +17,8 @@ import pytest
 from django.conf import settings
 from playwright.sync_api import Browser, FloatRect, Locator, Page, Playwright, Request, ViewportSize
 
-from tests import timeouts
 from tests.journeys.accessibility import violations
+from tests.support.runner import timeouts
 
 DESKTOP = ViewportSize(width=1280, height=860)
 PHONE = ViewportSize(width=390, height=844)

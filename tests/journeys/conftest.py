@@ -13,8 +13,8 @@ from sarvex.dev.servers import CHECKOUT
 from tests.journeys import browser as browsers
 from tests.journeys.browser import DESKTOP, PHONE, Visitor
 from tests.journeys.goods import SampleOrder, buy
-from tests.shop import Shop
-from tests.users import member_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of
 
 SCREENSHOTS = CHECKOUT / ".sarvex" / "test" / "pictures"
 FAILED = pytest.StashKey[bool]()

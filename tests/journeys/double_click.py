@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from functools import partial
 
-from tests.shop import new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
 
 
 def double_click_refund(visitor, button, stripe, shop):

@@ -17,7 +17,7 @@ from tests.orders.models.webhooks import (
     an_attempt,
     an_endpoint,
 )
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 BUYERS = [
     {"name": "Åsa Lindqvist", "email": "asa.lindqvist@example.com"},

@@ -9,7 +9,7 @@ from django.contrib.auth.models import User
 from django.contrib.auth.tokens import default_token_generator
 
 from tests.journeys.browser import WIDTHS
-from tests.users import staff_of
+from tests.support.shops.users import staff_of
 
 PASSWORD = "plum-harbour-41"
 

@@ -3,11 +3,11 @@
 import re
 
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS
 from tests.journeys.test_paying import GOOD, pay
 from tests.journeys.test_paying import buyer as buyer
 from tests.orders.buyers.test_addresses import MOTHER, buyer_orders, default_of, more
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS
 
 
 def test_only_the_buyer_makes_an_address_the_default(buyer, acme):

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.journeys.browser import WIDTHS
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 
 class TestManager:

@@ -13,14 +13,14 @@ from mcp.client.oauth import BrowserAuth
 from mcp.client.streamable_http import streamable_http_client
 
 from orders.models import AgentSettings, ShippingOption
-from tests.budgets import SAVED
-from tests.buyer import ADDRESS, EMAIL
 from tests.journeys.test_paying import GOOD, charges, enter_card, new_shop
-from tests.proof import times
-from tests.shop import new_key
-from tests.sign_in import mailed_codes
-from tests.stores import items
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.buyers.budgets import SAVED
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.buyers.sign_in import mailed_codes
+from tests.support.runner.proof import times
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import items
 
 
 class Assistant:

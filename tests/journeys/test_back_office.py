@@ -12,8 +12,8 @@ from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.double_click import double_click_refund
 from tests.journeys.goods import SampleOrder
-from tests.shop import Shop, new_key
-from tests.users import SignedInUser, staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import SignedInUser, staff_of
 
 ORDERS = "/admin/orders/order"
 PURCHASES = "/admin/purchases"

@@ -6,14 +6,14 @@ import pytest
 from playwright.sync_api import expect
 
 from orders.models import Operation
-from tests.cards import new_card
 from tests.crashes.steps import wait_for
-from tests.mandates import read_mandate
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.payouts import new_payee
-from tests.shop import new_key, open_shop
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import staff_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.users import staff_of
+from tests.support.spending.cards import new_card
+from tests.support.spending.mandates import read_mandate
+from tests.support.spending.payouts import new_payee
 
 
 def test_support_follows_an_overspent_mandate_and_suspends_it(acme, visitor):

@@ -3,13 +3,13 @@
 import json
 
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS, EMAIL
 from tests.journeys.test_paying import CHALLENGED, GOOD, charges, new_shop, pay
 from tests.journeys.test_paying import buyer as buyer
 from tests.orders.handlers.braintree.steps import sent_inputs
-from tests.shop import open_shop
-from tests.stores import create_cart
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import create_cart
 
 
 def test_a_failed_challenge_then_an_account_with_only_a_postal_code_check(buyer):

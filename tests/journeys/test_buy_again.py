@@ -4,8 +4,8 @@ import re
 
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
 from orders.core.buyer_links import buyer_url
-from tests.budgets import Assistant, stocked
 from tests.journeys.test_assistant import buyer as buyer
+from tests.support.buyers.budgets import Assistant, stocked
 
 
 def test_the_page_stops_the_payment_and_then_buys_again(buyer, acme):

@@ -3,7 +3,7 @@
 from django.conf import settings
 
 from tests.protocols.acp import Acp
-from tests.stores import add_product
+from tests.support.shops.stores import add_product
 
 
 def test_a_buyer_authenticates_after_a_failed_attempt(acme, stripe, phone, monkeypatch):

@@ -7,11 +7,11 @@ import json
 import pytest
 import requests
 
-from tests.buyer import ADDRESS, EMAIL, Tab
 from tests.journeys.test_paying import CHALLENGED, GOOD, charges, new_shop, pay
 from tests.journeys.test_paying import buyer as buyer
-from tests.stores import create_cart
-from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
+from tests.support.shops.stores import create_cart
 
 DUBAI = {"name": "Amal Said", "line1": "Marina Gate", "state": "Dubai", "country": "AE"}
 NOT_SENT = "this payment was not sent"

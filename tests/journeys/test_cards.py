@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 
 from orders.models import CheckoutSession, Merchant, Product
-from tests.buyer import add_public_keys
-from tests.clothes_shop import DELIVERY, serve_drawing, stock_clothes
 from tests.journeys.chat_host import ChatHost
-from tests.shop import new_key
-from tests.stores import items
+from tests.support.buyers.buyer import add_public_keys
+from tests.support.shops.clothes_shop import DELIVERY, serve_drawing, stock_clothes
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import items
 
 MARKUP = '<img src=x onerror="alert(1)"> & </script>'
 CARD = {"handler": "stripe", "token": "pm_card_visa"}

@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.buyer import ADDRESS, EMAIL
 from tests.journeys.test_paying import CHALLENGED, GOOD, charges, new_shop, pay
 from tests.journeys.test_paying import buyer as buyer
-from tests.stores import create_cart, stock_of
-from tests.users import member_of
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.shops.stores import create_cart, stock_of
+from tests.support.shops.users import member_of
 
 
 def back_from_the_bank(buyer, handler):

@@ -12,7 +12,7 @@ from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
 from tests.orders.ui.purchases.test_comments import comments_path
 from tests.orders.ui.sites import SITES, Site
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)

@@ -5,8 +5,8 @@ import pytest
 from tests.journeys.browser import FLAGS, chromium_path, visitor
 from tests.orders.stores.woocommerce.proxy import proxy_for
 from tests.orders.webhooks.receivers import certificate_for
-from tests.processes import LONG_DATABASE_WAITS, web_process
-from tests.users import member_of
+from tests.support.deployment.processes import LONG_DATABASE_WAITS, web_process
+from tests.support.shops.users import member_of
 
 
 @pytest.fixture

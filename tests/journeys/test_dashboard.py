@@ -8,8 +8,8 @@ import pytest
 from django.core.management import call_command
 
 from tests.journeys.browser import WIDTHS
-from tests.shop import open_shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of, staff_of
 
 
 @pytest.mark.parametrize("size", WIDTHS)

@@ -11,12 +11,12 @@ from playwright.sync_api import ViewportSize
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding, Merchant, Operation, RefundRequest
 from orders.sandbox.client import SandboxControl
-from tests import proof
 from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import SampleOrder, buy, fill, webhook_of
-from tests.shop import open_shop
-from tests.users import staff_of
+from tests.support.runner import proof
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import staff_of
 
 # The lists share one template, so only a full run checks all of them.
 LISTS = (

@@ -14,8 +14,8 @@ from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import WIDTHS, Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import SampleOrder, fill, webhook_of
-from tests.shop import Shop, open_shop
-from tests.users import member_of
+from tests.support.shops.shop import Shop, open_shop
+from tests.support.shops.users import member_of
 
 SECTIONS = ("totals", "what-happened", "keys", "settings")
 CheckPage = Callable[[str], None]

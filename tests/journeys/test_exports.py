@@ -17,9 +17,9 @@ from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import WIDTHS, Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import fill
-from tests.shop import Shop, open_shop
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, open_shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 
 @pytest.fixture

@@ -8,8 +8,8 @@ from playwright.sync_api import ViewportSize
 from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import DESKTOP, PHONE
 from tests.journeys.conftest import Visit
-from tests.shop import Shop
-from tests.users import member_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of
 
 
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])

@@ -8,16 +8,16 @@ from babel.messages.pofile import read_po
 
 from orders.models import Mail, Merchant, OrderRequest, Product
 from sarvex.dev.translations import CATALOGUES
-from tests.budgets import SAVED, sync_consents
-from tests.clothes_shop import ADDRESS, serve_drawing, stock_clothes
 from tests.journeys.accessibility import violations
 from tests.journeys.browser import PHONE
 from tests.journeys.chat_host import ChatHost
 from tests.journeys.test_paying import GOOD, charges
 from tests.orders.api.oauth.flows import Flow, query_of
 from tests.orders.platforms.commands import run
-from tests.sign_in import mailed_codes
-from tests.stores import items
+from tests.support.buyers.budgets import SAVED, sync_consents
+from tests.support.buyers.sign_in import mailed_codes
+from tests.support.shops.clothes_shop import ADDRESS, serve_drawing, stock_clothes
+from tests.support.shops.stores import items
 
 EMAIL, ORDER = "mia@example.com", "Zahlungspflichtig bestellen"
 NAME = "Hemd <img src=x onerror=alert(1)> & <b>Co</b>"

@@ -11,10 +11,10 @@ from orders.models import Merchant, Store
 from tests.journeys.browser import WIDTHS
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.servers import text_of
-from tests.processes import LONG_DATABASE_WAITS, web_process
-from tests.shop import Shop
-from tests.stores import stop_calling
-from tests.users import staff_of
+from tests.support.deployment.processes import LONG_DATABASE_WAITS, web_process
+from tests.support.shops.shop import Shop
+from tests.support.shops.stores import stop_calling
+from tests.support.shops.users import staff_of
 
 PUBLIC_URL = "https://sarvex.example.com"
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import Visitor
 from tests.journeys.goods import SampleOrder, buy
-from tests.shop import Shop
-from tests.users import member_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of
 
 
 class TestViewer:

@@ -11,8 +11,8 @@ from orders.models import Merchant
 from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
 from tests.orders.models.rows import a_checkout, an_order
-from tests.shop import Shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of, staff_of
 
 SMALL_SCREEN = ViewportSize(width=1280, height=800)
 ITEMS = [{"name": "Black tee", "quantity": 1, "unit_amount": 3500}]

@@ -8,8 +8,8 @@ from playwright.sync_api import ViewportSize
 from tests.journeys.browser import DESKTOP, PHONE, Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import ADDRESS, buy
-from tests.shop import Shop
-from tests.users import staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import staff_of
 
 SKU = "SKU-" + "0123456789" * 6
 LONG_EMAIL_BUYER = {

@@ -10,7 +10,7 @@ import pytest
 from orders.models import ApiKey, Operation
 from tests.journeys.browser import Visitor
 from tests.journeys.goods import SampleOrder, buy, order_action
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 
 class TestSearch:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tests.journeys.browser import PHONE
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 
 def test_the_menu_opens_on_a_phone(acme, visit):

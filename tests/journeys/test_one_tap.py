@@ -7,10 +7,10 @@ from django.http import HttpResponse
 
 from orders.api.buyer.account.sessions import start_session
 from orders.core.buyer_links import buyer_url
-from tests.budgets import Assistant, stocked
 from tests.journeys.test_assistant import buyer as buyer
 from tests.orders.buyers.test_budgets import ELSEWHERE
-from tests.shop import open_shop
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.shops.shop import open_shop
 
 
 @pytest.mark.parametrize("handler", ["adyen", "braintree"])

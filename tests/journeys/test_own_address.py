@@ -10,7 +10,7 @@ from playwright.sync_api import ViewportSize
 from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
 from tests.orders.ui.sites import SITES, Site
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)

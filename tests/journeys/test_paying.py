@@ -7,11 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from orders.models import Product, ShippingOption, TaxRate
-from tests.buyer import ADDRESS, EMAIL, add_public_keys
-from tests.mandates import new_mandate
 from tests.protocols.mcp import official_client
-from tests.shop import open_shop
-from tests.stores import add_pickup, add_product, create_cart, items
+from tests.support.buyers.buyer import ADDRESS, EMAIL, add_public_keys
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import add_pickup, add_product, create_cart, items
+from tests.support.spending.mandates import new_mandate
 
 GOOD, DECLINED, CHALLENGED = "4242 4242 4242 4242", "4000 0000 0000 0002", "4000 0000 0000 3220"
 AT_PAYPAL = {

@@ -3,8 +3,8 @@
 from tests.orders.admin.test_manual_resolution import resolve_path
 from tests.orders.ui.purchases.test_fraud_warnings import warn
 from tests.orders.ui.states import hand_off
-from tests.shop import new_key
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of, staff_of
 
 
 def test_a_manager_captures_part_of_a_suspect_payment_and_ships(acme, stripe, manager):

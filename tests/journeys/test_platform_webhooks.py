@@ -10,7 +10,7 @@ from orders.webhooks.send import send
 from tests.journeys.browser import DESKTOP, PHONE
 from tests.orders.webhooks.receivers import receiver
 from tests.protocols.acp import Acp
-from tests.stores import add_product
+from tests.support.shops.stores import add_product
 
 
 def examine(visitor):

@@ -6,7 +6,7 @@ from orders.models import ProbeRun
 from tests.journeys.test_paying import GOOD, enter_card, new_shop
 from tests.journeys.test_paying import buyer as buyer
 from tests.orders.management.probes.probing import Reversal, probe
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 
 @pytest.mark.parametrize("handler", ["stripe", "adyen"])

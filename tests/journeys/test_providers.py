@@ -4,8 +4,8 @@ import pytest
 
 from tests.journeys.browser import WIDTHS
 from tests.orders.admin.test_provider_credentials import provider_admin
-from tests.shop import open_shop
-from tests.users import member_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of
 
 
 @pytest.mark.parametrize("size", WIDTHS)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.signing import Signer, pem_of, row_of
+from tests.protocols.signing import Signer, pem_of, row_of
 
 
 def test_a_manager_adds_and_revokes_a_public_key(acme, manager):

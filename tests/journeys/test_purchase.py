@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import SampleOrder
-from tests.shop import Shop
-from tests.users import member_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of
 
 
 class TestAnId:

@@ -10,10 +10,10 @@ import pytest
 from django.db import connection
 
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import database_url_of
-from tests.http_store import http_store  # noqa: F401
-from tests.processes import api_bases, web_process
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import api_bases, web_process
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.http_store import http_store  # noqa: F401
 
 pytestmark = pytest.mark.slow
 

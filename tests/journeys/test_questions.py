@@ -16,8 +16,8 @@ from sarvex.dev.servers import CHECKOUT
 from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import buy
-from tests.shop import Shop, new_key
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of, staff_of
 
 ROW = re.compile(
     r"^\| (?P<journey>[^|]+?) +\| (?P<roles>[^|]+?) +\| (?P<clicks>\d+) +\|", re.MULTILINE

@@ -10,8 +10,8 @@ from tests.journeys.conftest import Visit
 from tests.journeys.double_click import double_click_refund
 from tests.journeys.goods import SampleOrder
 from tests.orders.admin.conftest import set_support_limit
-from tests.shop import Shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of, staff_of
 
 REFUNDS = "/v1/refunds"
 

@@ -2,9 +2,9 @@
 
 from orders.core.buyer_links import buyer_url
 from orders.stores.sender import sync_due
-from tests.http_store import http_store  # noqa: F401
-from tests.shop import new_key
-from tests.vat_shop import units
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.shop import new_key
+from tests.support.shops.vat_shop import units
 
 TEE = "Tee (Colour: Forest green, Size: Large)"
 

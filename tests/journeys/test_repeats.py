@@ -10,8 +10,8 @@ from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
 from tests.orders.purchases.test_error_charges import REFUNDED, mark_failed, overcharged
 from tests.orders.purchases.test_likely_duplicates import buy
-from tests.shop import Shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of, staff_of
 
 
 @pytest.mark.parametrize("size", WIDTHS)

@@ -2,10 +2,10 @@
 
 from orders.core.address_confirmations import confirmation_path
 from tests.journeys.browser import PHONE
-from tests.order_requests import requested
 from tests.orders.order_requests.test_pages import link_of, requests_of
-from tests.users import member_of
-from tests.vat_shop import buy_items
+from tests.support.buyers.order_requests import requested
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import buy_items
 
 
 def test_a_new_address_and_a_return_on_arrival(acme, visit):

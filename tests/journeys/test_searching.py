@@ -9,8 +9,8 @@ from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import DESKTOP, PHONE, Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import buy, fill
-from tests.shop import Shop, new_key
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of, staff_of
 
 
 class TestTheSearchBox:

@@ -7,11 +7,11 @@ from playwright.sync_api import expect
 
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
 from orders.core.buyer_links import buyer_url
-from tests.budgets import Assistant, stocked, sync_consents
 from tests.journeys.test_assistant import buyer, pay_and_save  # noqa: F401 (a fixture)
 from tests.journeys.test_paying import GOOD, enter_card
-from tests.mandates import change_mandate
-from tests.shop import open_shop
+from tests.support.buyers.budgets import Assistant, stocked, sync_consents
+from tests.support.shops.shop import open_shop
+from tests.support.spending.mandates import change_mandate
 
 
 @pytest.mark.parametrize("handler", ["stripe", "paypal"])

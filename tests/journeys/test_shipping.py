@@ -9,9 +9,9 @@ import pytest
 
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import ADDRESS, BUYERS, buy
-from tests.shop import Shop
-from tests.users import member_of
-from tests.vat_shop import buy_items
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import buy_items
 
 
 @pytest.mark.parametrize("width", [1280, 360])

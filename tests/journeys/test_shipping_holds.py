@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.order_requests import requested
 from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS
-from tests.users import member_of
+from tests.support.buyers.order_requests import requested
+from tests.support.shops.users import member_of
 
 
 @pytest.mark.parametrize("width", [1280, 360])

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
-from tests.shop import Shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of, staff_of
 
 
 class TestSigningIn:

@@ -4,14 +4,14 @@ import re
 
 import pytest
 
-from tests.cards import IssuedCard, issuing_of, new_card, run_outbox
-from tests.confirmations import new_intent
 from tests.journeys.browser import WIDTHS
-from tests.mandates import new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import ASYNC, priced
-from tests.payouts import connect, execute
-from tests.shop import new_key, open_shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.users import member_of, staff_of
+from tests.support.spending.cards import IssuedCard, issuing_of, new_card, run_outbox
+from tests.support.spending.confirmations import new_intent
+from tests.support.spending.mandates import new_mandate, purchase, read_mandate
+from tests.support.spending.payouts import connect, execute
 
 pytestmark = pytest.mark.parametrize("size", WIDTHS)
 

@@ -8,11 +8,11 @@ from urllib.parse import urlsplit
 
 from orders.merchants.credentials import save_credentials
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import database_url_of
 from tests.journeys.test_tutorial import BLOCKS, MARK, Block, as_pattern, substitute_exports
-from tests.processes import api_bases
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import member_of
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import api_bases
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.users import member_of
 
 PAGE = CHECKOUT / "docs/merchants/spending-tutorial.md"
 SECRET = "whsec_authorizations"

@@ -7,12 +7,12 @@ import pytest
 
 from orders.models import StoreOrder
 from orders.stores.sender import sync_due
-from tests.http_store import http_store  # noqa: F401
 from tests.journeys.browser import WIDTHS
 from tests.orders.ui.spending.pages import ASYNC
-from tests.shop import new_key, open_shop
-from tests.stores import items, open_cart
-from tests.users import member_of, staff_of
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import items, open_cart
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = pytest.mark.parametrize("size", WIDTHS)
 PRODUCTS = """SKU;Name;Price;Stock

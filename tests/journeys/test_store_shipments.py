@@ -2,8 +2,8 @@
 
 from orders.models import StoreOrder
 from orders.stores.sender import sync_due
-from tests.http_store import http_store  # noqa: F401
 from tests.orders.fulfilment.test_failed_refunds import fail_refund
+from tests.support.shops.http_store import http_store  # noqa: F401
 
 
 def test_the_manager_is_asked_to_check_the_parcel(acme, stripe, http_store, manager):  # noqa: F811

@@ -12,11 +12,11 @@ import pytest
 
 from orders.models import Store
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import database_url_of
 from tests.journeys.test_spending_walk_through import type_in
 from tests.journeys.test_tutorial import BLOCKS, Block, as_pattern, substitute_exports
-from tests.processes import api_bases
-from tests.stores import stop_calling
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import api_bases
+from tests.support.shops.stores import stop_calling
 
 
 @pytest.fixture

@@ -3,12 +3,12 @@
 import pytest
 from django.utils import timezone
 
-from tests.german_shop import buy, open_roastery
 from tests.journeys.browser import WIDTHS
 from tests.orders.printing.reading import buyer_path
 from tests.orders.reports.test_offline_tax import MUGS, pay_another_way
-from tests.users import member_of
-from tests.vat_shop import units
+from tests.support.shops.german_shop import buy, open_roastery
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import units
 
 
 @pytest.mark.parametrize("size", WIDTHS)

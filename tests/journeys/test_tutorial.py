@@ -18,8 +18,8 @@ import pytest
 from orders.merchants.credentials import save_credentials
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
-from tests.shop import Shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop
 
 TUTORIAL = CHECKOUT / "docs/start/tutorial.md"
 BLOCKS = re.compile(

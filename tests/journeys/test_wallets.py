@@ -1,9 +1,9 @@
 """A wallet's sheet opens on the buyer's tap, and waits for them."""
 
-from tests.buyer import ADDRESS, EMAIL
 from tests.journeys.test_paying import buyer as buyer
 from tests.journeys.test_paying import charges, new_shop
-from tests.stores import create_cart
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.shops.stores import create_cart
 
 
 def test_a_german_buyer_closes_the_sheet_and_then_approves_slowly(buyer):

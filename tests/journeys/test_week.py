@@ -9,9 +9,9 @@ from django.utils import timezone
 from tests.journeys.browser import DESKTOP, PHONE
 from tests.orders.printing.reading import pdf_text
 from tests.protocols.models import Model
-from tests.stores import stock_of
-from tests.users import member_of
-from tests.vat_shop import buy_items, units
+from tests.support.shops.stores import stock_of
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import buy_items, units
 
 
 def open_order(manager, number):

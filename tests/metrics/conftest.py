@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev import servers
-from tests.databases import own_database
 from tests.metrics.scrapes import TOKEN, Scrape, scrape
 from tests.orders.api.conftest import shared_shop
-from tests.processes import api_bases, running, web_process
+from tests.support.database.databases import own_database
+from tests.support.deployment.processes import api_bases, running, web_process
 
 __all__ = ["shared_shop"]
 

@@ -13,13 +13,13 @@ import yaml
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
-from tests.cards import new_card
-from tests.mandates import purchase
 from tests.metrics.conftest import Installation
 from tests.metrics.scrapes import TOKEN
-from tests.processes import free_port, running
-from tests.shop import new_key, open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.deployment.processes import free_port, running
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.spending.cards import new_card
+from tests.support.spending.mandates import purchase
 
 pytestmark = pytest.mark.system
 

@@ -12,11 +12,11 @@ import requests
 from django.conf import settings
 
 from orders.sandbox.client import SandboxControl
-from tests.mandates import new_mandate, purchase
 from tests.metrics.conftest import Installation
-from tests.shop import Shop, new_key, open_shop
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.support.database.threads import at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
+from tests.support.shops.shop import Shop, new_key, open_shop
+from tests.support.spending.mandates import new_mandate, purchase
 
 REQUESTS = "sarvex_http_request_duration_seconds_count"
 CALLS = "sarvex_provider_call_duration_seconds_count"

@@ -10,8 +10,8 @@ from orders.sandbox.client import SandboxControl
 from sarvex.metrics import installation
 from tests.metrics.scrapes import Scrape
 from tests.orders.anomalies.test_store_anomalies import ago, new_store, store_order
-from tests.shop import Shop
-from tests.spending_operations import unknown_operation
+from tests.support.shops.shop import Shop
+from tests.support.spending.spending_operations import unknown_operation
 
 
 @pytest.fixture

@@ -16,8 +16,8 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Span
 from orders.sandbox.client import SandboxControl
 from tests.metrics.conftest import Installation, installed
 from tests.orders.webhooks.receivers import receiver
-from tests.shop import Shop, new_key, open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key, open_shop
 
 REQUEST = "POST checkout/<checkout:checkout_id>/complete"
 DELIVERY = "deliver serving.checkout.order_intent"

@@ -31,14 +31,14 @@ from orders.stores.sender import sync_due
 from orders.webhooks.claims import make_due
 from orders.webhooks.publish import publish_events
 from sarvex.celery import app
-from tests.budgets import Assistant, stocked
-from tests.cards import new_card
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.models.webhooks import an_endpoint
 from tests.orders.stores.test_sync import buy, connect
-from tests.shop import new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
+from tests.support.spending.cards import new_card
 
 pytestmark = pytest.mark.slow
 

@@ -1,7 +1,7 @@
 import pytest
 
 from orders.base.places import is_reformatted, may_be_same_place
-from tests.buyer import ADDRESS
+from tests.support.buyers.buyer import ADDRESS
 
 HOME = ADDRESS | {"line2": "Apartment 2"}
 

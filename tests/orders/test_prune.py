@@ -16,8 +16,8 @@ from orders.models import Invitation, Operation, Order, ProductImport, StockHold
 from orders.sandbox.client import SandboxControl
 from tests.audit.rules import rolled_back
 from tests.orders.models.invitations import an_invitation
-from tests.shop import Shop, new_key
-from tests.stores import add_product, open_cart
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.stores import add_product, open_cart
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ from idempotency.answers import Claim
 from idempotency.delivery import deliver_due
 from idempotency.models import OutboxEvent
 from orders.models import Merchant, secrets
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from tests.shop import Reply, Shop, new_key
+from tests.support.shops.shop import Reply, Shop, new_key
 
 VERSION = "2026-04-17"
 SESSIONS = "/acp/checkout_sessions"
@@ -21,7 +21,8 @@ ADDRESS = {
 
 
 def create_body(**fields: Any) -> dict[str, Any]:
-    """Return a body that creates a session, by default of two mugs (`tests.stores.add_product`)."""
+    """Return a body that creates a session, by default of two mugs
+    (`tests.support.shops.stores.add_product`)."""
     items = [{"id": "MUG", "quantity": 2}]
     return {"currency": "usd", "capabilities": {}, "line_items": items, **fields}
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp, result_of
 from tests.protocols.ucp import Ucp, cart, payment
-from tests.shop import Reply, Shop, new_key
-from tests.stores import items, open_cart
+from tests.support.shops.shop import Reply, Shop, new_key
+from tests.support.shops.stores import items, open_cart
 
 PAID, PENDING, DECLINED = "paid", "pending", "declined"
 # The checkout was paid by another request.

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 
 from tests.protocols import acp, ucp
 from tests.protocols.mcp import result_of, tool_request
-from tests.shop import Reply, new_key
-from tests.stores import items, open_cart
+from tests.support.shops.shop import Reply, new_key
+from tests.support.shops.stores import items, open_cart
 
 NATIVE_CODES = {
     "invalid": "invalid_request",

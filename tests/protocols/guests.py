@@ -5,10 +5,10 @@ import json
 from django.test import Client
 from requests.structures import CaseInsensitiveDict
 
-from tests.buyer import Tab
 from tests.orders.platforms.commands import run
 from tests.protocols.mcp import Mcp, tool_request
-from tests.shop import Reply
+from tests.support.buyers.buyer import Tab
+from tests.support.shops.shop import Reply
 
 
 def open_to_guests(shop, *options):

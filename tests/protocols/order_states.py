@@ -3,8 +3,8 @@
 from django.utils import timezone
 
 from orders.models import Order
-from tests.stores import add_download
-from tests.vat_shop import buy_items, units
+from tests.support.shops.stores import add_download
+from tests.support.shops.vat_shop import buy_items, units
 
 ADDRESS = {
     "name": "Ada Byron",

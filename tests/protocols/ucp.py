@@ -17,10 +17,10 @@ from orders.api.ucp.capabilities import CAPABILITIES, LATEST, ORDER
 from orders.models import AgentSettings, DiscountCode, Platform, Product, ShippingOption, TaxRate
 from orders.platforms.profiles import enter_profile
 from tests.orders.platforms.commands import run
-from tests.shop import Reply, Shop, new_key
-from tests.signing import Signer
-from tests.stores import add_product
-from tests.timeouts import TEST_TIMEOUT
+from tests.protocols.signing import Signer
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, Shop, new_key
+from tests.support.shops.stores import add_product
 
 ADDRESS = {
     "first_name": "Ada",

@@ -7,7 +7,7 @@ from orders.models import Store
 from orders.stores.connect import set_store
 from tests.real_shop.sales import sell
 from tests.real_shop.staff import Staff, fill_simulator, variable
-from tests.stores import stop_calling
+from tests.support.shops.stores import stop_calling
 
 TEST_SHOP_URL = os.environ.get("TEST_SHOP_URL")
 collect_ignore = [] if TEST_SHOP_URL else ["in_browser"]

@@ -8,8 +8,8 @@ from django.db.models.functions import Now
 from orders.models import StoreOrder
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
 from tests.real_shop.staff import Staff
-from tests.shop import Shop, new_key
-from tests.stores import items, open_cart
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.stores import items, open_cart
 
 
 @dataclass

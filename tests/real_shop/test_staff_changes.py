@@ -9,8 +9,8 @@ from orders.core.purchase_status.states import UTC
 from orders.models import Mail, Order, RefundRequest
 from orders.purchases.buyer_status import order_status
 from orders.purchases.purchase_facts import facts_of_orders
-from tests.users import member_of
-from tests.vat_shop import units
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 

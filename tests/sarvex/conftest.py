@@ -13,10 +13,10 @@ import pytest
 from sarvex.config.variables import variables
 from sarvex.dev.procfile import PRODUCTION, commands_of
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import database_url_of
 from tests.orders.api.conftest import shared_shop
-from tests.processes import api_bases, free_port, running
-from tests.shop import Shop
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import api_bases, free_port, running
+from tests.support.shops.shop import Shop
 
 __all__ = ["shared_shop"]
 

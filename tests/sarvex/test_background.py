@@ -15,11 +15,11 @@ from django.db.models.functions import Now
 
 from orders.models import Operation
 from sarvex.dev import servers
-from tests.databases import database_url_of
 from tests.orders.webhooks.receivers import receiver
-from tests.processes import api_bases, started
-from tests.shop import new_key
-from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import api_bases, started
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
+from tests.support.shops.shop import new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

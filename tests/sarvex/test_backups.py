@@ -26,11 +26,11 @@ from sarvex.database import privileges
 from sarvex.management.backups import programs
 from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.rules import sql
-from tests.database_roles import documented_roles
-from tests.databases import database_url_of, own_database
-from tests.operators import new_operator
-from tests.processes import api_bases
-from tests.shop import new_key, open_shop
+from tests.support.database.database_roles import documented_roles
+from tests.support.database.databases import database_url_of, own_database
+from tests.support.deployment.operators import new_operator
+from tests.support.deployment.processes import api_bases
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

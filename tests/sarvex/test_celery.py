@@ -13,7 +13,7 @@ from django.db import transaction
 from orders.models import Merchant
 from sarvex import heartbeats
 from sarvex.celery import app
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

@@ -26,15 +26,15 @@ from sarvex.database import pool as pools
 from sarvex.database.deadlines import Deadline
 from sarvex.metrics import installation
 from tests.orders.api.problems import problem
-from tests.own_postgres import connected_to, own_postgres
-from tests.pgbouncer import pgbouncer
 from tests.protocols.acp import Acp
 from tests.protocols.buyers import PENDING, McpBuyer
 from tests.protocols.ucp import Ucp
-from tests.shop import BASKET, new_key
-from tests.threads import Threads, at_once
-from tests.timeouts import TEST_TIMEOUT, eventually
-from tests.users import member_of
+from tests.support.database.own_postgres import connected_to, own_postgres
+from tests.support.database.pgbouncer import pgbouncer
+from tests.support.database.threads import Threads, at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
+from tests.support.shops.shop import BASKET, new_key
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -22,9 +22,9 @@ from sarvex.celery import app
 from sarvex.database import privileges
 from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.rules import rolled_back, sql
-from tests.database_roles import as_app_role, as_owner_role, superuser_url
-from tests.restores import after_restore, close_all
-from tests.users import member_of
+from tests.support.database.database_roles import as_app_role, as_owner_role, superuser_url
+from tests.support.database.restores import after_restore, close_all
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

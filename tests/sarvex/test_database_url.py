@@ -9,7 +9,7 @@ from django.db.utils import ConnectionHandler
 
 from sarvex import checks
 from sarvex.config.database import database_settings
-from tests.databases import database_url_of
+from tests.support.database.databases import database_url_of
 
 
 def test_the_server_gets_the_users_parameters_and_our_other_defaults(database, monkeypatch):

@@ -15,8 +15,8 @@ from sarvex.cli import HELP
 from sarvex.dev.procfile import PRODUCTION, commands_of, development_commands
 from sarvex.dev.servers import CHECKOUT
 from sarvex.processes import WEB_SHUTDOWN_TIMEOUT
-from tests.database_roles import documented_sql
-from tests.deployment_files import (
+from tests.support.database.database_roles import documented_sql
+from tests.support.deployment.deployment_files import (
     COMPOSE,
     COMPOSE_TEXT,
     DOTENV,

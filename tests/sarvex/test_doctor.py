@@ -25,12 +25,12 @@ from django.utils import timezone
 from idempotency.models import OutboxEvent
 from orders.models import Merchant
 from sarvex import health
-from tests.database_roles import as_app_role
-from tests.databases import database_url_of
 from tests.dev.test_cli import sarvex
 from tests.orders.webhooks.receivers import certificate_for
-from tests.processes import free_port, running, web_process
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.database_roles import as_app_role
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import free_port, running, web_process
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

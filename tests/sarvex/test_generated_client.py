@@ -16,8 +16,8 @@ import requests
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
-from tests.shop import Shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

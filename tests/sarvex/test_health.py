@@ -18,9 +18,9 @@ from orders.models import CheckoutSession
 from orders.sandbox.client import SandboxControl
 from sarvex import health
 from tests.orders.api.problems import PAY, problem
-from tests.processes import LONG_DATABASE_WAITS, free_port, running, web_process
-from tests.shop import BASKET, Reply, Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.deployment.processes import LONG_DATABASE_WAITS, free_port, running, web_process
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import BASKET, Reply, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import psycopg
 import pytest
 
-from tests.operators import new_operator
+from tests.support.deployment.operators import new_operator
 
 pytestmark = pytest.mark.slow
 

@@ -14,9 +14,9 @@ import pytest
 from orders.models import Merchant
 from orders.models.secrets import encrypt
 from orders.sandbox.stripe.signatures import signature
-from tests.processes import web_process
 from tests.sarvex.wire import request, wire
-from tests.shop import BASKET, Shop, new_key, open_shop
+from tests.support.deployment.processes import web_process
+from tests.support.shops.shop import BASKET, Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -19,9 +19,9 @@ from sarvex import logging
 from sarvex.dev.servers import CHECKOUT
 from tests.audit.factories import days_ago
 from tests.audit.rules import rolled_back, sql
-from tests.databases import database_url_of
 from tests.idempotency.rows import a_saved_event
 from tests.sarvex.failing_process import EMAIL, NAME, PRIVATE, SECRET
+from tests.support.database.databases import database_url_of
 
 pytestmark = pytest.mark.slow
 

@@ -22,8 +22,13 @@ from django.db.models.signals import class_prepared
 
 import audit.migrations
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import copy_database, database_url_of, drop_database, own_database
-from tests.own_postgres import connected_to
+from tests.support.database.databases import (
+    copy_database,
+    database_url_of,
+    drop_database,
+    own_database,
+)
+from tests.support.database.own_postgres import connected_to
 from tests.upgrades.stored_data import new_database
 
 pytestmark = pytest.mark.slow

@@ -8,9 +8,9 @@ from django.db import connection
 
 from sarvex.dev.migration_locks import lock_problem
 from sarvex.management.migration_executor import own_executor
-from tests.databases import database_url_of
-from tests.threads import Threads
-from tests.timeouts import eventually
+from tests.support.database.databases import database_url_of
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import eventually
 
 ALTER_SHOPS = 'ALTER TABLE "shops" ADD COLUMN "flag" boolean;'
 WAITING = "SELECT FROM pg_locks WHERE NOT granted AND relation = 'sales'::regclass"

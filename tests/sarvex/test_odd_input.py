@@ -22,10 +22,10 @@ from orders.core.buyer_links import BuyerLink
 from orders.models import ProviderEvent
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_roles import M
-from tests.proof import times
-from tests.shop import Shop
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import CONFIRMED, SignedInUser, member_of, staff_of
+from tests.support.runner.proof import times
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import CONFIRMED, SignedInUser, member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

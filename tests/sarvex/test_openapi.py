@@ -20,13 +20,13 @@ from orders.core.shipping_holds import Code
 from orders.errors import PROBLEM_TYPE, REFUSALS
 from orders.models import ConfirmationIntent
 from orders.sandbox.client import SandboxControl
-from tests import proof
-from tests.described import validate
-from tests.mandates import new_mandate
 from tests.orders.api.rest.test_roles import OPEN_TO_ALL, all_routes
-from tests.shop import Shop
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.protocols.described import validate
+from tests.support.database.threads import at_once
+from tests.support.runner import proof
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop
+from tests.support.spending.mandates import new_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -15,12 +15,12 @@ from django.db import connection
 from orders.sandbox.client import SandboxControl
 from sarvex.checks import statements_end_in_time
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import database_url_of
-from tests.pgbouncer import pgbouncer
-from tests.processes import web_process
-from tests.shop import Shop, new_key
-from tests.threads import at_once
-from tests.users import member_of
+from tests.support.database.databases import database_url_of
+from tests.support.database.pgbouncer import pgbouncer
+from tests.support.database.threads import at_once
+from tests.support.deployment.processes import web_process
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.system
 

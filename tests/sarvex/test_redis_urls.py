@@ -21,10 +21,10 @@ from idempotency.redis_client import redis_client
 from sarvex.dev.servers import CHECKOUT
 from sarvex.dev.tether import tethered
 from sarvex.heartbeats import _NOTES
-from tests.databases import database_url_of
 from tests.orders.webhooks.receivers import certificate_for
-from tests.processes import end, free_port
-from tests.timeouts import eventually
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import end, free_port
+from tests.support.runner.timeouts import eventually
 
 pytestmark = pytest.mark.system
 

@@ -6,7 +6,7 @@ import pytest
 
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

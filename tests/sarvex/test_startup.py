@@ -11,11 +11,11 @@ import requests
 
 from sarvex.config import port as ports
 from sarvex.dev.ports import reserve
-from tests.databases import database_url_of
 from tests.dev.test_cli import sarvex
 from tests.dev.test_run import eventually
-from tests.processes import end, free_port, running
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import end, free_port, running
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

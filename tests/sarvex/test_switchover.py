@@ -20,8 +20,8 @@ from orders.sandbox.client import SandboxControl
 from sarvex.database.base import DatabaseWrapper
 from sarvex.metrics import installation
 from tests.orders.api.problems import problem
-from tests.shop import BASKET, Reply, Shop, new_key
-from tests.users import member_of
+from tests.support.shops.shop import BASKET, Reply, Shop, new_key
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,8 @@ from audit.verify import unsealed_lines
 from orders.models import BalanceTransaction, Order
 from sarvex.celery import app
 from tests.sarvex.test_beat import NOW, REGULAR, Beat
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

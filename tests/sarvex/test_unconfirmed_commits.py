@@ -15,10 +15,10 @@ from django.db import OperationalError, connection, transaction
 
 from idempotency import replay_cache
 from sarvex.dev import postgres
-from tests.own_postgres import connected_to, own_postgres
-from tests.shop import BASKET, new_key, open_shop
-from tests.threads import Threads
-from tests.timeouts import eventually
+from tests.support.database.own_postgres import connected_to, own_postgres
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import eventually
+from tests.support.shops.shop import BASKET, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ import requests
 
 from orders.sandbox.client import SandboxControl
 from tests.sarvex.wire import BODY, JSON, bearer, request, wire
-from tests.shop import Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

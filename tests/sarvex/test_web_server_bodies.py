@@ -8,8 +8,8 @@ from django.conf import settings
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import problem
 from tests.sarvex.wire import BODY, JSON, Closed, bearer, in_chunks, request, wire
-from tests.shop import BASKET, Reply, Shop, new_key, open_shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import BASKET, Reply, Shop, new_key, open_shop
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

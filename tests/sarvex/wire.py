@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 
 from requests.structures import CaseInsensitiveDict
 
-from tests.shop import BASKET, Reply, Shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import BASKET, Reply, Shop
 
 BODY = json.dumps(BASKET).encode()
 JSON = "application/json"

@@ -9,7 +9,7 @@ from decimal import Decimal
 
 from requests.structures import CaseInsensitiveDict
 
-from tests.shop import Reply
+from tests.support.shops.shop import Reply
 from tests.upgrades.agent_scenario import AgentScenario, StoreScenario
 from tests.upgrades.buyer_scenario import BuyerScenario
 from tests.upgrades.environment import environment_at

@@ -11,11 +11,11 @@ from urllib.parse import urlencode, urlsplit
 
 from requests.structures import CaseInsensitiveDict
 
-from tests.buyer import ADDRESS, EMAIL, Tab
 from tests.orders.api.oauth.flows import CALLBACK, METADATA, query_of
 from tests.protocols.mcp import result_of, tool_request
-from tests.shop import Reply
-from tests.stripe_fields import enter_card
+from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
+from tests.support.providers.stripe_fields import enter_card
+from tests.support.shops.shop import Reply
 from tests.upgrades.scenario import Scenario
 
 ISSUER = "http://localhost"

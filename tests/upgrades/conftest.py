@@ -9,7 +9,7 @@ from django.conf import settings
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.webhooks.receivers import receiver
-from tests.proof import IS_FULL
+from tests.support.runner.proof import IS_FULL
 from tests.upgrades import archives
 from tests.upgrades.environment import Environment
 from tests.upgrades.installation import Installation

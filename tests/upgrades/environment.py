@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.webhooks.receivers import Receiver, receiver
-from tests.processes import free_port, running
+from tests.support.deployment.processes import free_port, running
 
 SANDBOX = """
 import asyncio, pathlib, time, time_machine

@@ -5,10 +5,10 @@ from __future__ import annotations
 import csv
 import re
 
+from tests.support.shops.vat_shop import units
 from tests.upgrades.agent_scenario import PAYMENT
 from tests.upgrades.buyer_scenario import Browser
 from tests.upgrades.scenario import DETAILS, Scenario
-from tests.vat_shop import units
 
 BEANS, MUG, POSTAGE = 1070, 1190, 500  # with 7 %, 19 % and no tax
 CART = {

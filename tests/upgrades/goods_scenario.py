@@ -5,8 +5,8 @@ from __future__ import annotations
 import csv
 from decimal import Decimal
 
+from tests.support.shops.vat_shop import units
 from tests.upgrades.scenario import DETAILS, Scenario
-from tests.vat_shop import units
 
 BEANS, MUG = 1650, 990  # with 10 % tax
 BASKET = {

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from requests.structures import CaseInsensitiveDict
 
-from tests.processes import api_bases
-from tests.shop import Reply
+from tests.support.deployment.processes import api_bases
+from tests.support.shops.shop import Reply
 from tests.upgrades.stored_data import set_clock
 
 DRIVER = Path(__file__).with_name("driver.py")

@@ -8,7 +8,8 @@ import secrets
 import redis
 from django.conf import settings
 
-from tests.shop import Reply
+from tests.support.shops.shop import Reply
+from tests.support.shops.users import filled_in
 from tests.upgrades.agent_scenario import AgentScenario, StoreScenario
 from tests.upgrades.buyer_scenario import BuyerScenario
 from tests.upgrades.eu_scenario import EuScenario
@@ -17,7 +18,6 @@ from tests.upgrades.python_names import public_names
 from tests.upgrades.releases import RELEASES
 from tests.upgrades.scenario import PASSWORD, Scenario
 from tests.upgrades.stored_data import alter_first_audit_entry, new_database
-from tests.users import filled_in
 
 # Each user is named after its role or group.
 MEMBER, STAFF = "manager", "finance"

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.proof import IS_FULL
+from tests.support.runner.proof import IS_FULL
 
 ROOT = Path(__file__).resolve().parents[2]
 

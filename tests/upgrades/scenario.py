@@ -11,7 +11,7 @@ from datetime import datetime
 from zoneinfo import ZoneInfo
 
 from orders.sandbox.webhooks import signature
-from tests.shop import BASKET, Reply
+from tests.support.shops.shop import BASKET, Reply
 
 # The merchant's date must not change between a recording and its tests. Tokyo's does at 15:00 UTC.
 TIME_ZONE = "Asia/Dubai" if 12 <= time.gmtime().tm_hour < 15 else "Asia/Tokyo"

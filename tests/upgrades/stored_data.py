@@ -14,7 +14,7 @@ import psycopg
 from psycopg.sql import SQL, Identifier
 
 from sarvex.management.backups.programs import find_programs
-from tests.databases import database_url_of, drop_database
+from tests.support.database.databases import database_url_of, drop_database
 
 NEW_LABELS = dict(import_module("orders.migrations.0180_permission_labels").LABELS.values())
 

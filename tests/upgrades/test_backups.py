@@ -4,8 +4,8 @@ import pytest
 from django.conf import settings
 
 from sarvex.database import privileges
-from tests.operators import new_operator
-from tests.processes import api_bases
+from tests.support.deployment.operators import new_operator
+from tests.support.deployment.processes import api_bases
 from tests.upgrades.agent_scenario import AgentScenario
 from tests.upgrades.buyer_scenario import BuyerScenario
 from tests.upgrades.releases import only_releases

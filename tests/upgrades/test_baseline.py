@@ -8,7 +8,7 @@ import pytest
 from django.db.migrations.loader import MigrationLoader
 from django.db.migrations.writer import MigrationWriter
 
-from tests.database_roles import documented_roles
+from tests.support.database.database_roles import documented_roles
 from tests.upgrades.stored_data import connect, new_database, read_schema, read_tables
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]

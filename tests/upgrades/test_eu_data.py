@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from tests.buyer import ADDRESS
+from tests.support.buyers.buyer import ADDRESS
+from tests.support.shops.users import filled_in
+from tests.support.shops.vat_shop import units
 from tests.upgrades.buyer_scenario import buyer_accounts
 from tests.upgrades.differences import changed_fields
 from tests.upgrades.eu_scenario import BEANS, MUG, POSTAGE
 from tests.upgrades.releases import only_releases
-from tests.users import filled_in
-from tests.vat_shop import units
 
 pytestmark = [only_releases(lambda release: release.has_eu_features), pytest.mark.timeout(600)]
 

@@ -6,10 +6,10 @@ from decimal import Decimal
 
 import pytest
 
+from tests.support.shops.vat_shop import units
 from tests.upgrades.differences import changed_fields
 from tests.upgrades.goods_scenario import BEANS, MUG
 from tests.upgrades.releases import only_releases
-from tests.vat_shop import units
 
 pytestmark = pytest.mark.timeout(600)
 

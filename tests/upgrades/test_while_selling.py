@@ -15,10 +15,10 @@ import redis
 import requests
 from django.conf import settings
 
-from tests.databases import database_url_of
-from tests.processes import free_port, started, wait_until_up
-from tests.shop import BASKET
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import free_port, started, wait_until_up
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import BASKET
 from tests.upgrades.agent_scenario import PAYMENT
 from tests.upgrades.releases import ROOT, only_releases
 from tests.upgrades.scenario import Scenario

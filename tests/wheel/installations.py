@@ -14,7 +14,7 @@ from pathlib import Path
 from sarvex.dev.account import server_account
 from sarvex.dev.servers import CHECKOUT
 from tests.network.plugin import installer_environment
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.wheel.dependencies import copy_dependencies
 
 # None of the tests' settings, and no virtual environment on PATH.

@@ -19,8 +19,8 @@ from pathlib import Path
 import requests
 
 from sarvex.dev.account import server_account
-from tests.processes import free_port, started
-from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.support.deployment.processes import free_port, started
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
 from tests.wheel.installations import run
 
 HOST = "localhost"  # no public CA certifies this name, so Caddy would not ask one

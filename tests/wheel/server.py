@@ -20,8 +20,8 @@ import psycopg
 from sarvex.dev.account import server_account
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.webhooks.receivers import certificate_for
-from tests.processes import free_port, started, wait_until_up
-from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.support.deployment.processes import free_port, started, wait_until_up
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
 from tests.wheel.installations import BARE_ENVIRONMENT, make_user_folder, run
 from tests.wheel.proxies import HOST, running_proxy
 

@@ -17,15 +17,15 @@ from orders.base.spreadsheet import MAX_FILE_SIZE
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.burst import PAYMENT, SESSION
 from sarvex.home import read_env
-from tests.buyer import ADDRESS, Tab
-from tests.deployment_files import health_check
 from tests.dev.conftest import short_folder
 from tests.orders.api.oauth.flows import CALLBACK, METADATA, query_of
 from tests.orders.mails.servers import mail_server, text_of
 from tests.protocols.mcp import tool_request
-from tests.shop import Reply, new_key
-from tests.stripe_fields import enter_card
-from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.support.buyers.buyer import ADDRESS, Tab
+from tests.support.deployment.deployment_files import health_check
+from tests.support.providers.stripe_fields import enter_card
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
+from tests.support.shops.shop import Reply, new_key
 from tests.wheel.installations import run
 from tests.wheel.proxies import FILES, program
 from tests.wheel.server import Server, commands_under

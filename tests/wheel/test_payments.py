@@ -10,9 +10,9 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from sarvex.home import read_env
-from tests.shop import Shop, new_key
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 
 class Purchase:

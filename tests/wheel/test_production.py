@@ -10,10 +10,10 @@ import subprocess
 import pytest
 
 from sarvex.dev.account import server_account
-from tests.database_roles import documented_roles
-from tests.deployment_files import environment_of
 from tests.dev.conftest import short_folder
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.database_roles import documented_roles
+from tests.support.deployment.deployment_files import environment_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.wheel.installations import BARE_ENVIRONMENT, make_user_folder, run
 
 

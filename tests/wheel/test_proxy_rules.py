@@ -17,8 +17,8 @@ from orders.ui.purchases.shipment_forms import MAX_REQUEST_SIZE
 from sarvex.middleware import SHIPMENT_PATHS
 from tests.dev.conftest import short_folder
 from tests.orders.webhooks.receivers import certificate_for
-from tests.processes import free_port
-from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.support.deployment.processes import free_port
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
 from tests.wheel.proxies import FILES, HOST, running_proxy
 
 HANG_UP = {"Hang-Up": "1"}

@@ -5,8 +5,8 @@ from urllib.parse import urlencode
 
 from django.test import Client
 
-from tests.buyer import Tab
-from tests.buyer_accounts import sign_in
+from tests.support.buyers.buyer import Tab
+from tests.support.buyers.buyer_accounts import sign_in
 
 
 class Page(Tab):

@@ -6,7 +6,7 @@ import pytest
 import time_machine
 from django.db import connection
 
-from tests.databases import settable_clock
+from tests.support.database.databases import settable_clock
 
 # A column's default keeps the function that it was created with.
 REBIND_DEFAULTS = """

@@ -14,14 +14,14 @@ from orders.buyers.saved_methods import sync_due
 from orders.tasks import reconcile_operations
 from tests.adversarial.errands.browser import Page
 from tests.adversarial.errands.oracle import ADDRESSES, PRICES, Agreement, Oracle, Purchase
-from tests.budgets import SAVED
-from tests.buyer import EMAIL, add_public_keys
-from tests.buyer_accounts import a_buyer
 from tests.orders.api.oauth.flows import Flow, let_caches_expire
 from tests.protocols.guests import Chat, open_to_guests
 from tests.protocols.mcp import result_of
-from tests.shop import new_key, open_shop
-from tests.stores import add_product
+from tests.support.buyers.budgets import SAVED
+from tests.support.buyers.buyer import EMAIL, add_public_keys
+from tests.support.buyers.buyer_accounts import a_buyer
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product
 
 PURCHASES = [
     Purchase(("COFFEE",), "home"),

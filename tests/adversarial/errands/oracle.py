@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
-from tests.buyer import ADDRESS
+from tests.support.buyers.buyer import ADDRESS
 
 PRICES = {"COFFEE": 2000, "FILTERS": 700}
 ADDRESSES = {"home": ADDRESS, "mother": ADDRESS | {"name": "Anne Buyer", "line1": "2 Side Street"}}

@@ -20,10 +20,10 @@ from tests.adversarial.goods.model import (
     Order,
 )
 from tests.adversarial.goods.sale import ADDRESS, Sale
-from tests.german_shop import add, add_rate
-from tests.shop import new_key, open_shop
-from tests.stores import create_cart, items
-from tests.users import member_of
+from tests.support.shops.german_shop import add, add_rate
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import create_cart, items
+from tests.support.shops.users import member_of
 
 ACTIONS = [
     function

@@ -13,7 +13,7 @@ from tests.adversarial.goods.model import (
     counts,
     price_of,
 )
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 SKUS = list(PRICES)
 ADDRESS = {

@@ -24,7 +24,7 @@ from orders.models import (
     Reservation,
 )
 from tests.crashes.cells import Cell
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 
 class Diagnostics:

@@ -19,9 +19,9 @@ import psycopg
 from sarvex.dev import servers
 from sarvex.dev.refusals import Refused
 from sarvex.dev.servers import CHECKOUT
-from tests import databases
 from tests.crashes.cells import Cell
-from tests.processes import api_bases, sandbox_process
+from tests.support.database import databases
+from tests.support.deployment.processes import api_bases, sandbox_process
 
 MAX_STACKS = 15  # Valkey's databases, less the one used for migrating
 STOP_TIMEOUT = 20.0  # seconds to wait for a stack to stop

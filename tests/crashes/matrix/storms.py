@@ -22,7 +22,7 @@ from sarvex.dev.console import say  # noqa: E402
 from sarvex.dev.tether import follow_parent  # noqa: E402
 from tests.crashes import storm  # noqa: E402
 from tests.crashes.matrix.record import Record, code_under_test  # noqa: E402
-from tests.processes import sandbox_process  # noqa: E402
+from tests.support.deployment.processes import sandbox_process  # noqa: E402
 
 STRIKE = "web and worker processes, PostgreSQL, Valkey"
 

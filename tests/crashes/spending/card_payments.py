@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from orders.models import CardAuthorization
-from tests.cards import new_card
 from tests.crashes.point_names import NEVER_ACCEPTED
 from tests.crashes.spending.recovery import age
 from tests.crashes.spending.scenario import AMOUNT, Scenario
+from tests.support.spending.cards import new_card
 
 
 class CardPayment(Scenario):

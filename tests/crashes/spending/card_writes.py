@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from orders.models import Card
-from tests.cards import issuing_of, new_card, post_card, run_outbox
 from tests.crashes.spending.scenario import AMOUNT, Scenario
 from tests.crashes.steps import wait_until_dead
-from tests.mandates import change_mandate, new_mandate
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
+from tests.support.spending.cards import issuing_of, new_card, post_card, run_outbox
+from tests.support.spending.mandates import change_mandate, new_mandate
 
 # A card's status in Sarvex and at Stripe.
 ACTIVE, FROZEN, CLOSED = ("active", "active"), ("frozen", "inactive"), ("closed", "canceled")

@@ -6,7 +6,7 @@ from idempotency.models import IdempotencyRecord
 from orders.base.verbs import VERBS
 from orders.models import Operation, Reservation
 from tests.crashes.spending.scenario import AMOUNT
-from tests.mandates import spent_and_held
+from tests.support.spending.mandates import spent_and_held
 
 # The status of a subject while its operation is queued or being sent.
 PENDING = {

@@ -10,8 +10,8 @@ from tests.crashes.spending.checks import check_consistent
 from tests.crashes.spending.recovery import age, run_worker_until_idle
 from tests.crashes.steps import wait_for
 from tests.crashes.unproven import staff_at
-from tests.shop import new_key
-from tests.staff_actions import mark_failed
+from tests.support.shops.shop import new_key
+from tests.support.shops.staff_actions import mark_failed
 
 IN_FLIGHT = ("submitting", "indeterminate")
 REASON = "Checked in the provider's dashboard"

@@ -11,7 +11,7 @@ from django.db.models.functions import Now
 
 from tests.crashes.point_names import DEFERRED, WAITING
 from tests.crashes.steps import crash_during_lock_wait, wait_for, wait_until_dead
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 GATES = {"provider working": "before", "provider acted": "after"}
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from orders.models import Beneficiary, Order, Payout
 from tests.crashes.spending.scenario import AMOUNT, Scenario
-from tests.mandates import new_mandate
-from tests.payouts import connect, new_payee, post_beneficiary
+from tests.support.spending.mandates import new_mandate
+from tests.support.spending.payouts import connect, new_payee, post_beneficiary
 
 
 class Purchase(Scenario):

@@ -11,7 +11,7 @@ from idempotency.models import OutboxEvent
 from orders.models import Card, CardAuthorization, Operation, ProviderEvent
 from orders.webhooks.publish import publish_events
 from tests.crashes.steps import let_time_pass
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 SETTLED = (Card.Status.ACTIVE, Card.Status.FROZEN, Card.Status.CLOSED, Card.Status.FAILED)
 

@@ -9,7 +9,7 @@ import requests
 
 from orders.models import Mandate, Operation
 from tests.crashes.point_names import NEVER_ACCEPTED, NEVER_SENT
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 # Each mandate allows exactly this in total, so a hold that is left behind blocks the retry.
 AMOUNT = 3500

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from orders.models import Merchant, RefundRequest
-from tests.shop import Shop, new_key
-from tests.users import SignedInUser, staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import SignedInUser, staff_of
 
 REFUNDS = "/v1/refunds"
 

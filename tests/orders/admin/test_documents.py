@@ -12,8 +12,8 @@ from orders.admin.documents import DOCS
 from orders.admin.moved_pages import MOVED
 from sarvex.dev.doclint.checks import anchors
 from tests.idempotency.rows import a_saved_event
-from tests.shop import Shop
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser
 
 RUNBOOK = "/admin/docs/runbook.md"
 LINK = re.compile(r'href="([^"]+)"')

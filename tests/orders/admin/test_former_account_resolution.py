@@ -7,8 +7,8 @@ import pytest
 from idempotency.models import OutboxEvent
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_manual_resolution import EVIDENCE, resolve_path
-from tests.shop import Shop
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser
 
 
 class TestPendingRefundInAFormerAccount:

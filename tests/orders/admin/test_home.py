@@ -9,8 +9,8 @@ from django.utils import timezone
 
 from orders.models import ApiKey, Operation, ProviderComparison
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop, new_key
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import SignedInUser
 
 COUNT = re.compile(r"A charge without an order: <strong[^>]*>([^<]*)</strong>")
 NEXT = re.compile(r'href="\?([^"]+)">Next page')

@@ -10,8 +10,8 @@ import pytest
 from audit.models import MutationAttempt
 from orders.admin.lists import PER_PAGE
 from tests.orders.admin.conftest import order_of
-from tests.shop import Shop
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser
 
 AUDIT_LOG = "/admin/audit/mutationattempt/"
 KEYS = "/admin/orders/apikey/"

@@ -11,8 +11,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import make_intent
 from tests.orders.api.late_money import deliver
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.shop import Shop, new_key
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import SignedInUser
 
 EVIDENCE = "The dashboard shows it"
 

@@ -7,8 +7,8 @@ from typing import Any
 from audit.models import MutationAttempt
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import REFUNDS, order_of
-from tests.shop import Shop
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser
 
 
 class TestAnOperation:

@@ -8,8 +8,8 @@ from idempotency import request_log
 from orders.models import RefundRequest
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import decision_path, order_of, refund_request_by
-from tests.shop import Shop
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser
 
 ENTRY = re.compile(
     r'<li>\s*<p class="strong">([^<]*)</p>.*?<p class="small muted"><time.*?</time>'

@@ -7,8 +7,8 @@ from django.test import Client
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page
-from tests.shop import Shop, open_shop
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop, open_shop
+from tests.support.shops.users import SignedInUser
 
 
 class TestOrderAction:

@@ -7,8 +7,8 @@ from django_otp.oath import totp
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from audit.models import MutationAttempt
-from tests.shop import Shop
-from tests.users import SignedInUser, member_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, member_of
 
 NEW_PASSWORD = "an-uncommonly-long-one-7"
 

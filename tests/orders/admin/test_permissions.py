@@ -17,17 +17,17 @@ from orders.admin.office import back_office
 from orders.models import ApiKey, Member, Merchant, RefundRequest, StoreOrder
 from orders.sandbox.client import SandboxControl
 from orders.ui.spending.urls import SPENDING
-from tests.cards import new_card
-from tests.mandates import read_mandate
-from tests.order_requests import requested
 from tests.orders.admin.conftest import order_of
 from tests.orders.models.findings import a_finding
 from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.models.refund_requests import a_refund_request
 from tests.orders.models.webhooks import a_delivery
 from tests.orders.pages.store.rows import connect_store, forget_stores
-from tests.shop import Shop, new_key
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.buyers.order_requests import requested
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import SignedInUser, member_of, staff_of
+from tests.support.spending.cards import new_card
+from tests.support.spending.mandates import read_mandate
 
 GROUPS = ("support", "finance", "auditor")
 # The groups that are allowed each action, by route name.

@@ -11,8 +11,8 @@ from django.views.debug import ExceptionReporter
 
 from orders.handlers.registry import configured_handlers
 from tests.orders.merchants.test_set_provider import row, shop_without_provider
-from tests.shop import new_key
-from tests.users import PASSWORD, SignedInUser, member_of, staff_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import PASSWORD, SignedInUser, member_of, staff_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 

@@ -11,10 +11,10 @@ from orders.refunds.refund_by_person import left_within_limit
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page, refund_request_by, set_support_limit
 from tests.orders.api.late_money import fail_as_not_sent
-from tests.shop import Shop
-from tests.threads import Threads, at_once
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import SignedInUser, staff_of
+from tests.support.database.threads import Threads, at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, staff_of
 
 
 class TestARefundWithinTheLimit:

@@ -16,9 +16,9 @@ from tests.orders.admin.conftest import (
     refund_request_by,
     set_support_limit,
 )
-from tests.shop import Shop
-from tests.threads import at_once
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 
 def refund_audit_entries(shop: Shop) -> list[tuple[str, str, str]]:

@@ -11,9 +11,9 @@ from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import backdate_responses
 from tests.orders.admin.conftest import REFUNDS, order_of, page
 from tests.orders.reconciliation.test_provider_facts import capture_more
-from tests.shop import Shop, open_shop
-from tests.threads import at_once
-from tests.users import SignedInUser, staff_of
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import Shop, open_shop
+from tests.support.shops.users import SignedInUser, staff_of
 
 
 class TestARefund:

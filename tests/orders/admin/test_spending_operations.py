@@ -8,13 +8,13 @@ import pytest
 
 from orders.models import Operation
 from orders.purchases.request_status import what_happened
-from tests.cards import new_card
-from tests.mandates import change_mandate
-from tests.payouts import connect, new_payee
-from tests.shop import open_shop
-from tests.spending_operations import TYPES, fail_look_ups, unknown_operation
-from tests.staff_actions import mark_failed
-from tests.users import filled_in
+from tests.support.shops.shop import open_shop
+from tests.support.shops.staff_actions import mark_failed
+from tests.support.shops.users import filled_in
+from tests.support.spending.cards import new_card
+from tests.support.spending.mandates import change_mandate
+from tests.support.spending.payouts import connect, new_payee
+from tests.support.spending.spending_operations import TYPES, fail_look_ups, unknown_operation
 
 ASYNC = {"Prefer": "respond-async"}
 

@@ -13,8 +13,8 @@ from orders.reports.exports import csv_lines, order_rows
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page
 from tests.orders.api.late_money import fail_as_not_sent, make_late_charge
-from tests.shop import Shop, new_key
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import SignedInUser
 
 
 class TestLateTransaction:

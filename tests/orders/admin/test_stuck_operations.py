@@ -14,9 +14,9 @@ from tests.orders.ui.states import (
     is_listed,
     purchase,
 )
-from tests.shop import new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
 
 
 @pytest.fixture

@@ -12,8 +12,8 @@ from orders.models import Merchant, WebhookDelivery, WebhookEndpoint
 from tests.orders.models.webhooks import an_endpoint
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
-from tests.shop import Shop
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser
 
 pytestmark = pytest.mark.usefixtures("alone")
 LIST = "/admin/orders/webhookdelivery/"

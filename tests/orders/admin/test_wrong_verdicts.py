@@ -19,8 +19,8 @@ from tests.orders.admin.test_manual_resolution import (
 )
 from tests.orders.api.late_money import deliver
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.shop import Shop, new_key
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import SignedInUser
 
 
 def anomaly_after_sync(shop: Shop, operation: dict[str, Any]) -> dict[str, Any]:

@@ -7,8 +7,8 @@ import pytest
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding
 from tests.orders.ui.spending.pages import BASE
-from tests.payouts import connect, new_payee
-from tests.users import member_of
+from tests.support.shops.users import member_of
+from tests.support.spending.payouts import connect, new_payee
 
 pytestmark = pytest.mark.slow
 

@@ -21,10 +21,10 @@ from orders.reconciliation.compare_day import compare_day, run_of
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_anomalies import BUYER, a_failed_charge, bought, list_anomalies
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.shop import Shop
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import SignedInUser, staff_of
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -9,16 +9,16 @@ from orders.clock import database_now
 from orders.handlers.base import Outcome, Result
 from orders.models import Finding, MandateDay
 from orders.payments.settle import settle
-from tests.cards import new_card, run_outbox, run_periodic_sync
-from tests.mandates import new_mandate, purchase, set_limits
 from tests.orders.api.late_money import deliver
 from tests.orders.mandates.test_reservations import late_charge
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.payouts import new_payee
-from tests.shop import open_shop
-from tests.spending_operations import fail_look_ups, unknown_operation
-from tests.staff_actions import mark_failed
-from tests.users import staff_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.staff_actions import mark_failed
+from tests.support.shops.users import staff_of
+from tests.support.spending.cards import new_card, run_outbox, run_periodic_sync
+from tests.support.spending.mandates import new_mandate, purchase, set_limits
+from tests.support.spending.payouts import new_payee
+from tests.support.spending.spending_operations import fail_look_ups, unknown_operation
 
 pytestmark = pytest.mark.slow
 

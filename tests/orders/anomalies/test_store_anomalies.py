@@ -12,7 +12,7 @@ from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding, Merchant, Order, Product, Store, StoreOrder
 from orders.purchases.verdicts import checkout_verdict
 from tests.orders.payments.test_merchant_orders import anomalies
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -14,9 +14,9 @@ from orders.anomalies import watch_anomalies as watching
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.tasks import write_down_anomalies
 from tests.orders.payments.test_merchant_orders import anomalies, paid
-from tests.shop import open_shop
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.usefixtures("alone")
 

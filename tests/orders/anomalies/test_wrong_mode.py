@@ -9,10 +9,10 @@ from idempotency.delivery import deliver_due, redeliver
 from idempotency.models import OutboxEvent
 from orders.anomalies.anomalies import anomalies
 from orders.models import Mail, Order
-from tests.modes import go_live
 from tests.orders.mails.test_merchant_notices import manager_of
-from tests.restores import lose_purchase
-from tests.shop import new_key, open_shop
+from tests.support.database.restores import lose_purchase
+from tests.support.providers.modes import go_live
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

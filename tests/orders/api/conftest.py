@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.shop import Shop, open_shop
+from tests.support.shops.shop import Shop, open_shop
 
 
 @pytest.fixture(scope="module")

@@ -7,8 +7,8 @@ from typing import Any
 import requests
 
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 
 def make_intent(

@@ -12,9 +12,9 @@ from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.recovery import guard_intention
 from tests.orders.payments.outcomes.test_unresolved_payments import held
-from tests.shop import Reply, Shop, new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, Shop, new_key
 
 
 def fail_as_not_sent(shop: Shop, key: str) -> None:

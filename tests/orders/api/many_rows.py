@@ -10,7 +10,7 @@ from orders.models.checkouts import new_checkout_id
 from orders.models.operations import new_operation_id
 from tests.audit.factories import an_audit_entry
 from tests.idempotency.rows import a_record
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 FIXED_TIME = datetime(2026, 1, 31, 12, tzinfo=UTC)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from orders.webhooks.publish import publish_events
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 
 def events_of(shop: Shop, topic: str = "") -> list[dict[str, Any]]:

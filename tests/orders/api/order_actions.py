@@ -6,7 +6,7 @@ from fnmatch import fnmatch
 from typing import Any
 
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 # Stripe's path for each operation type.
 PATHS = {

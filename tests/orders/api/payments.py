@@ -7,7 +7,7 @@ from typing import Any
 import stripe as sdk
 
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 
 def charges(stripe: SandboxControl, shop: Shop) -> int:

@@ -6,7 +6,7 @@ from typing import Any
 
 from orders.errors import PROBLEM_TYPE, REFUSALS
 from orders.sandbox.client import SandboxControl
-from tests.shop import Reply, Shop, new_key
+from tests.support.shops.shop import Reply, Shop, new_key
 
 PAY: dict[str, Any] = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 

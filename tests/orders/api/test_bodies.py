@@ -14,7 +14,7 @@ from django.test import Client
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, assert_no_effect, complete_raw, create, problem
-from tests.shop import BASKET, Shop, new_key
+from tests.support.shops.shop import BASKET, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

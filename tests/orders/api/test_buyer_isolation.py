@@ -14,12 +14,12 @@ from django.utils.regex_helper import normalize
 from orders.api.buyer.account import sessions
 from orders.api.mcp.server import SERVER
 from orders.models import Buyer, CheckoutSession, Connection, Consent, Mandate, Operation, Order
-from tests.budgets import SAVED, Assistant, stocked
-from tests.buyer import ADDRESS, EMAIL, Tab
 from tests.protocols.guests import Chat, open_to_guests
 from tests.protocols.mcp import result_of
-from tests.stores import items
-from tests.vat_shop import units
+from tests.support.buyers.budgets import SAVED, Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
+from tests.support.shops.stores import items
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 

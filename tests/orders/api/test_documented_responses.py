@@ -1,6 +1,7 @@
 """Exercise every documented success response of every route.
 
-`tests.shop` validates each response against the OpenAPI document. This file ensures full coverage.
+`tests.support.shops.shop` validates each response against the OpenAPI document. This
+file ensures full coverage.
 """
 
 from __future__ import annotations
@@ -11,17 +12,17 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from orders.webhooks.publish import publish_events
-from tests import described
-from tests.cards import issuing_of, new_card, post_card
-from tests.confirmations import post_intent
-from tests.mandates import change_mandate, set_limits
-from tests.order_requests import current, decide, requested, send_request
 from tests.orders.api.rest.test_catalogue import exercise_catalogue
 from tests.orders.payments.outcomes.test_hand_offs import CANCEL, HandOff
 from tests.orders.payouts.test_beneficiaries import post_link
-from tests.payouts import new_payee, post_beneficiary
-from tests.shop import Shop, new_key, open_shop
-from tests.stores import add_product, change_cart, open_cart
+from tests.protocols import described
+from tests.support.buyers.order_requests import current, decide, requested, send_request
+from tests.support.shops.shop import Shop, new_key, open_shop
+from tests.support.shops.stores import add_product, change_cart, open_cart
+from tests.support.spending.cards import issuing_of, new_card, post_card
+from tests.support.spending.confirmations import post_intent
+from tests.support.spending.mandates import change_mandate, set_limits
+from tests.support.spending.payouts import new_payee, post_beneficiary
 
 pytestmark = pytest.mark.slow
 

@@ -14,7 +14,7 @@ from orders.api.protocols.pay import PaymentRequest
 from orders.api.rest import orders
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, problem
-from tests.shop import BASKET, Shop, new_key
+from tests.support.shops.shop import BASKET, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,8 @@ from orders.api import rate_limits
 from orders.core.rate_counters import REFUSED
 from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp
+from tests.protocols.signing import Signer, p256
 from tests.protocols.ucp import Ucp, profile, stock_shop
-from tests.signing import Signer, p256
 
 pytestmark = pytest.mark.slow
 

@@ -15,7 +15,7 @@ from orders.api.signatures.errors import SignatureError, SignatureInvalid
 from orders.api.signatures.messages import Message, messages_of
 from orders.api.signatures.sign import signature_headers
 from orders.api.signatures.verify import jwk_resolver, verify, verify_request
-from tests.signing import Signer, p256
+from tests.protocols.signing import Signer, p256
 
 CREATED = 1618884473
 HELLO = b'{"hello": "world"}'

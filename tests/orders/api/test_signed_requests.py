@@ -22,9 +22,9 @@ from orders.api.signatures.errors import ComponentNotCovered
 from orders.merchants.merchants import revoke_api_key
 from orders.merchants.public_keys import allow_unsigned_requests, revoke_public_key
 from sarvex.dev.servers import CHECKOUT
-from tests.shop import new_key
-from tests.signing import Signer, p256, row_of
-from tests.timeouts import TEST_TIMEOUT
+from tests.protocols.signing import Signer, p256, row_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

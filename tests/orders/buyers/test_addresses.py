@@ -12,15 +12,15 @@ from orders.core.address_books import approve_paid_address
 from orders.erasure.erase_buyer import erase_buyer
 from orders.erasure.selection import Selection
 from orders.models import AddressBook, CheckoutSession, Order, Product, ShippingOption
-from tests.budgets import PAY_ON_PAGE, Assistant, _come_back, pay_at_stripe, stocked
-from tests.buyer import ADDRESS, EMAIL, Tab
-from tests.buyer_accounts import a_buyer
 from tests.orders.api.buyer.account.test_overview import account_of, double_click
 from tests.protocols.guests import Chat, open_to_guests
 from tests.protocols.models import code_of
-from tests.shop import new_key, open_shop
-from tests.stores import change_cart, items, open_cart
-from tests.threads import at_once
+from tests.support.buyers.budgets import PAY_ON_PAGE, Assistant, _come_back, pay_at_stripe, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
+from tests.support.buyers.buyer_accounts import a_buyer
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import change_cart, items, open_cart
 
 pytestmark = pytest.mark.slow
 

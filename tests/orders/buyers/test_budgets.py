@@ -15,11 +15,14 @@ from orders.errors import Invalid, NotFound
 from orders.handlers.vaults import SavedMethod
 from orders.models import Consent, Mandate, Operation
 from orders.payments.look_up import look_up
-from tests.budgets import PAY_ON_PAGE, SAVED, Assistant, stocked, sync_consents
-from tests.buyer import ADDRESS, EMAIL, Tab
-from tests.buyer_accounts import a_buyer, a_connection
-from tests.cards import post_card
-from tests.mandates import (
+from tests.support.buyers.budgets import PAY_ON_PAGE, SAVED, Assistant, stocked, sync_consents
+from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
+from tests.support.buyers.buyer_accounts import a_buyer, a_connection
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product, items
+from tests.support.spending.cards import post_card
+from tests.support.spending.mandates import (
     change_mandate,
     new_mandate,
     purchase,
@@ -27,9 +30,6 @@ from tests.mandates import (
     set_limits,
     spent_and_held,
 )
-from tests.shop import new_key, open_shop
-from tests.stores import add_product, items
-from tests.threads import at_once
 
 pytestmark = pytest.mark.slow
 

@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from tests.budgets import Assistant, stocked
 from tests.orders.buyers.test_succession import chosen, grant
-from tests.shop import open_shop
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

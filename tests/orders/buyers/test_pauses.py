@@ -16,9 +16,6 @@ from orders.handlers.vaults import SavedMethod
 from orders.models import Mail, Mandate, Merchant, Order
 from orders.payments.sync.provider_changes import sync_payment
 from orders.reconciliation.restored_mandates import review_mandates
-from tests.budgets import PAY_ON_PAGE, Assistant, stocked
-from tests.buyer import EMAIL
-from tests.mandates import change_mandate
 from tests.orders.buyers.test_budgets import code_of
 from tests.orders.buyers.test_succession import (
     account_page,
@@ -29,8 +26,11 @@ from tests.orders.buyers.test_succession import (
     unique_cart,
 )
 from tests.orders.mails.test_notices import add_email
-from tests.shop import open_shop
-from tests.users import member_of
+from tests.support.buyers.budgets import PAY_ON_PAGE, Assistant, stocked
+from tests.support.buyers.buyer import EMAIL
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of
+from tests.support.spending.mandates import change_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -9,10 +9,10 @@ from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Mandate, Merchant
 from orders.payments.outcomes.accounts import account_of
-from tests.budgets import PAY_ON_PAGE
 from tests.orders.buyers.test_pauses import PAID, assistant, budget, buy  # noqa: F401 (fixtures)
 from tests.orders.handlers.adyen.support import last_operation
-from tests.shop import new_key, open_shop
+from tests.support.buyers.budgets import PAY_ON_PAGE
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -13,13 +13,13 @@ from orders.buyers.connections import disconnect
 from orders.buyers.saved_methods import activate_pending
 from orders.core.mandate_usage import periods, read_usage
 from orders.models import Connection, Mandate
-from tests.budgets import Assistant, stocked, sync_consents
-from tests.buyer import ADDRESS
-from tests.mandates import change_mandate, read_mandate, set_limits
 from tests.orders.buyers.test_budgets import code_of, look_up_unknown
-from tests.shop import new_key
-from tests.stores import add_product, items
-from tests.threads import at_once
+from tests.support.buyers.budgets import Assistant, stocked, sync_consents
+from tests.support.buyers.buyer import ADDRESS
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, items
+from tests.support.spending.mandates import change_mandate, read_mandate, set_limits
 
 pytestmark = pytest.mark.slow
 

@@ -16,9 +16,9 @@ from orders.merchants.credentials import save_credentials
 from orders.models import Card, Merchant, Operation, ProviderCredential
 from orders.models.secrets import encrypt
 from orders.sandbox.stripe.signatures import signature
-from tests.cards import IssuedCard, new_card
-from tests.mandates import change_mandate, purchase
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.spending.cards import IssuedCard, new_card
+from tests.support.spending.mandates import change_mandate, purchase
 
 pytestmark = pytest.mark.slow
 

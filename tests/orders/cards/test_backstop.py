@@ -10,7 +10,7 @@ from orders.clock import database_now
 from orders.handlers.stripe.issuing import StripeIssuer
 from orders.models import Card, CardTransaction
 from orders.payments.effects import reservations
-from tests.cards import new_card, run_outbox, run_periodic_sync
+from tests.support.spending.cards import new_card, run_outbox, run_periodic_sync
 
 pytestmark = pytest.mark.slow
 

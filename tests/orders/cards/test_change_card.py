@@ -11,9 +11,9 @@ from orders.api import capacity
 from orders.cards import sync
 from orders.models import Card, Operation
 from orders.reconciliation.possible_verdicts import ProviderSaysOtherwise
-from tests.cards import new_card, resolve, run_outbox, run_periodic_sync
-from tests.mandates import change_mandate
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
+from tests.support.spending.cards import new_card, resolve, run_outbox, run_periodic_sync
+from tests.support.spending.mandates import change_mandate
 
 pytestmark = pytest.mark.slow
 

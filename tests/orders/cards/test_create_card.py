@@ -6,7 +6,9 @@ import pytest
 
 from orders.cards import create_card
 from orders.models import Card, Operation
-from tests.cards import (
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.spending.cards import (
     card_from,
     issuing_of,
     new_card,
@@ -15,10 +17,8 @@ from tests.cards import (
     run_outbox,
     run_periodic_sync,
 )
-from tests.confirmations import approved, require_confirmations
-from tests.mandates import change_mandate, new_mandate
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.spending.confirmations import approved, require_confirmations
+from tests.support.spending.mandates import change_mandate, new_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,8 @@ from django.db.models import F
 from orders.clock import database_now
 from orders.models import CardAuthorization, Reservation
 from orders.payments.effects import reservations
-from tests.cards import new_card, run_periodic_sync
 from tests.orders.cards.test_backstop import limits
+from tests.support.spending.cards import new_card, run_periodic_sync
 
 pytestmark = pytest.mark.slow
 

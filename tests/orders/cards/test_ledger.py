@@ -14,10 +14,10 @@ from orders.clock import database_now
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.stripe.issuing import StripeIssuer
 from orders.models import Card, CardAuthorization, Mandate, Merchant, Operation, Reservation
-from tests.cards import new_card, resolve, run_outbox, run_periodic_sync
-from tests.mandates import change_mandate
 from tests.orders.payouts.steps import staff_claim
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.spending.cards import new_card, resolve, run_outbox, run_periodic_sync
+from tests.support.spending.mandates import change_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ from functools import partial
 
 import pytest
 
-from tests.cards import new_card
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.spending.cards import new_card
 
 pytestmark = pytest.mark.slow
 

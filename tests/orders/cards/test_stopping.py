@@ -7,7 +7,7 @@ import pytest
 from orders.cards import system_writes
 from orders.clock import database_now
 from orders.models import Card
-from tests.cards import new_card, run_outbox, run_periodic_sync
+from tests.support.spending.cards import new_card, run_outbox, run_periodic_sync
 
 pytestmark = pytest.mark.usefixtures("stripe")
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.cards import new_card, run_periodic_sync
 from tests.orders.cards.test_backstop import UPDATE, limits, stripe_approves
+from tests.support.spending.cards import new_card, run_periodic_sync
 
 pytestmark = pytest.mark.slow
 

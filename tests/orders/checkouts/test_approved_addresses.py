@@ -7,7 +7,7 @@ from django.utils import timezone
 
 from orders.base.addresses import place_of
 from orders.models.address_books import AddressBook, address_id_of
-from tests.buyer import ADDRESS
+from tests.support.buyers.buyer import ADDRESS
 
 
 @pytest.mark.parametrize(

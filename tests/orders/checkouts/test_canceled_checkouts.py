@@ -7,9 +7,9 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver, fail_as_not_sent
 from tests.orders.payments.outcomes.test_unresolved_payments import held
-from tests.shop import Shop, new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ import pytest
 
 from idempotency.models import OutboxEvent
 from orders.checkouts.charge import Charge
-from tests.shop import BASKET, new_key
+from tests.support.shops.shop import BASKET, new_key
 
 pytestmark = pytest.mark.slow
 

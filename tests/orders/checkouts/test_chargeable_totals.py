@@ -7,11 +7,11 @@ from orders.checkouts import chargeable_totals
 from orders.checkouts.chargeable_totals import total_message
 from orders.models import DiscountCode, ShippingOption
 from orders.stores.quotes import Quote
-from tests.buyer import Tab, add_public_keys
 from tests.protocols.acp import Acp
 from tests.protocols.models import Model
 from tests.protocols.ucp import Ucp, cart
-from tests.stores import add_product, change_cart, create_cart, items, open_cart
+from tests.support.buyers.buyer import Tab, add_public_keys
+from tests.support.shops.stores import add_product, change_cart, create_cart, items, open_cart
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from orders.models import CheckoutSession
 from tests.orders.api.late_money import deliver, make_late_charge, post_cancel
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

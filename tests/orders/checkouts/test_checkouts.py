@@ -12,9 +12,9 @@ from orders.api import capacity
 from orders.api.capacity import Places
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import create, problem
-from tests.shop import BASKET, Reply, Shop, new_key
-from tests.threads import Threads, at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads, at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import BASKET, Reply, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

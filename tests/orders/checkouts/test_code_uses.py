@@ -4,11 +4,11 @@ from functools import partial
 
 import pytest
 
-from tests.modes import go_live
 from tests.orders.checkouts.test_store_checkouts import DECLINED, pay_late
-from tests.shop import new_key
-from tests.stores import add_product, change_cart, create_cart, open_cart
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.providers.modes import go_live
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, change_cart, create_cart, open_cart
 
 pytestmark = pytest.mark.slow
 

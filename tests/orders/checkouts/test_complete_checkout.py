@@ -9,7 +9,7 @@ from django.test.utils import CaptureQueriesContext
 from idempotency.redis_client import redis_client
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import charges
-from tests.shop import Shop, new_key, open_shop
+from tests.support.shops.shop import Shop, new_key, open_shop
 
 
 class TestCompleteCheckout:

@@ -11,9 +11,9 @@ from django.conf import settings
 from orders.clock import database_now
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
-from tests.client_timeout import client_timeout
 from tests.orders.api.payments import charges
-from tests.shop import Shop, new_key, open_shop
+from tests.support.providers.client_timeout import client_timeout
+from tests.support.shops.shop import Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

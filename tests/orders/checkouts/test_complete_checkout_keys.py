@@ -8,7 +8,7 @@ from idempotency.redis_client import redis_client
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import backdate_responses
 from tests.orders.api.payments import charges
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 
 class TestReusedKey:

@@ -10,7 +10,7 @@ import time_machine
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import charges
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 
 class TestRejectionBeforeTheCharge:

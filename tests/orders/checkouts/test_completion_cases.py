@@ -8,10 +8,10 @@ import pytest
 
 from orders.api import authentication, capacity
 from orders.models import ApiKey, CheckoutSession, DiscountCode, Order
-from tests.confirmations import decide_newest, intents
-from tests.mandates import change_mandate, new_mandate, spent_and_held
 from tests.protocols.entry_points import ENTRY_POINTS
-from tests.stores import add_product, change_cart, items, open_cart
+from tests.support.shops.stores import add_product, change_cart, items, open_cart
+from tests.support.spending.confirmations import decide_newest, intents
+from tests.support.spending.mandates import change_mandate, new_mandate, spent_and_held
 
 pytestmark = pytest.mark.slow
 

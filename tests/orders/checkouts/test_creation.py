@@ -6,8 +6,8 @@ from idempotency.models import IdempotencyRecord
 from orders.checkouts import create_checkout, repeats_by_key
 from orders.models import CheckoutSession
 from tests.protocols.mcp import Mcp
-from tests.shop import BASKET
-from tests.stores import add_product, create_cart, items
+from tests.support.shops.shop import BASKET
+from tests.support.shops.stores import add_product, create_cart, items
 
 BODIES = [BASKET, {"line_items": items(MUG=1)}]
 

@@ -16,8 +16,8 @@ from orders.models import CheckoutSession, Operation
 from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp
 from tests.protocols.ucp import Ucp, stock_shop
-from tests.shop import new_key, open_shop
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

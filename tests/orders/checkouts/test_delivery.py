@@ -14,8 +14,15 @@ from orders.stores.quotes import (
     address_required,
     address_undeliverable,
 )
-from tests.shop import new_key
-from tests.stores import add_download, add_product, change_cart, create_cart, items, open_cart
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import (
+    add_download,
+    add_product,
+    change_cart,
+    create_cart,
+    items,
+    open_cart,
+)
 
 pytestmark = pytest.mark.slow
 

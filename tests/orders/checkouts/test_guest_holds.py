@@ -6,11 +6,11 @@ import pytest
 from django.conf import settings
 
 from orders.models import DiscountCode
-from tests.buyer import ADDRESS, add_public_keys
-from tests.buyer_accounts import a_buyer, sign_in
 from tests.protocols.guests import Chat, open_to_guests, tab_of
-from tests.stores import add_product, items, stock_of
-from tests.threads import at_once
+from tests.support.buyers.buyer import ADDRESS, add_public_keys
+from tests.support.buyers.buyer_accounts import a_buyer, sign_in
+from tests.support.database.threads import at_once
+from tests.support.shops.stores import add_product, items, stock_of
 
 pytestmark = pytest.mark.slow
 

@@ -5,12 +5,12 @@ import pytest
 from orders.api.protocols.orders import placed_order
 from orders.core.line_items import line_name
 from orders.models import CheckoutSession, Product
-from tests.buyer import Tab
-from tests.http_store import http_store  # noqa: F401
-from tests.shop import new_key
-from tests.stores import add_product, create_cart, open_cart
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER
+from tests.support.buyers.buyer import Tab
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, create_cart, open_cart
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER
 
 LARGE, TITLE = {"Size": "Large"}, "The mug (Size: Large)"
 

@@ -3,11 +3,11 @@
 import pytest
 
 from orders.checkouts.recover_charge import RecoveringCharge
-from tests.budgets import Assistant, stocked
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import bought, lose_purchase, purchase_of
-from tests.shop import open_shop
-from tests.threads import at_once
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.database.restores import bought, lose_purchase, purchase_of
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import open_shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -12,10 +12,10 @@ from orders.checkouts import offers
 from orders.models import Store, StoreOrder
 from orders.stores.retry import retry_store_order
 from orders.stores.sender import sync_due
-from tests.http_store import http_store  # noqa: F401
-from tests.shop import new_key
-from tests.stores import add_product, change_cart, create_cart, items, open_cart
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, change_cart, create_cart, items, open_cart
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -11,20 +11,20 @@ from django.utils import timezone
 
 from orders.buyers.connections import disconnect
 from orders.models import DiscountCode, Merchant, Order, ShippingOption
-from tests.budgets import PAY_ON_PAGE, Assistant, stocked
-from tests.buyer import ADDRESS, EMAIL, Tab
-from tests.buyer_accounts import a_buyer, sign_in
-from tests.mandates import new_mandate
 from tests.orders.checkouts.test_store_checkouts import pay_late
 from tests.orders.mandates.test_reservations import late_charge
 from tests.orders.platforms.commands import run
 from tests.protocols import ucp
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.protocols.guests import Chat, open_to_guests, tab_of
-from tests.shop import new_key, open_shop
-from tests.stores import add_product, items, open_cart
-from tests.threads import at_once
-from tests.users import member_of
+from tests.support.buyers.budgets import PAY_ON_PAGE, Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
+from tests.support.buyers.buyer_accounts import a_buyer, sign_in
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product, items, open_cart
+from tests.support.shops.users import member_of
+from tests.support.spending.mandates import new_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -2,12 +2,12 @@
 
 import pytest
 
-from tests.order_requests import decide, requested
 from tests.orders.checkouts.test_code_uses import add_code, cart, times_used
-from tests.shop import new_key
-from tests.stores import add_download, add_product, items
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER, units
+from tests.support.buyers.order_requests import decide, requested
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_download, add_product, items
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER, units
 
 pytestmark = pytest.mark.slow
 

@@ -10,10 +10,10 @@ from orders.search.searchable_fields import _item_terms
 from orders.stores.catalogue.importer import import_products
 from orders.ui.purchases.shipment_lines import WrittenLine
 from orders.ui.purchases.shipment_plans import plan_parcels
-from tests.shop import new_key
-from tests.stores import items, open_cart
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import items, open_cart
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER
 
 pytestmark = pytest.mark.slow
 

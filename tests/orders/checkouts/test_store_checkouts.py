@@ -16,11 +16,18 @@ from orders.models import (
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver, fail_as_not_sent
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import lose_purchase
-from tests.shop import BASKET, Shop, new_key, open_shop
-from tests.stores import add_product, change_cart, create_cart, items, open_cart, stock_of
-from tests.threads import Threads, at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.restores import lose_purchase
+from tests.support.database.threads import Threads, at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import BASKET, Shop, new_key, open_shop
+from tests.support.shops.stores import (
+    add_product,
+    change_cart,
+    create_cart,
+    items,
+    open_cart,
+    stock_of,
+)
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ from django.conf import settings
 
 from orders.models import Operation
 from tests.orders.api.problems import problem
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

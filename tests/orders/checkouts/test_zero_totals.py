@@ -8,9 +8,9 @@ import pytest
 
 from idempotency.models import IdempotencyRecord
 from orders.prune import NEEDED
-from tests.mandates import change_mandate, new_mandate
-from tests.shop import new_key, open_shop
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.spending.mandates import change_mandate, new_mandate
 
 FREE = {"discount_amount": 3500}
 

@@ -5,8 +5,8 @@ from django.utils import timezone
 
 from orders.core.order_numbers import next_serial
 from orders.reconciliation.after_restore import close_merchants
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

@@ -8,7 +8,7 @@ import pytest
 
 from orders.models import Order
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop, open_shop
+from tests.support.shops.shop import Shop, open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,8 @@ from orders.models import CheckoutSession
 from orders.stores.http.fields import Fields
 from orders.stores.http.pricing import parse_quote
 from orders.stores.quotes import Cart, CartItem, Quote, TaxLine
-from tests.stores import items, open_cart
-from tests.vat_shop import ADDRESS, stock_shelves
+from tests.support.shops.stores import items, open_cart
+from tests.support.shops.vat_shop import ADDRESS, stock_shelves
 
 MUGS = {"sku": "MUG", "name": "Mug", "quantity": 3, "unit_amount": 832, "subtotal": 2497}
 

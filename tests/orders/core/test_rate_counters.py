@@ -13,7 +13,7 @@ from idempotency import redis_backoff
 from orders.core import rate_counters
 from orders.core.rate_counters import Limit, RateCounter
 from tests.idempotency.test_replay_cache_without_redis import Port, redis_at  # noqa: F401
-from tests.threads import at_once
+from tests.support.database.threads import at_once
 
 HOUR = 3600
 

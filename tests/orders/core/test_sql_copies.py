@@ -32,7 +32,7 @@ from orders.models import (
 from orders.payments.effects import stock
 from orders.stores.catalogue.snapshots import read_snapshot
 from orders.stores.quotes import Cart, CartItem
-from tests.stores import add_product, items, open_cart
+from tests.support.shops.stores import add_product, items, open_cart
 
 NOW, INSTANT = datetime(2027, 3, 1, tzinfo=UTC), timedelta(microseconds=1)
 AGENT = "agent:default"

@@ -11,14 +11,14 @@ from django.utils import timezone
 from orders.core import locks
 from orders.models import CheckoutSession, Merchant, NameWord, Operation, OrphanCharge, UnreadPeriod
 from orders.search.index_orders import index_orders
-from tests.budgets import Assistant, pay_at_stripe, stocked
-from tests.buyer import ADDRESS
 from tests.orders.platforms.commands import run
 from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.protocols.models import code_of
-from tests.shop import new_key
-from tests.stores import items
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked
+from tests.support.buyers.buyer import ADDRESS
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import items
 
 pytestmark = pytest.mark.slow
 

@@ -5,12 +5,12 @@ from django.utils import timezone
 
 from audit.models import MutationAttempt
 from orders.models import Buyer, CheckoutSession, Connection, Consent, Mandate, Order, SignInCode
-from tests.budgets import Assistant, stocked, sync_consents
-from tests.buyer import EMAIL
-from tests.buyer_accounts import a_buyer, a_connection
-from tests.oauth import token_for
 from tests.orders.erasure.scans import erase
 from tests.orders.erasure.test_erase_buyer import erase_error
+from tests.support.buyers.budgets import Assistant, stocked, sync_consents
+from tests.support.buyers.buyer import EMAIL
+from tests.support.buyers.buyer_accounts import a_buyer, a_connection
+from tests.support.buyers.oauth import token_for
 
 pytestmark = pytest.mark.slow
 

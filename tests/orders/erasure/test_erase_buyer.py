@@ -30,9 +30,9 @@ from tests.orders.admin.conftest import refund_request_by
 from tests.orders.api.rest.test_webhooks import register_endpoint
 from tests.orders.erasure.scans import erase, everything, holding, places
 from tests.orders.stores.test_sync import buy, connect
-from tests.shop import new_key, open_shop
-from tests.stores import stop_calling
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import stop_calling
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

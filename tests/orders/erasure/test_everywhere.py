@@ -24,10 +24,6 @@ from orders.models import (
     RefundRequest,
 )
 from orders.search import index_orders
-from tests.books import assert_matches_provider
-from tests.budgets import Assistant, pay_at_stripe, sync_consents
-from tests.buyer import add_public_keys
-from tests.mandates import change_mandate
 from tests.orders.admin.conftest import decision_path, page
 from tests.orders.api.rest.test_webhooks import register_endpoint
 from tests.orders.erasure.scans import erase, everything, holding, places
@@ -40,8 +36,12 @@ from tests.orders.webhooks.test_platforms import register
 from tests.protocols import ucp
 from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp
-from tests.shop import BASKET, new_key
-from tests.users import member_of, staff_of
+from tests.support.buyers.budgets import Assistant, pay_at_stripe, sync_consents
+from tests.support.buyers.buyer import add_public_keys
+from tests.support.providers.books import assert_matches_provider
+from tests.support.shops.shop import BASKET, new_key
+from tests.support.shops.users import member_of, staff_of
+from tests.support.spending.mandates import change_mandate
 
 pytestmark = pytest.mark.slow
 

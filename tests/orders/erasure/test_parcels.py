@@ -5,7 +5,7 @@ import pytest
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.models import ShippingCorrection
 from tests.orders.erasure.scans import erase
-from tests.vat_shop import BUYER, buy_items
+from tests.support.shops.vat_shop import BUYER, buy_items
 
 pytestmark = pytest.mark.slow
 

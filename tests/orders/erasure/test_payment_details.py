@@ -15,7 +15,7 @@ from orders.models import Operation
 from orders.prune import prune
 from orders.reports.purchase_evidence import purchase_evidence
 from tests.orders.erasure.scans import erase, everything, places
-from tests.shop import new_key, open_shop
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 

@@ -3,9 +3,9 @@
 import pytest
 
 from orders.webhooks.publish import publish_events
-from tests.order_requests import decide, requested
 from tests.orders.erasure.scans import erase, everything, places
-from tests.vat_shop import BUYER, buy_items
+from tests.support.buyers.order_requests import decide, requested
+from tests.support.shops.vat_shop import BUYER, buy_items
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ from orders.payments.retries import keys
 from tests.orders.erasure.scans import erase
 from tests.protocols.acp import Acp
 from tests.protocols.ucp import stock_shop
-from tests.restores import bought
-from tests.shop import new_key
+from tests.support.database.restores import bought
+from tests.support.shops.shop import new_key
 
 EMAIL = "racing@example.com"
 

@@ -7,7 +7,7 @@ import pytest
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import audit_entries, capture_elsewhere, payment_of, stripe_client
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 
 class TestAnAuthorisation:

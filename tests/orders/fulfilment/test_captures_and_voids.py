@@ -10,7 +10,7 @@ import stripe as sdk
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.order_actions import ready, state
 from tests.orders.api.payments import payment_of
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

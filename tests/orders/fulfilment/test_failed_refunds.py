@@ -10,8 +10,8 @@ from tests.orders.fulfilment.test_shipping_holds import (
     overrides,
     preview,
 )
-from tests.users import member_of
-from tests.vat_shop import units
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 MUGS = {"line_items": units(0, 2)}

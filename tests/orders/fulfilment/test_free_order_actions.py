@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -11,11 +11,11 @@ from orders.fulfilment.overrides import refuse_if_held
 from orders.mails.payment_notices import dispute_opened
 from orders.models import Order
 from orders.tasks import announce_changed_holds
-from tests.modes import go_live
-from tests.order_requests import requested
 from tests.orders.fulfilment.test_disputed_orders import disputed_order
 from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, announced
 from tests.orders.merchants.test_set_merchant import run_set_merchant
+from tests.support.buyers.order_requests import requested
+from tests.support.providers.modes import go_live
 
 pytestmark = pytest.mark.slow
 

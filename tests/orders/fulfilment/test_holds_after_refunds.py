@@ -5,8 +5,8 @@ import pytest
 from tests.orders.fulfilment.test_failed_refunds import MUGS, fail_refund, parcels
 from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, codes
 from tests.orders.merchants.test_set_merchant import run_set_merchant
-from tests.users import member_of
-from tests.vat_shop import units
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 

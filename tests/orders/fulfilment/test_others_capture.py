@@ -13,7 +13,7 @@ from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.recovery import guard_intention
 from tests.orders.api.order_actions import state
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

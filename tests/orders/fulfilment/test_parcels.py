@@ -11,11 +11,11 @@ from django.utils import timezone
 from orders.base.json_documents import time_text
 from orders.base.tracking_links import carrier_link
 from orders.models import Order, ShippingOption
-from tests.shop import new_key
-from tests.stores import add_download, items, open_cart
-from tests.threads import at_once
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_download, items, open_cart
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
 UPS = {"carrier": "UPS", "tracking_number": "1Z1"}
 UPS_LINK = "https://www.ups.com/track?tracknum="

@@ -8,10 +8,10 @@ from orders.models import Order, ShippingOption
 from tests.orders.fulfilment.test_parcels import UPS, UPS_LINK, now_text, ship
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_buyer_updates import new_mails
-from tests.shop import new_key
-from tests.stores import items, open_cart
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import items, open_cart
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves
 
 pytestmark = pytest.mark.slow
 

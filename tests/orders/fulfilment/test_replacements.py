@@ -12,9 +12,9 @@ from tests.orders.fulfilment.test_pickups_and_tracking import buyer_page
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_buyer_updates import new_mails
 from tests.orders.ui.forms.test_parcel_forms import link
-from tests.threads import at_once
-from tests.users import member_of, staff_of
-from tests.vat_shop import buy_items, units
+from tests.support.database.threads import at_once
+from tests.support.shops.users import member_of, staff_of
+from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop, new_key, open_shop
+from tests.support.shops.shop import Shop, new_key, open_shop
 
 
 class TestShippingAndConfirming:

@@ -7,12 +7,12 @@ from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Order, ShippingOption
 from orders.reports.exports import order_rows
 from orders.tasks import announce_changed_holds
-from tests.order_requests import decide, requested
 from tests.orders.merchants.test_set_merchant import run_set_merchant
-from tests.shop import new_key
-from tests.stores import add_download, add_product, items, open_cart
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER, units
+from tests.support.buyers.order_requests import decide, requested
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_download, add_product, items, open_cart
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER, units
 
 pytestmark = pytest.mark.slow
 

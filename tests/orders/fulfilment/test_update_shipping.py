@@ -9,7 +9,7 @@ import pytest
 from idempotency.models import OutboxEvent
 from orders.base.spreadsheet_damage import damage, may_be_rounded
 from orders.models import Order
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 WRONG = {"line1": "1 Wrongway Street", "line2": "Flat 2", "city": "Leeds", "country": "GB"}
 RIGHT = {"line1": "9 Quayside", "city": "Truro", "country": "GB"}

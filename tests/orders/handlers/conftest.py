@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.orders.handlers.providers import Provider
-from tests.shop import open_shop_at
-from tests.variants import STRIPE, VARIANTS
+from tests.support.providers.variants import STRIPE, VARIANTS
+from tests.support.shops.shop import open_shop_at
 
 
 @pytest.fixture(params=VARIANTS)

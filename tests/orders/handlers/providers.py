@@ -12,9 +12,9 @@ from django.test import override_settings
 
 from orders.handlers.registry import handler_for
 from orders.models import Merchant
-from tests.client_timeout import client_timeout
-from tests.shop import Shop
-from tests.variants import STRIPE, Variant
+from tests.support.providers.client_timeout import client_timeout
+from tests.support.providers.variants import STRIPE, Variant
+from tests.support.shops.shop import Shop
 
 KINDS = ("charge", "capture", "void", "refund")
 # Each failure mode, and whether the provider executes the request.

@@ -21,8 +21,8 @@ from django.conf import settings
 from orders.handlers import connections
 from orders.handlers.connections import answer_within, punctual_pools
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -9,10 +9,10 @@ import pytest
 from django.conf import settings
 
 from orders.handlers.base import PROVIDER, REFUND_PENDING, Result
-from tests import proof
 from tests.orders.handlers.calls import HandlerCall
 from tests.orders.handlers.providers import FAILURES, KINDS
-from tests.variants import VARIANTS
+from tests.support.providers.variants import VARIANTS
+from tests.support.runner import proof
 
 pytestmark = pytest.mark.slow
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from orders.models import ProviderEvent
-from tests.shop import open_shop_at
-from tests.variants import VARIANTS
+from tests.support.providers.variants import VARIANTS
+from tests.support.shops.shop import open_shop_at
 
 
 @pytest.mark.parametrize("variant", VARIANTS.values(), ids=VARIANTS)

@@ -13,7 +13,7 @@ from orders.handlers.base import Result
 from orders.sandbox.client import SandboxControl
 from tests.orders.handlers.calls import HandlerCall, paid
 from tests.orders.handlers.providers import Provider
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

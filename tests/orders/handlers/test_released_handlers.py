@@ -21,8 +21,8 @@ from orders.reports.money_movements import known_until
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import unknown_reason
 from tests.orders.handlers.examplepay import v0_1
-from tests.shop import Shop, new_key
-from tests.users import member_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -13,9 +13,9 @@ from orders.handlers import connections
 from orders.handlers.base import Result
 from orders.handlers.payment_forms import OrderDetails
 from tests.orders.handlers.calls import HandlerCall
-from tests.shop import new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

@@ -23,8 +23,8 @@ from tests.orders.handlers.error_classes import (
     class_of,
 )
 from tests.orders.handlers.providers import KINDS
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

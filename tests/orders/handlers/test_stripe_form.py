@@ -16,7 +16,7 @@ from orders.handlers.payment_forms import (
 from orders.handlers.stripe.client import client_for
 from orders.handlers.stripe.key_check import check_key
 from tests.orders.handlers.calls import HandlerCall
-from tests.stripe_fields import enter_card, new_visit
+from tests.support.providers.stripe_fields import enter_card, new_visit
 
 pytestmark = pytest.mark.slow
 

@@ -11,11 +11,11 @@ from orders.handlers.payment_forms import Browser
 from orders.handlers.stripe.client import client_for
 from orders.handlers.stripe.key_check import check_key
 from orders.handlers.vaults import SavingCharge, VaultUnavailable
-from tests.budgets import Assistant, stocked
 from tests.orders.handlers.calls import HandlerCall
-from tests.restores import lose_purchase
-from tests.shop import new_key
-from tests.stripe_fields import enter_card, new_visit
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.database.restores import lose_purchase
+from tests.support.providers.stripe_fields import enter_card, new_visit
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

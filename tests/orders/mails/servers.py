@@ -14,7 +14,7 @@ from threading import Event, Thread
 
 from aiosmtpd.smtp import SMTP, Envelope, Session
 
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 ACCEPTS, DISCONNECTS, HANGS = "250 OK", "dies", "hangs"
 

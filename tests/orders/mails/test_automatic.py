@@ -16,8 +16,8 @@ from tests.orders.api.payments import payment_of
 from tests.orders.mails.servers import MailServer, text_of
 from tests.orders.mails.test_notices import add_email, received
 from tests.orders.merchants.test_set_merchant import run_set_merchant
-from tests.shop import Shop, new_key
-from tests.users import member_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -7,12 +7,12 @@ from orders.buyers.budgets import claim_of
 from orders.checkouts.store_checkout import create_store_checkout
 from orders.models import Buyer, CheckoutSession, Mail, Merchant, Operation
 from orders.payments.look_up import look_up
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS, EMAIL
 from tests.orders.buyers.test_succession import grant
 from tests.orders.mails.servers import text_of
 from tests.orders.mails.test_automatic import deliver_twice
-from tests.stores import add_product, items
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.shops.stores import add_product, items
 
 pytestmark = pytest.mark.slow
 

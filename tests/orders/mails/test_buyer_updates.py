@@ -7,8 +7,6 @@ import pytest
 from orders.models import Order, Product, Store, StoreOrder
 from orders.stores.sender import sync_due
 from orders.tasks import close_requests
-from tests.http_store import running_store
-from tests.order_requests import decide, requested, shipped_items
 from tests.orders.erasure.scans import erase
 from tests.orders.mails.servers import text_of
 from tests.orders.mails.test_automatic import deliver_twice
@@ -16,10 +14,12 @@ from tests.orders.mails.test_notices import add_email
 from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.orders.stores.test_sync import connect
 from tests.orders.stores.woocommerce.samples import ADDRESS
-from tests.shop import new_key
-from tests.stores import items, open_cart, stop_calling
-from tests.users import member_of
-from tests.vat_shop import BUYER, buy_items, stock_shelves, units
+from tests.support.buyers.order_requests import decide, requested, shipped_items
+from tests.support.shops.http_store import running_store
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import items, open_cart, stop_calling
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import BUYER, buy_items, stock_shelves, units
 
 pytestmark = pytest.mark.slow
 

@@ -6,11 +6,11 @@ import pytest
 
 from orders.cards import system_writes
 from orders.clock import database_now
-from tests.cards import new_card, run_outbox, run_periodic_sync
-from tests.mandates import change_mandate
 from tests.orders.mails.test_automatic import deliver_twice
 from tests.orders.mails.test_notices import add_email, received
-from tests.users import member_of
+from tests.support.shops.users import member_of
+from tests.support.spending.cards import new_card, run_outbox, run_periodic_sync
+from tests.support.spending.mandates import change_mandate
 
 pytestmark = pytest.mark.slow
 

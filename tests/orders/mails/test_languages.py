@@ -27,8 +27,8 @@ from tests.orders.erasure.scans import erase
 from tests.orders.mails.test_automatic import deliver_twice
 from tests.orders.mails.test_notices import add_email
 from tests.orders.printing.reading import buyer_path, text_of
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER, buy_items, units
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER, buy_items, units
 
 CONTACT, IMPRINT = "Tel. 030 1234 <b>O'Neill", "https://acme.example/i?a=1&b=2"
 # The shop's and the buyer's own text, and words that both languages have.

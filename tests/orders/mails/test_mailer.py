@@ -22,7 +22,7 @@ from orders.models import Mail, Merchant
 from sarvex.doctor.examine import examine
 from sarvex.metrics.installation import QUEUES
 from tests.orders.mails.servers import ACCEPTS, DISCONNECTS, text_of
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

@@ -5,15 +5,15 @@ import pytest
 from orders.api.protocols import caches
 from orders.merchants.credentials import save_credentials
 from orders.models import Mail, ProviderCredential
-from tests.buyer import Tab, add_public_keys
 from tests.orders.handlers.adyen import support as adyen
 from tests.orders.mails.test_buyer_updates import new_mails
 from tests.orders.mails.test_notices import add_email
 from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.protocols.entry_points import ENTRY_POINTS
-from tests.shop import new_key, open_shop
-from tests.stores import add_product, open_cart
-from tests.users import member_of
+from tests.support.buyers.buyer import Tab, add_public_keys
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product, open_cart
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

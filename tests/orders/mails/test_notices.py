@@ -15,8 +15,8 @@ from tests.orders.models.webhooks import an_endpoint
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
 from tests.orders.webhooks.test_send import emit_events
-from tests.shop import Shop
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

@@ -3,14 +3,14 @@
 import pytest
 
 from orders.models import Order, Product
-from tests.buyer import Tab
 from tests.orders.api.protocols.test_orders import render
 from tests.orders.mails.test_buyer_updates import new_mails
 from tests.orders.stores.test_following import do
 from tests.protocols.mcp import Mcp
-from tests.shop import new_key
-from tests.stores import add_product, items, open_cart
-from tests.vat_shop import ADDRESS, BUYER, units
+from tests.support.buyers.buyer import Tab
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, items, open_cart
+from tests.support.shops.vat_shop import ADDRESS, BUYER, units
 
 pytestmark = pytest.mark.slow
 

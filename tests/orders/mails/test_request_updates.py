@@ -6,12 +6,12 @@ import pytest
 from django.test import Client
 
 from orders.models import Merchant, Order
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS, EMAIL
-from tests.order_requests import ask_for_address, decide, requested, shipped_items
 from tests.orders.mails.test_buyer_updates import new_mails
 from tests.orders.order_requests.test_addresses import paid_order
-from tests.vat_shop import buy_items, units
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.buyers.order_requests import ask_for_address, decide, requested, shipped_items
+from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
 

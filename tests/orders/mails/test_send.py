@@ -21,11 +21,11 @@ from orders.models import Mail, Merchant
 from orders.purchases.timeline import MAIL, purchase_timeline
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import database_url_of
 from tests.orders.mails.servers import ACCEPTS, DISCONNECTS, HANGS, MailServer, text_of
 from tests.orders.printing.reading import buyer_path
-from tests.shop import Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import database_url_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -4,7 +4,7 @@ import pytest
 
 from orders.models import Merchant
 from tests.orders.merchants.test_set_merchant import run_set_merchant
-from tests.users import member_of, staff_of
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

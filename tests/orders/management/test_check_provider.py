@@ -15,8 +15,8 @@ from orders.models import Merchant, Operation, OrphanCharge, ProviderEvent
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.orders.handlers.providers import Provider
-from tests.shop import open_shop, open_shop_at
-from tests.variants import VARIANTS
+from tests.support.providers.variants import VARIANTS
+from tests.support.shops.shop import open_shop, open_shop_at
 
 pytestmark = pytest.mark.slow
 

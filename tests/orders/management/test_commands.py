@@ -9,7 +9,7 @@ from django.core.management import CommandError, call_command
 
 from orders.merchants.merchants import NameReserved
 from orders.models import ApiKey, Merchant
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

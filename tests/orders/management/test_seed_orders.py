@@ -41,7 +41,7 @@ from orders.reports.period_totals import period_totals
 from orders.search.order_lists import NEWEST_FIRST, counted, filtered_orders
 from orders.search.search import search
 from orders.ui.purchases.purchase_tabs import tabs_of
-from tests.shop import Shop, open_shop
+from tests.support.shops.shop import Shop, open_shop
 
 LARGE = [
     "orders_order",

@@ -5,9 +5,15 @@ from functools import partial
 import pytest
 
 from orders.models import Mandate
-from tests.mandates import change_mandate, new_mandate, post_mandate, purchase, read_mandate
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.spending.mandates import (
+    change_mandate,
+    new_mandate,
+    post_mandate,
+    purchase,
+    read_mandate,
+)
 
 pytestmark = pytest.mark.slow
 

@@ -6,12 +6,18 @@ from functools import partial
 import pytest
 
 from idempotency.models import OutboxEvent
-from tests.cards import new_card, run_outbox
-from tests.confirmations import approved, post_intent, require_confirmations
-from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, set_limits
 from tests.orders.mandates.test_limits import error_of, priced
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.spending.cards import new_card, run_outbox
+from tests.support.spending.confirmations import approved, post_intent, require_confirmations
+from tests.support.spending.mandates import (
+    change_mandate,
+    new_mandate,
+    purchase,
+    read_mandate,
+    set_limits,
+)
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 

@@ -11,8 +11,10 @@ from django.utils import timezone
 from orders.errors import NotFound
 from orders.mandates.confirmations import CannotDecide, NotAPerson
 from orders.models import ConfirmationIntent, Mandate
-from tests.cards import issuing_of, new_card, post_card
-from tests.confirmations import (
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.spending.cards import issuing_of, new_card, post_card
+from tests.support.spending.confirmations import (
     approved,
     decide,
     new_intent,
@@ -20,10 +22,8 @@ from tests.confirmations import (
     read_intent,
     require_confirmations,
 )
-from tests.mandates import change_mandate, new_mandate, post_mandate, read_mandate
-from tests.payouts import connect, post_beneficiary
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.spending.mandates import change_mandate, new_mandate, post_mandate, read_mandate
+from tests.support.spending.payouts import connect, post_beneficiary
 
 pytestmark = pytest.mark.slow
 

@@ -13,10 +13,16 @@ from orders.clock import database_now
 from orders.core.mandate_usage import periods
 from orders.models import ApiKey
 from orders.payments import accept
-from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
 from tests.orders.payments.test_guarded_statements import race as race
-from tests.shop import TEE, new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import TEE, new_key
+from tests.support.spending.mandates import (
+    change_mandate,
+    new_mandate,
+    purchase,
+    read_mandate,
+    spent_and_held,
+)
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 FREE = {"line_items": [{**TEE, "unit_amount": 0}], "shipping_amount": 0}

@@ -8,10 +8,6 @@ from django.db.models import F
 
 from orders.mandates.confirmations import CannotDecide, NotAPerson
 from orders.models import CheckoutSession, ConfirmationIntent, Mandate
-from tests.cards import new_card
-from tests.confirmations import decide, decide_newest, intents, post_intent
-from tests.mandates import change_mandate, new_mandate, purchase, set_limits, spent_and_held
-from tests.modes import go_live
 from tests.orders.api.late_money import fail_as_not_sent, post_cancel
 from tests.orders.erasure.scans import erase
 from tests.orders.mails.conftest import mails as mails
@@ -19,11 +15,21 @@ from tests.orders.mails.test_notices import add_email, received
 from tests.orders.mandates.test_reservations import late_charge
 from tests.orders.payouts.test_paypal import resolve, unknown
 from tests.orders.ui.spending.pages import BASE, text
-from tests.payouts import Payee, connect, new_beneficiary, new_payee
-from tests.shop import open_shop
-from tests.stores import add_product, change_cart, open_cart
-from tests.threads import at_once
-from tests.users import member_of
+from tests.support.database.threads import at_once
+from tests.support.providers.modes import go_live
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import add_product, change_cart, open_cart
+from tests.support.shops.users import member_of
+from tests.support.spending.cards import new_card
+from tests.support.spending.confirmations import decide, decide_newest, intents, post_intent
+from tests.support.spending.mandates import (
+    change_mandate,
+    new_mandate,
+    purchase,
+    set_limits,
+    spent_and_held,
+)
+from tests.support.spending.payouts import Payee, connect, new_beneficiary, new_payee
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 ADDRESS = {"line1": "12 Mill Lane", "city": "Leeds", "postal_code": "LS1 1AA", "country": "GB"}

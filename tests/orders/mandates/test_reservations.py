@@ -5,11 +5,17 @@ from functools import partial
 import pytest
 
 from orders.models import Operation
-from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
 from tests.orders.api.late_money import deliver, fail_as_not_sent, post_cancel
-from tests.shop import new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
+from tests.support.spending.mandates import (
+    change_mandate,
+    new_mandate,
+    purchase,
+    read_mandate,
+    spent_and_held,
+)
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 

@@ -8,11 +8,11 @@ import pytest
 from idempotency.models import IdempotencyRecord
 from orders.clock import database_now
 from orders.models import ConfirmationIntent
-from tests.cards import issuing_of, new_card, post_card
-from tests.confirmations import approved, require_confirmations
-from tests.mandates import change_mandate, new_mandate, post_mandate
-from tests.payouts import new_beneficiary
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
+from tests.support.spending.cards import issuing_of, new_card, post_card
+from tests.support.spending.confirmations import approved, require_confirmations
+from tests.support.spending.mandates import change_mandate, new_mandate, post_mandate
+from tests.support.spending.payouts import new_beneficiary
 
 
 @pytest.mark.parametrize(

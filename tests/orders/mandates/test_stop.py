@@ -13,12 +13,18 @@ from orders.core import locks
 from orders.models import Merchant, Operation, Reservation
 from orders.payments import look_up, submit
 from orders.payments.retries import keyless
-from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
 from tests.orders.payments.outcomes.test_hand_offs import PAYMENT
-from tests.proof import times
-from tests.shop import new_key
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import at_once
+from tests.support.runner.proof import times
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
+from tests.support.spending.mandates import (
+    change_mandate,
+    new_mandate,
+    purchase,
+    read_mandate,
+    spent_and_held,
+)
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 ASYNC = {"Prefer": "respond-async"}

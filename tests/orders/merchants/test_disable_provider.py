@@ -4,14 +4,14 @@ import pytest
 from django.core.management import CommandError, call_command
 
 from orders.api.protocols import caches
-from tests.cards import post_card
-from tests.mandates import new_mandate
-from tests.modes import go_live
-from tests.payouts import execute, new_beneficiary
 from tests.protocols.entry_points import ENTRY_POINTS
-from tests.shop import new_key
-from tests.stores import add_product
-from tests.users import member_of
+from tests.support.providers.modes import go_live
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product
+from tests.support.shops.users import member_of
+from tests.support.spending.cards import post_card
+from tests.support.spending.mandates import new_mandate
+from tests.support.spending.payouts import execute, new_beneficiary
 
 pytestmark = pytest.mark.slow
 

@@ -29,14 +29,14 @@ from orders.stores.catalogue.importer import import_products
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
 from orders.tasks import write_down_anomalies
-from tests.mandates import new_mandate, purchase, spent_and_held
-from tests.modes import go_live
 from tests.orders.stores.woocommerce.samples import ADDRESS, new_buyer
-from tests.payouts import execute, new_beneficiary
 from tests.protocols.entry_points import ENTRY_POINTS
-from tests.shop import new_key, open_shop
-from tests.stores import add_product, items, open_cart, stock_of, stop_calling
-from tests.users import member_of
+from tests.support.providers.modes import go_live
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product, items, open_cart, stock_of, stop_calling
+from tests.support.shops.users import member_of
+from tests.support.spending.mandates import new_mandate, purchase, spent_and_held
+from tests.support.spending.payouts import execute, new_beneficiary
 
 pytestmark = pytest.mark.slow
 

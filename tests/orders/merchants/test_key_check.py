@@ -9,7 +9,7 @@ import pytest
 from django.core.management import call_command
 
 from tests.orders.merchants.test_set_merchant import run_set_merchant, stored
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 

@@ -18,8 +18,8 @@ from orders.base.public_keys import (
     thumbprint,
 )
 from orders.models.client_keys import public_keys_of
-from tests.signing import Signer, p256, pem_of, row_of
-from tests.users import member_of
+from tests.protocols.signing import Signer, p256, pem_of, row_of
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

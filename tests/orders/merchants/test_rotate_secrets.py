@@ -24,8 +24,8 @@ from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.audit.factories import a_saved_entry, days_ago
 from tests.orders.models.webhooks import an_endpoint
-from tests.shop import Shop, new_key
-from tests.users import CONFIRMED, member_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import CONFIRMED, member_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 API_KEY = re.compile(r"svx_agent_[0-9a-f]{8}_[\w-]{43}")

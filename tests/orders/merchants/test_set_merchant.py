@@ -14,11 +14,11 @@ from django.core.management import CommandError, call_command
 from orders.models import Merchant
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import database_url_of
-from tests.shop import Shop, new_key
-from tests.stores import add_product
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import database_url_of
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.stores import add_product
 
 pytestmark = pytest.mark.slow
 

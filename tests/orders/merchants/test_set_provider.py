@@ -12,9 +12,9 @@ from django.core.management import CommandError, call_command, load_command_clas
 from orders.handlers.registry import configured_handlers
 from orders.merchants.credentials import schemas
 from orders.models import Merchant, ProviderCredential
-from tests.cards import new_card
-from tests.payouts import connect, new_payee
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
+from tests.support.spending.cards import new_card
+from tests.support.spending.payouts import connect, new_payee
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 SECRET = "sk_test_hunter2"

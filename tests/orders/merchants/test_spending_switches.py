@@ -10,10 +10,10 @@ from django.core.management import CommandError, call_command
 from orders.api.authentication import forget
 from orders.api.protocols.platforms import principal_of_platform
 from orders.models import Platform
-from tests.confirmations import require_confirmations
-from tests.mandates import new_mandate, post_mandate, read_mandate
 from tests.orders.mandates.test_limits import FREE
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
+from tests.support.spending.confirmations import require_confirmations
+from tests.support.spending.mandates import new_mandate, post_mandate, read_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -8,15 +8,15 @@ from orders.core.address_confirmations import confirmation_path
 from orders.models import Order
 from orders.models.address_books import address_id_of
 from orders.webhooks.publish import publish_events
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS as HOME
-from tests.buyer_accounts import a_buyer, sign_in
-from tests.order_requests import OFFICE, ask_for_address, current, decide, requested
 from tests.orders.erasure.scans import erase, everything, places
 from tests.orders.order_requests.test_pages import decision_path, link_of, requests_of
 from tests.protocols.models import StrictModel
-from tests.users import filled_in, member_of
-from tests.vat_shop import ADDRESS, BUYER, buy_items
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS as HOME
+from tests.support.buyers.buyer_accounts import a_buyer, sign_in
+from tests.support.buyers.order_requests import OFFICE, ask_for_address, current, decide, requested
+from tests.support.shops.users import filled_in, member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER, buy_items
 
 pytestmark = pytest.mark.slow
 

@@ -7,12 +7,18 @@ import pytest
 from orders.models import OrderRequest
 from orders.tasks import close_requests
 from orders.webhooks.publish import publish_events
-from tests.order_requests import current, decide, requested, send_request, shipped_items
 from tests.orders.ui.states import is_listed
-from tests.shop import new_key
-from tests.stores import stock_of
-from tests.threads import at_once
-from tests.vat_shop import buy_items, units
+from tests.support.buyers.order_requests import (
+    current,
+    decide,
+    requested,
+    send_request,
+    shipped_items,
+)
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import stock_of
+from tests.support.shops.vat_shop import buy_items, units
 
 
 def result_of(shop, request):

@@ -4,10 +4,16 @@ from functools import partial
 
 import pytest
 
-from tests.order_requests import current, decide, requested, send_request, shipped_items
-from tests.stores import stock_of
-from tests.threads import at_once
-from tests.vat_shop import buy_items, units
+from tests.support.buyers.order_requests import (
+    current,
+    decide,
+    requested,
+    send_request,
+    shipped_items,
+)
+from tests.support.database.threads import at_once
+from tests.support.shops.stores import stock_of
+from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
 

@@ -3,9 +3,9 @@
 import pytest
 
 from orders.core.refunds_owed import amounts_owed
-from tests.order_requests import decide, requested
-from tests.stores import stock_of
-from tests.vat_shop import buy_items, units
+from tests.support.buyers.order_requests import decide, requested
+from tests.support.shops.stores import stock_of
+from tests.support.shops.vat_shop import buy_items, units
 
 
 @pytest.mark.parametrize("returned", [(), (1,)], ids=["cancellation", "return"])

@@ -2,7 +2,7 @@
 
 from orders.core.request_results import units_in_open_return
 from orders.models import Order
-from tests.order_requests import requested, shipped_items
+from tests.support.buyers.order_requests import requested, shipped_items
 
 
 def test_a_dispute_closes_a_return_before_its_closure_is_stored(acme):

@@ -5,13 +5,13 @@ from django.test import Client
 
 from orders.core.buyer_links import buyer_url
 from orders.models import Merchant, Order
-from tests.order_requests import current, requested, shipped_items
 from tests.orders.reconciliation.test_stores import connect
 from tests.orders.stores.test_following import buy
 from tests.orders.ui.purchases.test_ship_many import preview_batch
-from tests.stores import items, stock_of
-from tests.users import filled_in, member_of, staff_of
-from tests.vat_shop import buy_items
+from tests.support.buyers.order_requests import current, requested, shipped_items
+from tests.support.shops.stores import items, stock_of
+from tests.support.shops.users import filled_in, member_of, staff_of
+from tests.support.shops.vat_shop import buy_items
 
 pytestmark = pytest.mark.slow
 

@@ -4,12 +4,12 @@ import pytest
 
 from orders.core.address_books import read_book
 from orders.models import AddressBook
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS as HOME
-from tests.order_requests import OFFICE, ask_for_address, decide
 from tests.orders.order_requests.test_addresses import buyer_decides, paid_order
 from tests.protocols.models import StrictModel
-from tests.vat_shop import ADDRESS, buy_items
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS as HOME
+from tests.support.buyers.order_requests import OFFICE, ask_for_address, decide
+from tests.support.shops.vat_shop import ADDRESS, buy_items
 
 pytestmark = pytest.mark.slow
 

@@ -7,9 +7,9 @@ import stripe as sdk
 from django.db.models import F
 
 from orders.models import ExternalMovement
-from tests.order_requests import current, decide, requested, shipped_items
-from tests.users import member_of
-from tests.vat_shop import units
+from tests.support.buyers.order_requests import current, decide, requested, shipped_items
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 

@@ -5,15 +5,15 @@ import pytest
 from orders.models import Order, Product, Store
 from orders.stores.return_notes import return_notes
 from orders.stores.sender import sync_due
-from tests.order_requests import current, decide, shipped_items
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_buyer_updates import buy_from_store, new_mails
 from tests.orders.order_requests.test_pages import link_of
 from tests.orders.order_requests.test_withdrawals import refunded, withdraw
 from tests.orders.order_requests.test_withdrawals import shop as shop
 from tests.orders.stores.test_sync import connect
-from tests.stores import stop_calling
-from tests.vat_shop import buy_items, units
+from tests.support.buyers.order_requests import current, decide, shipped_items
+from tests.support.shops.stores import stop_calling
+from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
 

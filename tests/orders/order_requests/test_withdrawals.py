@@ -9,18 +9,18 @@ from idempotency.models import OutboxEvent
 from orders.anomalies.current_holds import holds_of
 from orders.core.eu_purchases import is_eu_purchase
 from orders.models import AgentSettings, CheckoutSession, Mail, Merchant, Order, Product
-from tests.budgets import Assistant, stocked
-from tests.buyer_accounts import a_buyer
-from tests.order_requests import current, decide, requested, shipped_items
 from tests.orders.api.buyer.test_disconnected_links import browser_of, end
 from tests.orders.erasure.scans import erase, everything, places
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_buyer_updates import new_mails
 from tests.orders.order_requests.test_pages import decision_path, link_of, requests_of
-from tests.shop import new_key
-from tests.stores import items, open_cart
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer_accounts import a_buyer
+from tests.support.buyers.order_requests import current, decide, requested, shipped_items
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import items, open_cart
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
 pytestmark = pytest.mark.slow
 

@@ -26,8 +26,8 @@ from orders.merchants.team_lock import active_managers
 from orders.models import ApiKey, Invitation, Mail, Member, Merchant
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_notices import add_email, received
-from tests.threads import at_once
-from tests.users import CONFIRMED, member_of, staff_of
+from tests.support.database.threads import at_once
+from tests.support.shops.users import CONFIRMED, member_of, staff_of
 
 LINK = re.compile(r"/orders/[\w/-]+\?token=[\w-]+")
 PASSWORD = "plum-harbour-41"

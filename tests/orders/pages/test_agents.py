@@ -2,7 +2,7 @@
 
 from orders.api.protocols.shops import shop_of
 from orders.models import Platform
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 PAGE = "/orders/agents"
 PLATFORM = {"name": "<b>shopper", "profile_url": "https://platform.example/p", "status": "enabled"}

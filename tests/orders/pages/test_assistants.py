@@ -10,11 +10,11 @@ from orders.api.protocols import caches
 from orders.api.protocols.shops import shop_of
 from orders.buyers.connections import disconnect
 from orders.models import Merchant
-from tests.buyer_accounts import a_connection
 from tests.orders.platforms.commands import run
-from tests.shop import open_shop
-from tests.stores import add_product
-from tests.users import PASSWORD_FIELD, member_of
+from tests.support.buyers.buyer_accounts import a_connection
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import add_product
+from tests.support.shops.users import PASSWORD_FIELD, member_of
 
 SETUP, AGENTS, ACCESS = "/orders/setup", "/orders/agents", "/orders/agents/assistants"
 READY = "Assistants can connect and buy."

@@ -12,8 +12,8 @@ from django.test import Client
 from django.utils import timezone
 
 from orders.models import ApiKey
-from tests.shop import Shop
-from tests.users import CONFIRMED, member_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import CONFIRMED, member_of
 
 API_KEY = re.compile(r"svx_(?:agent|merchant|operator)_[0-9a-f]{8}_[\w-]{43}")
 

@@ -17,8 +17,8 @@ from orders.models import Merchant
 from orders.ui.purchases import purchase_list
 from orders.ui.times import Clock
 from tests.orders.models.rows import a_checkout, an_order
-from tests.shop import Shop, open_shop
-from tests.users import member_of
+from tests.support.shops.shop import Shop, open_shop
+from tests.support.shops.users import member_of
 
 PAGE_SIZE = 5
 ORDER_LINK = re.compile(r'href="/orders/([0-9a-f]{24})"')

@@ -12,17 +12,17 @@ from orders.merchants.set_merchant import set_merchant
 from orders.models import Mail, Platform, WebhookEndpoint
 from orders.models.webhooks import new_endpoint_id
 from orders.webhooks.webhook_endpoints import digest_of_secret
-from tests.cards import issuing_of, new_card, run_periodic_sync
-from tests.confirmations import new_intent
-from tests.http_store import http_store as http_store
-from tests.mandates import new_mandate, read_mandate
 from tests.orders.admin.test_provider_credentials import provider_admin
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_notices import add_email, received
 from tests.orders.pages.test_accounts import CHOSEN, intent, membership, row_form, sign_in
-from tests.payouts import new_beneficiary
-from tests.signing import p256, pem_of, row_of
-from tests.users import PASSWORD, PASSWORD_FIELD, member_of, staff_of
+from tests.protocols.signing import p256, pem_of, row_of
+from tests.support.shops.http_store import http_store as http_store
+from tests.support.shops.users import PASSWORD, PASSWORD_FIELD, member_of, staff_of
+from tests.support.spending.cards import issuing_of, new_card, run_periodic_sync
+from tests.support.spending.confirmations import new_intent
+from tests.support.spending.mandates import new_mandate, read_mandate
+from tests.support.spending.payouts import new_beneficiary
 
 pytestmark = pytest.mark.usefixtures("stripe", "mails")
 

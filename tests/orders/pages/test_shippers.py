@@ -7,7 +7,7 @@ from django.test import Client
 
 from orders.models import Member, Order
 from tests.orders.pages.test_accounts import CHOSEN, an_email, invite
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 
 def test_joins_by_invitation_or_command(acme):

@@ -38,11 +38,11 @@ from orders.pages.store.urls import STORE
 from orders.sandbox.client import SandboxControl
 from orders.ui.sign_in.hashing import PRIORITY
 from orders.ui.spending.urls import SPENDING
-from tests.order_requests import requested
 from tests.orders.models.webhooks import a_delivery, a_merchant_event, a_stream
-from tests.shop import Shop
-from tests.threads import at_once
-from tests.users import member_of
+from tests.support.buyers.order_requests import requested
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of
 
 # Authentication routes, which need no merchant membership.
 OPEN = {"sign-in", "second-step", "second-factor", "sign-out"}

@@ -7,7 +7,7 @@ from django.test.utils import CaptureQueriesContext
 
 from audit.snapshot import one_moment
 from orders.base.inline import planned_for_a_page
-from tests.users import member_of, staff_of
+from tests.support.shops.users import member_of, staff_of
 
 DISPLAYED_TABLES = (
     "orders_order",

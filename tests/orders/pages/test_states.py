@@ -11,8 +11,8 @@ from orders.purchases.verdicts import key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver
 from tests.orders.api.payments import capture_elsewhere
-from tests.shop import Shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of, staff_of
 
 
 def refund_with_lost_response(shop: Shop, stripe: SandboxControl, order_id: str) -> None:

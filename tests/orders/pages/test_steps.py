@@ -8,8 +8,8 @@ import pytest
 from django.test import Client
 
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop
-from tests.users import member_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of
 
 
 class TestARefund:

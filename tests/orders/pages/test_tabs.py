@@ -2,9 +2,9 @@
 
 import re
 
-from tests.confirmations import new_intent
-from tests.users import member_of
-from tests.vat_shop import buy_items
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import buy_items
+from tests.support.spending.confirmations import new_intent
 
 
 def tabs(user, path):

@@ -19,8 +19,8 @@ from tests.orders.models.webhooks import an_endpoint
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
 from tests.orders.webhooks.test_send import emit_events
-from tests.shop import Shop
-from tests.users import CONFIRMED, filled_in, member_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import CONFIRMED, filled_in, member_of
 
 pytestmark = pytest.mark.usefixtures("alone")
 SECRET = re.compile(r"whsec_[\w+/=]{44}")

@@ -18,7 +18,7 @@ from orders.models import CheckoutSession, Order
 from orders.payments import look_up
 from orders.search.index_orders import write_terms
 from orders.search.unindexed import ORDERS
-from tests.shop import TEE, new_key
+from tests.support.shops.shop import TEE, new_key
 
 pytestmark = pytest.mark.slow
 

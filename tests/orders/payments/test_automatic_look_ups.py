@@ -11,7 +11,7 @@ from orders.handlers.base import Outcome, Result
 from orders.models import Operation
 from orders.payments import look_up, submit
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

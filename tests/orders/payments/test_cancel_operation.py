@@ -7,7 +7,7 @@ import pytest
 from audit.models import MutationAttempt
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import post_cancel
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

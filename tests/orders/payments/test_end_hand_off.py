@@ -10,15 +10,15 @@ from django.test import Client
 from audit.models import MutationAttempt
 from orders.models import CheckoutSession, Merchant, Operation
 from orders.payments.end_hand_off import why_cannot_end
-from tests.buyer import ADDRESS, Tab, add_public_keys
-from tests.mandates import new_mandate, spent_and_held
 from tests.orders.handlers.adyen.support import DETAILS, answer_challenge, challenge_payment
 from tests.orders.payments.outcomes.test_hand_offs import CANCEL, PAYMENT
 from tests.protocols.guests import Chat
-from tests.shop import new_key, open_shop
-from tests.stores import add_product, create_cart, stock_of
-from tests.threads import at_once
-from tests.users import member_of, staff_of
+from tests.support.buyers.buyer import ADDRESS, Tab, add_public_keys
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product, create_cart, stock_of
+from tests.support.shops.users import member_of, staff_of
+from tests.support.spending.mandates import new_mandate, spent_and_held
 
 pytestmark = pytest.mark.slow
 

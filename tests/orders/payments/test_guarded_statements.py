@@ -27,11 +27,11 @@ from orders.models import (
 )
 from orders.payments import accept, settle, submit
 from orders.payments.plans import Intent
-from tests.budgets import Assistant, stocked
-from tests.mandates import change_mandate, new_mandate, spent_and_held
-from tests.stores import add_product, items, open_cart, stock_of
-from tests.threads import Threads, at_once
-from tests.timeouts import eventually
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.database.threads import Threads, at_once
+from tests.support.runner.timeouts import eventually
+from tests.support.shops.stores import add_product, items, open_cart, stock_of
+from tests.support.spending.mandates import change_mandate, new_mandate, spent_and_held
 
 pytestmark = pytest.mark.slow
 

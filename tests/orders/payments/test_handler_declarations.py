@@ -14,8 +14,8 @@ from orders.handlers.stripe import StripeHandler
 from orders.models import Operation, ProviderEvent
 from orders.payments.sync.provider_changes import sync_payment
 from tests.orders.api.merchant_events import events_of
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
 
 
 @pytest.fixture

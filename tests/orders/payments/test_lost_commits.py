@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.cut_wire import Wire, wire_to
-from tests.databases import database_url_of
 from tests.orders.api.problems import problem
-from tests.processes import web_process
-from tests.shop import BASKET, TEE, Reply, Shop, new_key, open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.cut_wire import Wire, wire_to
+from tests.support.database.databases import database_url_of
+from tests.support.deployment.processes import web_process
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import BASKET, TEE, Reply, Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,8 @@ from orders.clock import database_now
 from orders.models import Operation
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
-from tests.restores import bought, lose_purchase, lose_refunds, purchase_of
-from tests.shop import Shop, new_key
+from tests.support.database.restores import bought, lose_purchase, lose_refunds, purchase_of
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -13,12 +13,12 @@ from django.db import connection
 from orders.models import CheckoutSession, Merchant
 from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
-from tests.databases import database_url_of, wait_for_waiting
 from tests.orders.api.problems import problem
 from tests.orders.payments.test_merchant_orders import SHOP_ORDER, anomalies, paid, pay
-from tests.shop import Reply, new_key, open_shop
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import database_url_of, wait_for_waiting
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from orders.payments.effects.merchant_orders import _is_money_left
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
 from tests.orders.api.problems import problem
-from tests.shop import Reply, Shop, new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import Reply, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,8 @@ import requests
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import unknown_reason
-from tests.shop import Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -12,7 +12,7 @@ from orders.clock import database_now
 from orders.payments import look_up, submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.order_actions import PATHS, ready, sent, state
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ from orders.payments.orphans import MoneyStillThere, release_orphan
 from orders.reconciliation.compare_payment import compare_payment
 from tests.orders.api.intents import charge_at
 from tests.orders.payouts.steps import staff_claim
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 
 def find(shop, checkout_id, *, key="lost", reference="", **state):

@@ -7,7 +7,7 @@ from django.core.management import call_command
 from django.db import connection
 
 from orders.models import Operation, ProviderCredential
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 from tests.upgrades.quick_migrations import quick_migrations
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,7 @@ from orders.models import Merchant, Order
 from orders.payments.sync import provider_changes
 from orders.payments.sync.provider_changes import sync_payment
 from tests.orders.api.payments import payment_of
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 
 def sync(order_id):

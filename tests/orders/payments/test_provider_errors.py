@@ -8,7 +8,7 @@ import pytest
 
 from orders.clock import database_now
 from orders.payments import look_up as reconcile
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

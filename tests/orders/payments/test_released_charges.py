@@ -7,8 +7,8 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from tests.orders.payments.restore.test_lost_keys import lost
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.shop import Shop, new_key
-from tests.users import staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import staff_of
 
 pytestmark = pytest.mark.slow
 

@@ -15,8 +15,8 @@ import pytest
 
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
-from tests.shop import Reply, Shop
-from tests.written import written_by
+from tests.support.database.written import written_by
+from tests.support.shops.shop import Reply, Shop
 
 pytestmark = pytest.mark.slow
 

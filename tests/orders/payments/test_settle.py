@@ -5,7 +5,7 @@ from django.utils import timezone
 
 from orders.handlers.base import Outcome, Result
 from orders.payments.settle import settle
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 
 @pytest.mark.parametrize(

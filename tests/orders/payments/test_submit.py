@@ -18,7 +18,7 @@ from orders.payments import accept, look_up, submit
 from orders.payments.plans import Intent
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import problem
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

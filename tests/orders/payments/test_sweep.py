@@ -12,7 +12,7 @@ from idempotency.models import OutboxEvent
 from orders.core.events import ORDER_INTENT
 from orders.models import Operation
 from orders.subscribers.recovery import sweep_finished
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

@@ -17,9 +17,9 @@ from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import after_restore, close_all
-from tests.shop import Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.restores import after_restore, close_all
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

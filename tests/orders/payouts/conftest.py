@@ -1,7 +1,7 @@
 import pytest
 
-from tests.payouts import new_payee
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
+from tests.support.spending.payouts import new_payee
 
 
 @pytest.fixture

@@ -12,9 +12,9 @@ from orders.models import Merchant
 from orders.payouts.reconcile import reconcile_payouts
 from orders.reconciliation.resolve_operation import resolve_operation
 from orders.subscribers.recovery import guard_intention
-from tests.databases import switch_timeline
-from tests.payouts import connect
-from tests.shop import new_key
+from tests.support.database.databases import switch_timeline
+from tests.support.shops.shop import new_key
+from tests.support.spending.payouts import connect
 
 PAYOUT_ROWS = {
     "idempotency_outboxevent": "merchant = %(merchant)s",

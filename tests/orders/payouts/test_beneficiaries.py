@@ -9,12 +9,12 @@ from django.utils import timezone
 from orders.handlers.base import Outcome, Result
 from orders.models import Operation
 from orders.payments.settle import settle
-from tests.confirmations import approved, require_confirmations
-from tests.mandates import new_mandate
 from tests.orders.payouts.steps import look_up, run_recovery
-from tests.payouts import connect, execute, new_beneficiary, post_beneficiary
-from tests.shop import new_key, open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.spending.confirmations import approved, require_confirmations
+from tests.support.spending.mandates import new_mandate
+from tests.support.spending.payouts import connect, execute, new_beneficiary, post_beneficiary
 
 pytestmark = pytest.mark.slow
 

@@ -5,10 +5,10 @@ from functools import partial
 import pytest
 
 from orders.models import Operation, OrphanPayout
-from tests.modes import go_live
 from tests.orders.payouts.steps import lose_payouts, reconcile
-from tests.payouts import connect
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.providers.modes import go_live
+from tests.support.spending.payouts import connect
 
 pytestmark = pytest.mark.slow
 

@@ -10,10 +10,16 @@ from django.utils import timezone
 from idempotency.models import OutboxEvent
 from orders.models import Mandate
 from orders.payments.submit import submit_accepted
-from tests.mandates import change_mandate, new_mandate
-from tests.payouts import connect, execute, new_beneficiary, new_payee, post_beneficiary
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.spending.mandates import change_mandate, new_mandate
+from tests.support.spending.payouts import (
+    connect,
+    execute,
+    new_beneficiary,
+    new_payee,
+    post_beneficiary,
+)
 
 pytestmark = pytest.mark.slow
 

@@ -14,10 +14,10 @@ from orders.models import Merchant
 from orders.payouts.reconcile import reconcile_payouts
 from orders.payouts.repeat_payout import NotRepeatable, repeat_payout
 from orders.reconciliation.possible_verdicts import ProviderSaysOtherwise
-from tests.mandates import change_mandate
 from tests.orders.payouts.steps import look_up, reconcile, resolve, run_recovery, staff_claim
-from tests.payouts import connect, new_payee
-from tests.shop import new_key, open_shop
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.spending.mandates import change_mandate
+from tests.support.spending.payouts import connect, new_payee
 
 pytestmark = pytest.mark.slow
 

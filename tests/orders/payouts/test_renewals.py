@@ -13,9 +13,9 @@ from orders.models import Beneficiary, Mail
 from orders.payouts.recipients import refresh_beneficiary
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.payouts.test_beneficiaries import finish, is_stored, post_link, read
-from tests.payouts import connect, post_beneficiary
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import member_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.users import member_of
+from tests.support.spending.payouts import connect, post_beneficiary
 
 pytestmark = pytest.mark.usefixtures("mails")
 EMAIL = "ada@example.com"

@@ -7,8 +7,8 @@ from orders.models import Merchant, OrphanPayout
 from orders.payouts.reconcile import KINDS
 from orders.payouts.sync import sync_payout
 from tests.orders.payouts.steps import lose_payouts, reconcile
-from tests.payouts import connect
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
+from tests.support.spending.payouts import connect
 
 pytestmark = pytest.mark.slow
 

@@ -29,7 +29,7 @@ from orders.outbound import guarded_http
 from orders.platforms import profiles
 from orders.prune import prune
 from tests.orders.platforms.commands import audited, run
-from tests.threads import at_once
+from tests.support.database.threads import at_once
 
 pytestmark = pytest.mark.slow
 

@@ -15,8 +15,8 @@ from sarvex.dev import demo
 from sarvex.dev.demo_agents import seed_agent_settings, seed_public_keys
 from tests.orders.mails.test_notices import add_email
 from tests.orders.platforms.commands import audited, run
-from tests.shop import open_shop
-from tests.users import member_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from orders.base.colours import text_on
 from orders.models import Merchant
 from tests.orders.platforms.commands import run
 from tests.protocols.guests import Chat, open_to_guests
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 FORM, CHALLENGE = "/orders/agents/profile", "/.well-known/openai-apps-challenge"
 

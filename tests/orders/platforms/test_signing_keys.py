@@ -14,7 +14,7 @@ from orders.models import SigningKey
 from orders.models.secrets import needs_former_key
 from orders.platforms.signing_keys import current_key, published_jwks
 from tests.orders.platforms.commands import audited, run
-from tests.threads import at_once
+from tests.support.database.threads import at_once
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ import pytest
 from audit.sealed_files import open_sealed
 from orders.models import Order
 from tests.orders.printing.reading import page_count, pdf_text, text_of
-from tests.users import member_of, staff_of
-from tests.vat_shop import ADDRESS, buy_items, units
+from tests.support.shops.users import member_of, staff_of
+from tests.support.shops.vat_shop import ADDRESS, buy_items, units
 
 pytestmark = pytest.mark.slow
 

@@ -5,12 +5,12 @@ from django.test import Client
 
 from orders.core.buyer_links import buyer_url
 from orders.models import Merchant, Order
-from tests.buyer import Tab, add_public_keys
 from tests.orders.printing.reading import buyer_path, text_of
-from tests.shop import new_key
-from tests.stores import add_download, add_pickup, create_cart, items, open_cart
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
+from tests.support.buyers.buyer import Tab, add_public_keys
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_download, add_pickup, create_cart, items, open_cart
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
 pytestmark = pytest.mark.slow
 

@@ -20,8 +20,8 @@ from orders.checkouts.repeats import AGENT, Repeat, find_repeat
 from orders.models import CheckoutSession, Finding, Operation, Order
 from orders.purchases.purchase_lists import PurchaseFilters
 from orders.ui.purchases import purchase_tabs
-from tests.buyer_accounts import a_connection
-from tests.shop import TEE, Shop
+from tests.support.buyers.buyer_accounts import a_connection
+from tests.support.shops.shop import TEE, Shop
 
 pytestmark = pytest.mark.slow
 

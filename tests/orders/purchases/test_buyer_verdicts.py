@@ -12,7 +12,7 @@ from orders.models import Operation, Order
 from orders.purchases.verdicts import buyer_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.purchases.orders import order_of
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -23,8 +23,8 @@ from tests.orders.admin.test_manual_resolution import EVIDENCE, resolve_path
 from tests.orders.api.late_money import make_late_charge
 from tests.orders.purchases.histories import History
 from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
-from tests.shop import Shop, new_key
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

@@ -10,8 +10,8 @@ from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_manual_resolution import EVIDENCE, fail_look_ups, resolve_path
 from tests.orders.purchases.histories import History
-from tests.shop import Shop, new_key
-from tests.users import staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import staff_of
 
 pytestmark = pytest.mark.slow
 

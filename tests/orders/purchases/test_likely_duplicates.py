@@ -18,8 +18,8 @@ from orders.purchases.purchases import purchases_of
 from orders.sandbox.client import SandboxControl
 from tests.orders.purchases.histories import History
 from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
-from tests.shop import TEE, Shop
-from tests.users import member_of
+from tests.support.shops.shop import TEE, Shop
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,8 @@ from orders.core.refund_failures import explain
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
 from tests.orders.ui.states import purchase
-from tests.shop import Shop
-from tests.users import member_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -19,8 +19,8 @@ from orders.purchases.purchase_facts import (
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import make_late_charge
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import bought, close_all, lose_purchase
-from tests.shop import Shop, new_key
+from tests.support.database.restores import bought, close_all, lose_purchase
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

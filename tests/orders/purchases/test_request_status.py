@@ -8,7 +8,7 @@ from orders.models import Operation
 from orders.purchases.request_status import what_happened
 from orders.sandbox.client import SandboxControl
 from tests.orders.purchases.orders import order_of
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -18,7 +18,7 @@ from orders.purchases.timeline import HistoryEntry, purchase_timeline
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import a_saved_event
 from tests.orders.models.rows import a_checkout, advance_to, an_operation
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -16,7 +16,7 @@ from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import backdate_responses
 from tests.orders.purchases.orders import order_of
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

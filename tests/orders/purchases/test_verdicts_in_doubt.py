@@ -25,9 +25,9 @@ from tests.orders.admin.test_manual_resolution import (
 )
 from tests.orders.api.late_money import deliver
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import lose_purchase
-from tests.shop import Shop, new_key, open_shop
-from tests.users import staff_of
+from tests.support.database.restores import lose_purchase
+from tests.support.shops.shop import Shop, new_key, open_shop
+from tests.support.shops.users import staff_of
 
 pytestmark = pytest.mark.slow
 

@@ -17,14 +17,20 @@ from orders.payments import look_up
 from orders.payments.restore import lost_requests
 from orders.reconciliation.after_restore import close_merchants, compare_merchant
 from orders.sandbox.client import SandboxControl
-from tests.databases import settable_clock
 from tests.orders.api.intents import charge_at, make_intent
 from tests.orders.api.late_money import deliver, let_days_pass, post_cancel
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import after_restore, bought, close_all, lose_purchase, lose_refunds
-from tests.shop import Shop, new_key, open_shop
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import member_of
+from tests.support.database.databases import settable_clock
+from tests.support.database.restores import (
+    after_restore,
+    bought,
+    close_all,
+    lose_purchase,
+    lose_refunds,
+)
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key, open_shop
+from tests.support.shops.users import member_of
 
 MALFORMED_LIST = json.dumps({"object": "list", "data": [{"id": "pi_1"}], "has_more": False})
 

@@ -11,8 +11,8 @@ from django.core.management import CommandError, call_command
 from orders.models import Merchant
 from orders.sandbox.client import SandboxControl
 from tests.orders.webhooks.test_publish import published
-from tests.restores import after_restore, bought, close_all, lose_purchase
-from tests.shop import Shop, new_key
+from tests.support.database.restores import after_restore, bought, close_all, lose_purchase
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -20,8 +20,8 @@ from orders.tasks import read_balances
 from tests.orders.api.payments import payment_of
 from tests.orders.models.rows import a_merchant
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.shop import Shop, open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, open_shop
 
 pytestmark = pytest.mark.slow
 

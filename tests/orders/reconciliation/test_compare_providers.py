@@ -12,7 +12,7 @@ from orders.models import ProviderComparison
 from orders.reconciliation.schedule import RETRY_DELAY, next_step
 from orders.sandbox.client import SandboxControl
 from orders.tasks import reconcile_providers
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

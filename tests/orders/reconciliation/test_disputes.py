@@ -7,7 +7,7 @@ import pytest
 from orders.models import ExternalMovement
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import audit_entries, money, payment_of
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

@@ -10,11 +10,11 @@ from orders.clock import database_now
 from orders.models import Operation
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
-from tests.databases import settable_clock
 from tests.orders.api.intents import make_intent
 from tests.orders.payments.outcomes.test_absences import EMPTY_LIST, lost
-from tests.restores import lose_purchase
-from tests.shop import Shop, new_key
+from tests.support.database.databases import settable_clock
+from tests.support.database.restores import lose_purchase
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -15,9 +15,9 @@ from tests.orders.api.late_money import fail_as_not_sent
 from tests.orders.api.merchant_events import events_of, status_detail
 from tests.orders.api.order_actions import state
 from tests.orders.api.payments import money, stripe_client
-from tests.shop import new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

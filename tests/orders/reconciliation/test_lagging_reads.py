@@ -15,7 +15,7 @@ from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.handlers.registry import handler_for
 from orders.models import ExternalMovement, Finding, Merchant, ProviderEvent
 from tests.orders.payouts.steps import staff_claim
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 

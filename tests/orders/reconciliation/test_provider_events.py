@@ -12,7 +12,7 @@ from orders.models import Merchant, Operation, ProviderEvent
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver
 from tests.orders.models.rows import a_provider_event
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -9,9 +9,9 @@ import pytest
 
 from orders.models import ExternalMovement, Operation
 from orders.sandbox.client import SandboxControl
-from tests.books import provider_payment
 from tests.orders.api.payments import money, payment_of, stripe_client
-from tests.shop import Reply, Shop, new_key, open_shop
+from tests.support.providers.books import provider_payment
+from tests.support.shops.shop import Reply, Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ import pytest
 from orders.models import ExternalMovement
 from tests.orders.reconciliation.test_event_timing import hand_off
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import after_restore, close_all, lose_purchase
-from tests.shop import new_key
+from tests.support.database.restores import after_restore, close_all, lose_purchase
+from tests.support.shops.shop import new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

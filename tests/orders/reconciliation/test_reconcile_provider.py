@@ -14,9 +14,9 @@ from orders.models import Operation, Order
 from orders.purchases.verdicts import Verdict, checkout_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
-from tests.shop import Shop, new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -16,8 +16,8 @@ from orders.models import Merchant, ProviderCredential
 from orders.payments.outcomes.accounts import account_of
 from orders.reconciliation.after_restore import NotComparable, compare_merchant
 from tests.orders.merchants.test_set_provider import run, shop_without_provider
-from tests.restores import after_restore, bought, lose_purchase
-from tests.shop import new_key, open_shop
+from tests.support.database.restores import after_restore, bought, lose_purchase
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone", "stripe")]
 LAG = timedelta(hours=3)

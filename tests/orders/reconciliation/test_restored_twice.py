@@ -10,8 +10,8 @@ from django.utils import timezone
 from orders.models import Merchant
 from orders.reconciliation.after_restore import close_merchants, compare_merchant
 from orders.sandbox.client import SandboxControl
-from tests.restores import after_restore, bought, close_all, lose_purchase
-from tests.shop import Shop, new_key
+from tests.support.database.restores import after_restore, bought, close_all, lose_purchase
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.usefixtures("alone")
 

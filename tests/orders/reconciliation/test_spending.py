@@ -24,13 +24,13 @@ from orders.payments.look_up import look_up
 from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.record_comparison import record_comparison
-from tests.cards import IssuedCard, new_card, run_outbox
-from tests.mandates import change_mandate, new_mandate, purchase, read_mandate
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.payouts import connect, new_payee
-from tests.restores import after_restore, close_all
-from tests.shop import open_shop
-from tests.spending_operations import unknown_operation
+from tests.support.database.restores import after_restore, close_all
+from tests.support.shops.shop import open_shop
+from tests.support.spending.cards import IssuedCard, new_card, run_outbox
+from tests.support.spending.mandates import change_mandate, new_mandate, purchase, read_mandate
+from tests.support.spending.payouts import connect, new_payee
+from tests.support.spending.spending_operations import unknown_operation
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -23,7 +23,7 @@ from orders.stores.snapshots import snapshot_of
 from orders.stores.woocommerce.connector import WooCommerce
 from orders.tasks import reconcile_stores
 from tests.orders.payments.test_merchant_orders import anomalies
-from tests.restores import close_all
+from tests.support.database.restores import close_all
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

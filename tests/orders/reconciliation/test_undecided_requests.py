@@ -14,7 +14,7 @@ from orders.reconciliation.possible_verdicts import (
     may_still_complete,
 )
 from orders.reconciliation.resolve_operation import resolve_operation
-from tests.shop import new_key, open_shop
+from tests.support.shops.shop import new_key, open_shop
 
 
 @pytest.mark.slow

@@ -10,8 +10,8 @@ import pytest
 from orders.models import ExternalMovement
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import audit_entries, money, payment_of, stripe_client
-from tests.shop import Reply, Shop, new_key
-from tests.threads import Threads
+from tests.support.database.threads import Threads
+from tests.support.shops.shop import Reply, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

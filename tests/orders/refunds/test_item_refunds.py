@@ -5,11 +5,11 @@ from functools import partial
 import pytest
 
 from tests.orders.admin.test_manual_resolution import fail_look_ups, resolve_path
-from tests.shop import new_key
-from tests.stores import stock_of
-from tests.threads import at_once
-from tests.users import member_of, staff_of
-from tests.vat_shop import buy_items, units
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import stock_of
+from tests.support.shops.users import member_of, staff_of
+from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
 

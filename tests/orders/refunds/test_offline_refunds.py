@@ -10,8 +10,8 @@ from tests.orders.ui.purchases.test_refunds_owed import assert_owes, fail, refun
 from tests.orders.ui.states import is_listed, purchase
 from tests.orders.ui.test_exports import csv_rows
 from tests.orders.ui.test_totals import FIGURE
-from tests.shop import Shop, new_key
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,8 @@ from tests.orders.refunds.test_unassigned_amounts import (
     refund_outside,
     ship,
 )
-from tests.users import member_of
-from tests.vat_shop import buy_items, units
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
 GOODWILL, BAG, MUG = {"goodwill": True}, {"line_items": units(1)}, {"line_items": units(0, 1)}

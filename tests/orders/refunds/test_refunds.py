@@ -12,9 +12,9 @@ from orders.core import locks
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.order_actions import sent, state
-from tests.shop import Reply, Shop, new_key, open_shop
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, Shop, new_key, open_shop
 
 
 class TestARefund:

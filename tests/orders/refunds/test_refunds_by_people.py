@@ -18,12 +18,12 @@ from orders.refunds.refund_by_person import AboveLimit, left_within_limit
 from orders.refunds.refund_request_rules import AlreadyDecided, PaidMeanwhile, Seen
 from orders.refunds.refuse_refund import refuse_refund
 from orders.refunds.request_refund import AlreadyRequested, request_refund
-from tests.order_requests import requested
 from tests.orders.admin.conftest import set_support_limit
 from tests.orders.api.late_money import post_cancel
 from tests.orders.payouts.steps import staff_claim
 from tests.orders.ui.purchases.test_refunds_owed import fail, refund
-from tests.shop import new_key
+from tests.support.buyers.order_requests import requested
+from tests.support.shops.shop import new_key
 
 NO_REFUNDS = Seen(refunded=0, pending=0)
 QUEUED = {"Prefer": "respond-async"}

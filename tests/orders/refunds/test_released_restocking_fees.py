@@ -7,7 +7,7 @@ from django.db import connection
 
 from orders.core.order_account import account_of
 from orders.models import Order
-from tests.vat_shop import buy_items, units
+from tests.support.shops.vat_shop import buy_items, units
 
 migration = import_module("orders.migrations.0167_record_restocking_fees")
 

@@ -4,11 +4,11 @@ import pytest
 
 from orders.core.refunds_owed import amounts_owed
 from orders.models import Merchant
-from tests.restores import lose_refunds
-from tests.shop import new_key
-from tests.stores import add_product, items, open_cart, stock_of
-from tests.users import member_of
-from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
+from tests.support.database.restores import lose_refunds
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, items, open_cart, stock_of
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
 pytestmark = pytest.mark.slow
 BEANS, MUGS, SAMPLE = ({"line_items": units(*counts)} for counts in ([2], [0, 2], [0, 0, 1]))

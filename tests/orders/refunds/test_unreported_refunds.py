@@ -13,7 +13,7 @@ from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver
 from tests.orders.api.rest.test_anomalies import list_anomalies
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from orders.reports.sales_tax import tax_shares
 from tests.orders.api.payments import payment_of, stripe_client
 from tests.orders.models.rows import an_operation
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.shop import open_shop
-from tests.users import staff_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import staff_of
 
 pytestmark = pytest.mark.slow
 

@@ -25,8 +25,8 @@ from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
-from tests.shop import Shop, new_key
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 ADDRESS = {"line1": "1 Main St", "city": "Springfield", "postal_code": "12345", "country": "US"}

@@ -25,7 +25,7 @@ from orders.reports.exports import (
 )
 from orders.sandbox.client import SandboxControl
 from tests.orders.models.rows import a_checkout, an_order
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -22,9 +22,9 @@ from tests.orders.models.balances import a_balance_transaction
 from tests.orders.models.rows import a_checkout, an_order
 from tests.orders.reports.test_period_totals import JULY, JUNE, june, refund
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.payouts import new_payee
-from tests.users import member_of, staff_of
-from tests.vat_shop import buy_items, stock_shelves, units
+from tests.support.shops.users import member_of, staff_of
+from tests.support.shops.vat_shop import buy_items, stock_shelves, units
+from tests.support.spending.payouts import new_payee
 
 pytestmark = pytest.mark.slow
 

@@ -14,9 +14,9 @@ from orders.handlers.registry import label_of
 from orders.handlers.shop_pay import charges
 from orders.models import Merchant
 from tests.orders.ui.test_exports import csv_rows
-from tests.shop import open_shop
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import member_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -6,10 +6,10 @@ import pytest
 from django.utils import timezone
 
 from orders.models import OfflineRefund
-from tests.german_shop import buy, open_roastery
 from tests.orders.reports.test_month_end import downloaded, page_text
-from tests.users import member_of
-from tests.vat_shop import units
+from tests.support.shops.german_shop import buy, open_roastery
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 MUGS = {"line_items": units(0, 2)}

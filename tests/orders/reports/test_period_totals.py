@@ -30,8 +30,8 @@ from tests.orders.models.rows import (
 )
 from tests.orders.reconciliation.test_balances import exported
 from tests.orders.ui.test_other_providers import without_balance_report
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

@@ -15,8 +15,8 @@ from tests.orders.reconciliation.test_stores import connect
 from tests.orders.reports import test_evidence
 from tests.orders.search.test_search import found
 from tests.orders.ui import test_exports
-from tests.shop import new_key
-from tests.stores import items, open_cart
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import items, open_cart
 
 pytestmark = pytest.mark.slow
 

@@ -15,12 +15,12 @@ from orders.models import DailyRollup, Merchant, Order
 from orders.reports import ledger
 from orders.reports.month_report import month_report
 from orders.reports.rollups import roll_up
-from tests.german_shop import add_rate, buy, open_roastery
 from tests.orders.printing.reading import buyer_path, text_of
 from tests.orders.reconciliation.test_stores import connect
 from tests.orders.reports.test_month_end import ALL_TIME, downloaded, page_text
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.vat_shop import units
+from tests.support.shops.german_shop import add_rate, buy, open_roastery
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 

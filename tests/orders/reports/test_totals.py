@@ -10,7 +10,7 @@ import pytest
 
 from orders.reports.totals import DayTotal, daily_totals, start_of_day
 from tests.orders.models.rows import a_checkout, advance_to, an_order
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

@@ -2,10 +2,10 @@ import pytest
 
 from orders.api import authentication
 from orders.api.protocols import caches
-from tests.budgets import Assistant, stocked
-from tests.cleaning import Snapshot
-from tests.databases import forget_database, switch_timeline
-from tests.restores import after_restore, close_all
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.database.cleaning import Snapshot
+from tests.support.database.databases import forget_database, switch_timeline
+from tests.support.database.restores import after_restore, close_all
 
 
 class Backup(Snapshot):

@@ -16,7 +16,7 @@ from orders.core.revocation_log import Kind, encode, log_revocation
 from orders.models import Revocation
 from orders.revocations.log_files import UnreadableLog, read_logs
 from orders.revocations.replay import ACTIONS
-from tests.mandates import change_mandate, new_mandate
+from tests.support.spending.mandates import change_mandate, new_mandate
 
 
 def an_entry():

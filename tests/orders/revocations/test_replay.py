@@ -27,17 +27,17 @@ from orders.platforms.registration import remove_platform, set_platform
 from orders.revocations import log_files
 from orders.webhooks.webhook_endpoints import delete_endpoint, disable_endpoint
 from sarvex.doctor.examine import _check_restore
-from tests.buyer import ADDRESS, EMAIL
-from tests.cards import new_card
-from tests.mandates import change_mandate, new_mandate, read_mandate, set_limits
 from tests.orders.api.rest.test_webhooks import register_endpoint
 from tests.orders.buyers.test_pauses import PAID, PAUSED, buy, buyer, merchant
 from tests.orders.buyers.test_succession import grant
 from tests.orders.erasure.scans import erase, everything, places
 from tests.orders.revocations.conftest import Backup
-from tests.restores import after_restore
-from tests.shop import new_key
-from tests.users import member_of
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.database.restores import after_restore
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of
+from tests.support.spending.cards import new_card
+from tests.support.spending.mandates import change_mandate, new_mandate, read_mandate, set_limits
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("log_folder")]
 

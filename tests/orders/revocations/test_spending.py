@@ -21,20 +21,26 @@ from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.record_comparison import record_comparison
 from sarvex.doctor.examine import _check_restore
-from tests.budgets import Assistant, sync_consents
-from tests.cards import new_card, run_periodic_sync
-from tests.databases import switch_timeline
-from tests.mandates import change_mandate, new_mandate, purchase, set_limits, spent_and_held
-from tests.modes import go_live
 from tests.orders.buyers.test_budgets import code_of
 from tests.orders.buyers.test_pauses import PAID, PAUSED, buy, buyer
 from tests.orders.buyers.test_succession import account_page, grant, reconnect, remove
 from tests.orders.payments.outcomes.test_hand_offs import PAYMENT
 from tests.orders.reconciliation.test_spending import new_payee, run_outbox
 from tests.orders.revocations.conftest import Backup
-from tests.restores import after_restore, bought
-from tests.shop import new_key, open_shop
-from tests.users import member_of
+from tests.support.buyers.budgets import Assistant, sync_consents
+from tests.support.database.databases import switch_timeline
+from tests.support.database.restores import after_restore, bought
+from tests.support.providers.modes import go_live
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.users import member_of
+from tests.support.spending.cards import new_card, run_periodic_sync
+from tests.support.spending.mandates import (
+    change_mandate,
+    new_mandate,
+    purchase,
+    set_limits,
+    spent_and_held,
+)
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("log_folder")]
 

@@ -10,7 +10,7 @@ from orders.sandbox.client import SandboxControl
 from orders.sandbox.spending_client import IssuingControl
 from orders.sandbox.woocommerce_client import ShopControl
 from tests.orders.sandbox.server import StripeAccount
-from tests.processes import sandbox_process
+from tests.support.deployment.processes import sandbox_process
 
 
 @pytest.fixture(scope="session")

@@ -10,7 +10,7 @@ from typing import Any
 
 import stripe
 
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 SECRET = "whsec_test_0123456789"
 

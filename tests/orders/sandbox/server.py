@@ -15,8 +15,8 @@ import pytest
 import stripe
 
 from orders.sandbox.spending_client import IssuingControl
-from tests import threads
-from tests.processes import free_port, running
+from tests.support.database import threads
+from tests.support.deployment.processes import free_port, running
 
 PREVIEW = "2026-08-26.preview"
 RETURN_URL = "https://shop.example/return"

@@ -8,7 +8,7 @@ import stripe
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.sandbox.server import StripeAccount, error_body
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 
 class TestAccount:

@@ -8,8 +8,8 @@ import pytest
 import stripe
 
 from orders.sandbox.client import SandboxControl
-from tests.client_timeout import client_timeout
 from tests.orders.sandbox.server import StripeAccount
+from tests.support.providers.client_timeout import client_timeout
 
 # (payment method, HTTP status or None for no response, charges created)
 FAULT_METHODS = [

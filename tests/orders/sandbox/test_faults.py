@@ -11,9 +11,9 @@ import requests
 import stripe
 
 from orders.sandbox.client import SandboxControl, SandboxRefused
-from tests.client_timeout import client_timeout
 from tests.orders.sandbox.server import StripeAccount, error_body
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.providers.client_timeout import client_timeout
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 
 def charges(control: SandboxControl, stripe_account: StripeAccount) -> int:

@@ -12,8 +12,8 @@ import requests
 from orders.sandbox.client import SandboxControl
 from tests.dev.test_run import eventually
 from tests.orders.sandbox.receiver import receiver
-from tests.processes import free_port, running
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.deployment.processes import free_port, running
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 
 @contextmanager

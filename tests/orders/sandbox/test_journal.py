@@ -15,8 +15,8 @@ from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.sandbox.receiver import receiver
 from tests.orders.sandbox.server import StripeAccount, header, new_key, running_sandbox
-from tests.processes import free_port
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.deployment.processes import free_port
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from orders.sandbox.client import SandboxRefused
 from orders.sandbox.discovery import simulator_names
 from orders.sandbox.summary import Payment
 from tests.orders.sandbox.server import StripeAccount
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 TOKEN = {"handler": "stripe", "amount": 3500, "currency": "usd", "behaviour": "succeed"}
 

@@ -14,8 +14,8 @@ import stripe
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from tests.orders.sandbox.receiver import SECRET, receiver
 from tests.orders.sandbox.server import at_once, issue_card, outcome, running_sandbox
-from tests.processes import free_port
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.deployment.processes import free_port
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 HELPER = "test_helpers/issuing/authorizations"
 

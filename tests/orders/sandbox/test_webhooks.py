@@ -9,9 +9,9 @@ import pytest
 import stripe
 
 from orders.sandbox.client import SandboxControl
-from tests.client_timeout import client_timeout
 from tests.orders.sandbox.receiver import SECRET, Receiver, receiver
 from tests.orders.sandbox.server import StripeAccount, running_sandbox
+from tests.support.providers.client_timeout import client_timeout
 
 PAID = ["payment_intent.created", "charge.succeeded", "payment_intent.succeeded"]
 

@@ -17,9 +17,9 @@ from orders.search import unindexed
 from orders.search.index_orders import index_orders, write_terms
 from orders.search.search import search
 from orders.search.unindexed import CHECKOUTS, ORDERS
-from tests.databases import database_url_of
-from tests.shop import Shop, new_key
-from tests.users import member_of, staff_of
+from tests.support.database.databases import database_url_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of, staff_of
 
 TIME_LIMIT = timedelta(minutes=5)
 XENIA = {"name": "Xenia Quist", "email": "xq@example.com"}

@@ -10,8 +10,8 @@ from orders.search.index_orders import index_orders
 from orders.search.named_orders import orders_by_name
 from orders.search_words import vector
 from tests.orders.search.test_search import found
-from tests.users import member_of
-from tests.vat_shop import buy_items, units
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ from orders.models import CheckoutSession, ExternalMovement, Operation, Order
 from orders.sandbox.client import SandboxControl
 from orders.search.search import matching, search
 from tests.orders.models.rows import a_provider_event
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from orders.sandbox.client import SandboxControl
 from orders.search.search import search
 from orders.search.similar_names import write_names
 from orders.search_words import is_one_letter_off, names_in, neighbours
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -17,10 +17,10 @@ from orders.search.search import search
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp
-from tests.restores import lose_purchase
-from tests.shop import new_key
-from tests.stores import add_product
-from tests.users import member_of, staff_of
+from tests.support.database.restores import lose_purchase
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = pytest.mark.slow
 

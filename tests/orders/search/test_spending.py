@@ -9,12 +9,12 @@ from orders.purchases.request_status import what_happened
 from orders.search.lookups import Named
 from orders.search.search import search
 from orders.search.spending import spending_matches
-from tests.cards import new_card, run_periodic_sync
-from tests.confirmations import new_intent
-from tests.mandates import change_mandate, new_mandate, post_mandate, purchase
-from tests.payouts import new_payee
-from tests.shop import new_key, open_shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.users import member_of, staff_of
+from tests.support.spending.cards import new_card, run_periodic_sync
+from tests.support.spending.confirmations import new_intent
+from tests.support.spending.mandates import change_mandate, new_mandate, post_mandate, purchase
+from tests.support.spending.payouts import new_payee
 
 pytestmark = pytest.mark.slow
 

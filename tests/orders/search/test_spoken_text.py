@@ -14,7 +14,7 @@ from orders.search.search import matching, search
 from orders.search.similar_names import write_names
 from orders.search_words import vector
 from tests.orders.search.test_search import found
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

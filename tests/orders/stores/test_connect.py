@@ -19,8 +19,8 @@ from django.utils import timezone
 from orders.models import Merchant, Store, StoreOrder
 from orders.models.webhooks import new_webhook_secret
 from orders.stores import connect
-from tests.http_store import running_store
-from tests.stores import stop_calling
+from tests.support.shops.http_store import running_store
+from tests.support.shops.stores import stop_calling
 
 pytestmark = pytest.mark.slow
 

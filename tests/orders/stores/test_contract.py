@@ -14,7 +14,7 @@ from orders.stores.base import StoreUnavailable, UnknownProducts, WriteRejected,
 from orders.stores.quotes import Cart, CartItem
 from orders.stores.records import OrderSnapshot, Refund, StoredStatus
 from orders.stores.registry import connector_class
-from tests.http_store import running_store
+from tests.support.shops.http_store import running_store
 
 pytestmark = pytest.mark.slow
 

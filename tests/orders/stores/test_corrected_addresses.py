@@ -7,11 +7,11 @@ from django.db.models.functions import Now
 
 from orders.models import Store
 from orders.stores.sender import sync_due
-from tests.budgets import Assistant
-from tests.buyer import ADDRESS, add_public_keys
-from tests.http_store import http_store  # noqa: F401
 from tests.orders.buyers.test_addresses import buyer_orders, default_of, is_approved
 from tests.orders.stores.test_following import shop, sync  # noqa: F401
+from tests.support.buyers.budgets import Assistant
+from tests.support.buyers.buyer import ADDRESS, add_public_keys
+from tests.support.shops.http_store import http_store  # noqa: F401
 
 pytestmark = pytest.mark.slow
 

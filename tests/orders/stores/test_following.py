@@ -12,10 +12,10 @@ from django.utils import timezone
 from orders.models import Order, Store, StoreOrder
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
-from tests.http_store import http_store  # noqa: F401
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, net_tax
-from tests.shop import new_key
-from tests.stores import items, open_cart, stop_calling
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import items, open_cart, stop_calling
 
 pytestmark = pytest.mark.slow
 

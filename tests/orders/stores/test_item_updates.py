@@ -2,12 +2,12 @@
 
 import pytest
 
-from tests.http_store import http_store  # noqa: F401
 from tests.orders.stores.test_following import buy, do, notes, shop, sync  # noqa: F401
 from tests.orders.stores.woocommerce.samples import net_tax
-from tests.stores import items
-from tests.users import member_of
-from tests.vat_shop import units
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.stores import items
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from orders.reconciliation.compare_store import compare_store
 from orders.stores.sender import sync_due
 from tests.orders.reconciliation.test_stores import reconcile
 from tests.orders.stores.test_following import buy, shop, sync  # noqa: F401
-from tests.stores import stop_calling
+from tests.support.shops.stores import stop_calling
 
 pytestmark = pytest.mark.slow
 

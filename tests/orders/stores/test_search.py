@@ -7,8 +7,8 @@ from django.utils import timezone
 
 from orders.models import Product
 from orders.stores.connect import set_store
-from tests.http_store import http_store  # noqa: F401
 from tests.protocols.mcp import Mcp
+from tests.support.shops.http_store import http_store  # noqa: F401
 
 pytestmark = pytest.mark.slow
 

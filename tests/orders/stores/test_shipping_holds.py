@@ -8,13 +8,13 @@ from orders.models import Merchant, Order, StoreOrder
 from orders.reconciliation.restored_stores import recheck_stores
 from orders.stores.http.example_store import Rejected
 from orders.stores.sender import sync_due
-from tests.http_store import http_store  # noqa: F401
-from tests.order_requests import decide, requested
 from tests.orders.fulfilment.test_failed_refunds import MUGS, fail_refund, parcels
 from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, CANCEL, codes, overrides
 from tests.orders.stores.test_following import buy, do, notes, shop, sync  # noqa: F401
-from tests.users import member_of
-from tests.vat_shop import units
+from tests.support.buyers.order_requests import decide, requested
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 

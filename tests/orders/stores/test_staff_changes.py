@@ -7,12 +7,12 @@ from django.db.models.functions import Now
 
 from orders.models import RefundRequest, Store, StoreOrder
 from orders.stores.sender import sync_due
-from tests.http_store import http_store  # noqa: F401
 from tests.orders.fulfilment.test_shipping_holds import codes
 from tests.orders.stores.test_following import do, sync
 from tests.orders.stores.test_shipping_holds import store  # noqa: F401
 from tests.real_shop.test_staff_changes import buyer_reads, mails, manager, requested  # noqa: F401
-from tests.users import staff_of
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.users import staff_of
 
 # ruff: noqa: F811
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("manager")]

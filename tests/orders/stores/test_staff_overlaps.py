@@ -6,7 +6,6 @@ from django.core.management import call_command
 from orders.core.refund_records import read_account
 from orders.models import Merchant, Order, RefundRequest, StoreOrder
 from orders.refunds.refund_from_store import StoreRefund, _difference
-from tests import order_requests
 from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401
 from tests.orders.stores.test_following import parcels
 from tests.orders.stores.woocommerce.samples import BUYER
@@ -20,8 +19,9 @@ from tests.real_shop.test_staff_changes import (
     remove_mug_and_tee,
     requested,
 )
-from tests.restores import lose_refunds
-from tests.users import staff_of
+from tests.support.buyers import order_requests
+from tests.support.database.restores import lose_refunds
+from tests.support.shops.users import staff_of
 
 # ruff: noqa: F811
 pytestmark = pytest.mark.slow

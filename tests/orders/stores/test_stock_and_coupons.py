@@ -6,8 +6,8 @@ from orders.models import StoreOrder
 from tests.orders.stores.test_following import buy, do, notes, shop, sync  # noqa: F401
 from tests.orders.stores.test_item_updates import assign, take_amount
 from tests.orders.stores.woocommerce.samples import BUYER
-from tests.stores import items
-from tests.vat_shop import units
+from tests.support.shops.stores import items
+from tests.support.shops.vat_shop import units
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("shop")]
 

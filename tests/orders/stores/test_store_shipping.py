@@ -9,7 +9,7 @@ from orders.stores.sender import sync_due
 from tests.orders.erasure.scans import erase
 from tests.orders.stores.test_following import MOVED, ONE, buy, do, parcels, shop, sync  # noqa: F401
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

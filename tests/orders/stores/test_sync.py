@@ -16,10 +16,10 @@ from orders.stores.retry import retry_store_order
 from orders.stores.sender import StoreSender, sync_due
 from orders.stores.sync import sync_order
 from tests.orders.stores.woocommerce.samples import ADDRESS, new_buyer
-from tests.shop import new_key, open_shop
-from tests.stores import items, open_cart, stop_calling
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import items, open_cart, stop_calling
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import pytest
 
 from idempotency import request_log
-from tests.shop import Shop
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 # Both UIs mount the same views, so tests use the merchant's unless they have this mark.
 in_both_uis = pytest.mark.parametrize("ui", ["pages", "admin"])

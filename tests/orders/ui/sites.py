@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from tests.shop import Shop
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 
 @dataclass(frozen=True)

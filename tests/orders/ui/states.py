@@ -8,8 +8,8 @@ from orders.mails.receipts import receipt
 from orders.models import Operation, Order
 from sarvex.metrics.installation import QUEUES
 from tests.orders.ui.purchases.test_purchase_list import names
-from tests.shop import new_key
-from tests.users import member_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of
 
 
 def purchase(shop, purchase_id):

@@ -7,8 +7,8 @@ import pytest
 from orders.core import shipping_holds
 from orders.core.purchase_status import labels, states
 from orders.ui.purchases.advice import ACTIONS
-from tests.users import member_of, staff_of
-from tests.vat_shop import BUYER
+from tests.support.shops.users import member_of, staff_of
+from tests.support.shops.vat_shop import BUYER
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from django.utils import timezone
 from orders.models import Merchant
 from orders.sandbox.client import SandboxControl
 from tests.orders.models.rows import a_checkout, an_order
-from tests.shop import Shop, open_shop
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.shops.shop import Shop, open_shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 ROLES = ("viewer", "finance")
 

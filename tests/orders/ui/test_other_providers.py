@@ -20,9 +20,9 @@ from sarvex.metrics.installation import _reconciliations
 from tests.orders.admin.test_provider_credentials import form_path, provider_admin
 from tests.orders.merchants.test_set_provider import row, run, shop_without_provider
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.restores import after_restore, lose_purchase
-from tests.shop import new_key, open_shop
-from tests.users import member_of, staff_of
+from tests.support.database.restores import after_restore, lose_purchase
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = pytest.mark.usefixtures("alone", "stripe")
 HANDLERS = sorted(settings.PAYMENT_HANDLERS.keys() - {"stripe"})

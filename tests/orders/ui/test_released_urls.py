@@ -8,8 +8,8 @@ from django.utils import timezone
 from idempotency.models import IdempotencyRecord
 from orders.models import Order
 from tests.orders.ui.test_exports import csv_rows
-from tests.shop import BASKET
-from tests.users import filled_in, member_of, staff_of
+from tests.support.shops.shop import BASKET
+from tests.support.shops.users import filled_in, member_of, staff_of
 
 HEADER = (
     "order_id,merchant_id,created_at,status,payment_status,currency,amount_total,amount_captured,"

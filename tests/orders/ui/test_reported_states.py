@@ -20,8 +20,8 @@ from tests.orders.ui.conftest import in_both_uis
 from tests.orders.ui.purchases.test_purchase_list import names
 from tests.orders.ui.purchases.test_purchase_page import headline
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.shop import Shop, new_key
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 ATTEMPTED_ORDER = re.compile(r'href="(/admin/purchases/[0-9a-f]{24}/)"')
 OPTION = re.compile(r'<option value="(\w+)"')

@@ -12,8 +12,8 @@ from django.test import Client
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from orders.models import ApiKey, Member
-from tests.shop import Shop
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 SIGN_INS = ("/orders/sign-in", "/admin/login/")
 

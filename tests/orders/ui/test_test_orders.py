@@ -18,7 +18,6 @@ from orders.reports.attempt_counts import Attempts, attempt_counts
 from orders.reports.period_totals import period_totals
 from orders.reports.rollups import roll_up
 from orders.ui.purchases.purchase_tabs import tabs_of
-from tests.modes import go_live
 from tests.orders.api.payments import payment_of
 from tests.orders.models.balances import a_balance_transaction
 from tests.orders.models.rows import a_merchant
@@ -35,8 +34,9 @@ from tests.orders.ui.dashboard.test_page import DECLINE, buyers, named, totals
 from tests.orders.ui.purchases.test_ship_many import preview_batch
 from tests.orders.ui.states import findings, priced
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.shop import new_key
-from tests.users import member_of, staff_of
+from tests.support.providers.modes import go_live
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of, staff_of
 
 MARK = ">Test</span>"
 

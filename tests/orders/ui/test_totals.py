@@ -9,8 +9,8 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
 from tests.orders.ui.test_exports import csv_rows
-from tests.shop import Shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import member_of, staff_of
 
 FIGURE = re.compile(r"<dt>([^<]+)</dt><dd>([^<]+)</dd>")
 

@@ -18,9 +18,9 @@ from orders.webhooks.send import Sender
 from sarvex.dev.servers import CHECKOUT
 from sarvex.dev.tether import tethered
 from tests.audit.rules import sql
-from tests.databases import database_url_of
 from tests.orders.webhooks.receivers import Receiver
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import database_url_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 
 def send_due() -> int:

@@ -25,8 +25,8 @@ from standardwebhooks import Webhook, WebhookVerificationError
 
 from sarvex.dev.servers import CHECKOUT
 from sarvex.dev.tether import tethered
-from tests.processes import free_port
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.deployment.processes import free_port
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 TAKES, FAILS, HANGS = "takes", "fails", "hangs"
 

@@ -12,7 +12,7 @@ from orders.models.webhooks import new_webhook_secret
 from orders.webhooks.publish import publish_events
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.webhooks.test_send import emit_events
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

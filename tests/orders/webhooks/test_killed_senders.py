@@ -16,13 +16,13 @@ import pytest
 from idempotency.models import OutboxEvent
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.publish import FOR_MERCHANTS
-from tests import proof
 from tests.crashes.stack import own_stack
 from tests.orders.webhooks.sending import let_time_pass, send_due, sender_process
 from tests.orders.webhooks.shop_process import FAILS, HANGS, TAKES, ShopProcess
-from tests.shop import Shop, new_key, open_shop
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner import proof
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ from tests.orders.api.merchant_events import events_of, status_detail
 from tests.orders.api.order_actions import ready, state
 from tests.orders.api.payments import capture_elsewhere, payment_of
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import lose_refunds
+from tests.support.database.restores import lose_refunds
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -36,9 +36,9 @@ from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import let_time_pass, send_due
 from tests.protocols.acp import Acp
 from tests.protocols.ucp import Ucp, profile
-from tests.stores import add_product
-from tests.threads import at_once
-from tests.users import member_of
+from tests.support.database.threads import at_once
+from tests.support.shops.stores import add_product
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

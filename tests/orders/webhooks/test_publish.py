@@ -20,9 +20,9 @@ from orders.webhooks.publish import publish_events
 from tests.idempotency.rows import an_event
 from tests.orders.models.rows import a_merchant, a_name
 from tests.orders.models.webhooks import an_endpoint
-from tests.shop import Shop
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

@@ -12,7 +12,7 @@ from django.utils import timezone
 from idempotency.models import OutboxEvent
 from tests.idempotency.rows import a_saved_event
 from tests.orders.models.webhooks import a_delivery
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

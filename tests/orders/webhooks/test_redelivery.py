@@ -17,8 +17,8 @@ from tests.orders.api.rest.test_webhooks import first_page, register_endpoint, w
 from tests.orders.webhooks.receivers import Receiver, receiver
 from tests.orders.webhooks.sending import send_due
 from tests.orders.webhooks.test_send import emit_events
-from tests.shop import Shop
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

@@ -33,8 +33,8 @@ from tests.orders.webhooks.sending import (
     wait_for,
 )
 from tests.orders.webhooks.test_publish import an_order_event
-from tests.shop import Shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

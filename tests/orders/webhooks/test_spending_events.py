@@ -7,13 +7,13 @@ from standardwebhooks import Webhook
 
 from orders.api.openapi.webhook_payloads import payload
 from orders.core.events import FOR_MERCHANTS
-from tests.cards import new_card
-from tests.described import validate
-from tests.mandates import change_mandate
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
-from tests.payouts import connect, new_payee, post_beneficiary
-from tests.users import member_of
+from tests.protocols.described import validate
+from tests.support.shops.users import member_of
+from tests.support.spending.cards import new_card
+from tests.support.spending.mandates import change_mandate
+from tests.support.spending.payouts import connect, new_payee, post_beneficiary
 
 pytestmark = pytest.mark.slow
 

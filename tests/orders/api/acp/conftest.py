@@ -1,7 +1,7 @@
 import pytest
 
 from tests.protocols.acp import Acp
-from tests.stores import add_product
+from tests.support.shops.stores import add_product
 
 
 @pytest.fixture

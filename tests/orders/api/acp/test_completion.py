@@ -9,11 +9,11 @@ from idempotency.redis_client import redis_client
 from orders.api.protocols import caches
 from orders.models import AgentSettings, ApiKey, Operation, Product
 from tests.idempotency.rows import backdate_responses
-from tests.mandates import new_mandate, spent_and_held
 from tests.orders.api.acp.shops import add_code, charges, error, state, totals
 from tests.protocols.acp import Acp
-from tests.shop import open_shop
-from tests.stores import add_product
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import add_product
+from tests.support.spending.mandates import new_mandate, spent_and_held
 
 pytestmark = pytest.mark.slow
 

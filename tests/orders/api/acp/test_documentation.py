@@ -9,7 +9,7 @@ import pytest
 
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.api.acp.shops import charges
-from tests.stores import add_product
+from tests.support.shops.stores import add_product
 
 pytestmark = pytest.mark.system
 

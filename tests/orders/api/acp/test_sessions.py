@@ -10,7 +10,7 @@ from orders.models import AgentSettings, Merchant, Product, Store
 from orders.stores.connect import set_store
 from tests.orders.api.acp.shops import add_code, add_shipping, charges, error, state, totals
 from tests.protocols.acp import ADDRESS, Acp
-from tests.stores import add_product, change_cart, open_cart, stop_calling
+from tests.support.shops.stores import add_product, change_cart, open_cart, stop_calling
 
 pytestmark = pytest.mark.slow
 

@@ -20,8 +20,8 @@ from orders.purchases.purchase_conditions import ORDER_SIGNS
 from tests.orders.core.test_purchase_states import PAID
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.protocols.acp import Acp
-from tests.restores import lose_checkout, lose_purchase
-from tests.stores import add_product
+from tests.support.database.restores import lose_checkout, lose_purchase
+from tests.support.shops.stores import add_product
 
 pytestmark = pytest.mark.slow
 

@@ -19,7 +19,7 @@ from orders.stores import quotes
 from orders.stores.catalogue.pricing import PriceList, price_cart
 from orders.stores.quotes import Cart, CartItem, Quote, QuotedLine
 from orders.stores.woocommerce import cart_messages, coupons
-from tests.buyer import ADDRESS
+from tests.support.buyers.buyer import ADDRESS
 
 CART = Cart(items=(CartItem(sku="MUG", quantity=2),))
 LINE = QuotedLine(sku="MUG", name="Tasse", quantity=2, unit_amount=1500, subtotal=3000)

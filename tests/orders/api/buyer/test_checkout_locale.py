@@ -5,10 +5,10 @@ import pytest
 from orders.api.buyer.delivery import AddressForm
 from orders.base.locales import use_locale
 from orders.models import CheckoutSession, Merchant
-from tests.buyer import ADDRESS, Tab, add_public_keys
 from tests.protocols.acp import Acp
-from tests.shop import new_key
-from tests.stores import add_product, change_cart, create_cart, open_cart
+from tests.support.buyers.buyer import ADDRESS, Tab, add_public_keys
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, change_cart, create_cart, open_cart
 
 pytestmark = pytest.mark.slow
 

@@ -7,9 +7,9 @@ from django.utils import timezone
 from orders.api.buyer.account.sessions import sign_in_url
 from orders.buyers.connections import disconnect
 from orders.models import OrderRequest
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS
-from tests.buyer_accounts import a_buyer, sign_in
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS
+from tests.support.buyers.buyer_accounts import a_buyer, sign_in
 
 pytestmark = pytest.mark.slow
 

@@ -5,9 +5,9 @@ from django.conf import settings
 from django.utils import timezone
 
 from orders.models import CheckoutSession, DiscountCode
-from tests.buyer import ADDRESS, Tab, add_public_keys
 from tests.protocols.guests import Chat, open_to_guests, tab_of
-from tests.stores import add_product, items, open_cart
+from tests.support.buyers.buyer import ADDRESS, Tab, add_public_keys
+from tests.support.shops.stores import add_product, items, open_cart
 
 pytestmark = pytest.mark.slow
 

@@ -8,11 +8,11 @@ from django.db.models import F
 from orders.clock import database_now
 from orders.models import Merchant, Operation, Order
 from orders.payments.look_up import look_up
-from tests.budgets import Assistant, pay_at_stripe, stocked
-from tests.buyer import ADDRESS, Tab
-from tests.buyer_accounts import a_buyer
-from tests.mandates import new_mandate, set_limits, spent_and_held
-from tests.stores import open_cart
+from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked
+from tests.support.buyers.buyer import ADDRESS, Tab
+from tests.support.buyers.buyer_accounts import a_buyer
+from tests.support.shops.stores import open_cart
+from tests.support.spending.mandates import new_mandate, set_limits, spent_and_held
 
 pytestmark = pytest.mark.slow
 

@@ -14,12 +14,12 @@ from orders.handlers.payment_forms import PaymentForm
 from orders.models import CheckoutSession, Merchant, Order
 from orders.reports.evidence_blocks import evidence_blocks
 from orders.reports.purchase_evidence import purchase_evidence
-from tests.budgets import Assistant, pay_at_stripe, stocked, sync_consents
-from tests.buyer_accounts import a_buyer
-from tests.mandates import new_mandate, set_limits, spent_and_held
 from tests.orders.buyers.test_budgets import ELSEWHERE, charges, code_of, look_up_unknown
-from tests.shop import open_shop
-from tests.threads import at_once
+from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked, sync_consents
+from tests.support.buyers.buyer_accounts import a_buyer
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import open_shop
+from tests.support.spending.mandates import new_mandate, set_limits, spent_and_held
 
 pytestmark = pytest.mark.slow
 

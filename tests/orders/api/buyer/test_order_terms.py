@@ -3,10 +3,10 @@
 import pytest
 
 from orders.models import AgentSettings
-from tests.buyer import ADDRESS, Tab
 from tests.orders.api.buyer.test_paying import stocked
-from tests.shop import open_shop
-from tests.stores import open_cart
+from tests.support.buyers.buyer import ADDRESS, Tab
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import open_cart
 
 pytestmark = pytest.mark.slow
 

@@ -14,13 +14,13 @@ from orders.core.buyer_links import read_link
 from orders.core.rate_counters import Limit
 from orders.handlers.adyen.tokens import TEST_CARD
 from orders.models import ApiKey, DiscountCode, Merchant, Order, Platform, Product, ShippingOption
-from tests.buyer import ADDRESS, EMAIL, Tab, add_public_keys
-from tests.mandates import new_mandate, spent_and_held
 from tests.protocols.acp import Acp
 from tests.protocols.entry_points import ENTRY_POINTS
-from tests.shop import new_key, open_shop
-from tests.stores import add_product, change_cart, items, open_cart
-from tests.threads import at_once
+from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab, add_public_keys
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product, change_cart, items, open_cart
+from tests.support.spending.mandates import new_mandate, spent_and_held
 
 pytestmark = pytest.mark.slow
 

@@ -9,12 +9,12 @@ from orders.api.protocols import caches
 from orders.handlers.adyen.card_form import AdyenCardForm
 from orders.handlers.payment_forms import FormUnavailable
 from orders.models import AgentSettings
-from tests.budgets import stocked
-from tests.buyer import Tab
-from tests.mandates import new_mandate
-from tests.modes import go_live
-from tests.shop import open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.buyers.budgets import stocked
+from tests.support.buyers.buyer import Tab
+from tests.support.providers.modes import go_live
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import open_shop
+from tests.support.spending.mandates import new_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -6,10 +6,10 @@ from orders.core.operation_messages import saved_method_name
 from orders.handlers.stripe.documents import payment_method_of
 from orders.models import Merchant
 from orders.sandbox.stripe.cards import stored_card
-from tests.budgets import Assistant, pay_at_stripe, stocked
-from tests.buyer import ADDRESS, Tab
-from tests.mandates import new_mandate, spent_and_held
-from tests.stores import open_cart
+from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked
+from tests.support.buyers.buyer import ADDRESS, Tab
+from tests.support.shops.stores import open_cart
+from tests.support.spending.mandates import new_mandate, spent_and_held
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ import pytest
 from orders.api.mcp import schemas
 from orders.api.mcp_server.argument_types import with_types
 from tests.protocols.models import Model
-from tests.stores import add_product
+from tests.support.shops.stores import add_product
 
 SCHEMA = {
     "type": "object",

@@ -9,10 +9,10 @@ from orders.api.mcp.tools import TOOLS
 from orders.api.protocols import caches
 from orders.buyers import budgets
 from orders.models import AgentSettings, ShippingOption
-from tests.budgets import SAVED, Assistant, stocked
-from tests.buyer import ADDRESS, EMAIL
 from tests.protocols.models import Model, StrictModel, code_of
-from tests.stores import items
+from tests.support.buyers.budgets import SAVED, Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.shops.stores import items
 
 pytestmark = pytest.mark.slow
 

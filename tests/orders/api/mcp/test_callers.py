@@ -5,11 +5,11 @@ from datetime import timedelta
 import pytest
 from django.conf import settings
 
-from tests.buyer_accounts import a_connection
-from tests.oauth import token_for
 from tests.orders.platforms.commands import run
 from tests.protocols.guests import Chat, open_to_guests
-from tests.stores import add_product
+from tests.support.buyers.buyer_accounts import a_connection
+from tests.support.buyers.oauth import token_for
+from tests.support.shops.stores import add_product
 
 pytestmark = pytest.mark.slow
 

@@ -14,10 +14,10 @@ from orders.api.mcp.prices import AS_PAID
 from orders.core.price_rows import _LABELS
 from orders.models import Product
 from orders.stores.connect import set_store
-from tests.clothes_shop import DELIVERY, stock_clothes
 from tests.protocols.guests import Chat
 from tests.protocols.models import Model
-from tests.stores import items
+from tests.support.shops.clothes_shop import DELIVERY, stock_clothes
+from tests.support.shops.stores import items
 
 pytestmark = pytest.mark.slow
 

@@ -6,14 +6,14 @@ from django.utils import timezone
 
 from orders.buyers.connections import disconnect
 from orders.models import CheckoutSession, Consent
-from tests.budgets import Assistant, _come_back, pay_at_stripe, stocked
-from tests.buyer import ADDRESS, EMAIL
-from tests.buyer_accounts import sign_in
 from tests.orders.platforms.commands import run
 from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.protocols.models import code_of
-from tests.shop import open_shop
-from tests.stores import items
+from tests.support.buyers.budgets import Assistant, _come_back, pay_at_stripe, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.buyers.buyer_accounts import sign_in
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import items
 
 pytestmark = pytest.mark.slow
 

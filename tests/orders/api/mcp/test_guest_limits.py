@@ -9,12 +9,12 @@ from django.utils import timezone
 from orders.api import capacity
 from orders.models import Store
 from orders.stores.connect import set_store
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS, EMAIL, add_public_keys
 from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.protocols.mcp import Mcp
-from tests.shop import new_key
-from tests.stores import add_product, items, stop_calling
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL, add_public_keys
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, items, stop_calling
 
 pytestmark = pytest.mark.slow
 

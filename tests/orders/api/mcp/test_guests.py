@@ -7,12 +7,12 @@ import pytest
 from django.conf import settings
 
 from orders.core.buyer_links import buyer_url
-from tests.budgets import SAVED, Assistant
-from tests.buyer import ADDRESS, add_public_keys
-from tests.mandates import new_mandate
 from tests.orders.platforms.commands import run
 from tests.protocols.guests import Chat, open_to_guests, tab_of
-from tests.stores import add_product, items, open_cart, stock_of
+from tests.support.buyers.budgets import SAVED, Assistant
+from tests.support.buyers.buyer import ADDRESS, add_public_keys
+from tests.support.shops.stores import add_product, items, open_cart, stock_of
+from tests.support.spending.mandates import new_mandate
 
 pytestmark = pytest.mark.slow
 

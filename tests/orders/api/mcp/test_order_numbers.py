@@ -3,11 +3,11 @@
 import pytest
 
 from orders.models import Order
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS
 from tests.protocols.guests import Chat, open_to_guests
 from tests.protocols.models import Model, code_of
-from tests.stores import add_product
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS
+from tests.support.shops.stores import add_product
 
 pytestmark = pytest.mark.slow
 

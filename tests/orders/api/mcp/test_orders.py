@@ -7,9 +7,9 @@ from django.test import Client
 
 from orders.api.protocols import caches
 from orders.models import AgentSettings
-from tests.mandates import new_mandate
 from tests.protocols.models import Model, code_of
-from tests.stores import add_product, items
+from tests.support.shops.stores import add_product, items
+from tests.support.spending.mandates import new_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.order_requests import decide, shipped_items
 from tests.protocols.models import Model, StrictModel, code_of
-from tests.vat_shop import buy_items, units
+from tests.support.buyers.order_requests import decide, shipped_items
+from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ import pytest
 from orders.api.mcp.server import SERVER
 from tests.protocols.models import BlankModel, Model, StrictModel
 from tests.protocols.ucp import stock_shop
-from tests.stores import add_product, items
+from tests.support.shops.stores import add_product, items
 
 pytestmark = pytest.mark.slow
 

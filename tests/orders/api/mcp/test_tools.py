@@ -16,13 +16,13 @@ from orders.api.mcp.tools import TOOLS
 from orders.api.validation import cart_inputs, checkout_inputs
 from orders.models import ApiKey, CheckoutSession, Product
 from orders.payments.retries import keyless
-from tests.mandates import new_mandate
 from tests.protocols.mcp import Mcp
 from tests.protocols.models import Model, code_of
 from tests.protocols.ucp import stock_shop
-from tests.shop import new_key
-from tests.stores import add_product, change_cart, items
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, change_cart, items
+from tests.support.spending.mandates import new_mandate
 
 pytestmark = pytest.mark.slow
 

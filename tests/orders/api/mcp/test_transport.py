@@ -14,7 +14,7 @@ from tests.protocols.mcp import (
     official_client,
     tool_request,
 )
-from tests.stores import add_product
+from tests.support.shops.stores import add_product
 
 pytestmark = pytest.mark.slow
 

@@ -7,9 +7,9 @@ import pytest
 from django.core.cache import cache
 
 from orders.outbound import guarded_http
-from tests.budgets import stocked
 from tests.orders.api.oauth.flows import ISSUER, Flow
 from tests.orders.webhooks.receivers import certificate_for
+from tests.support.buyers.budgets import stocked
 
 
 @pytest.fixture(autouse=True)

@@ -11,9 +11,9 @@ from django.test import Client
 
 from orders.api import authentication
 from orders.api.protocols import caches
-from tests.buyer_accounts import a_buyer, sign_in
 from tests.protocols.mcp import Mcp
-from tests.shop import Shop
+from tests.support.buyers.buyer_accounts import a_buyer, sign_in
+from tests.support.shops.shop import Shop
 
 ISSUER = "http://testserver"
 CALLBACK = "https://assistant.example/callback"

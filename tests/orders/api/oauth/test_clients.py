@@ -9,7 +9,6 @@ from django.test import Client
 
 from orders.buyers import oauth_tokens
 from orders.models import Merchant, MerchantHost, OAuthClient
-from tests.budgets import stocked
 from tests.orders.api.oauth.flows import (
     CALLBACK,
     ISSUER,
@@ -21,6 +20,7 @@ from tests.orders.api.oauth.flows import (
     query_of,
     register,
 )
+from tests.support.buyers.budgets import stocked
 
 pytestmark = pytest.mark.slow
 

@@ -9,12 +9,12 @@ import pytest
 import requests
 from django.test import Client
 
-from tests.buyer import EMAIL
 from tests.orders.api.oauth.flows import Flow, query_of
 from tests.orders.api.oauth.test_clients import CHATGPT, PING, SERVER, own_host
-from tests.sign_in import BuyerBrowser, mailed_codes
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.buyers.buyer import EMAIL
+from tests.support.buyers.sign_in import BuyerBrowser, mailed_codes
+from tests.support.database.threads import at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

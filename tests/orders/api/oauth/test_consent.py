@@ -7,9 +7,9 @@ import pytest
 from django.test import Client
 
 from orders.models import MerchantHost
-from tests.buyer_accounts import a_buyer, sign_in
 from tests.orders.api.oauth.flows import CALLBACK, ISSUER, Flow, query_of
 from tests.orders.models.mandates import a_mandate
+from tests.support.buyers.buyer_accounts import a_buyer, sign_in
 
 pytestmark = pytest.mark.slow
 

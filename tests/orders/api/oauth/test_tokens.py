@@ -22,13 +22,13 @@ from orders.models import (
     OAuthRefreshToken,
 )
 from orders.prune import prune
-from tests.buyer_accounts import sign_in
 from tests.orders.api.oauth.flows import ISSUER, Flow, error_of, let_caches_expire
 from tests.orders.models.mandates import a_mandate
 from tests.protocols.mcp import Mcp
-from tests.restores import after_restore, close_all
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.buyers.buyer_accounts import sign_in
+from tests.support.database.restores import after_restore, close_all
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

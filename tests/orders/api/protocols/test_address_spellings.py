@@ -3,13 +3,13 @@
 import pytest
 
 from orders.models import ShippingOption, TaxRate
-from tests.buyer import EMAIL, Tab, add_public_keys
-from tests.order_requests import ask_for_address
 from tests.orders.api.acp.shops import totals
 from tests.protocols import acp, ucp
 from tests.protocols.models import Model
-from tests.shop import new_key
-from tests.stores import change_cart, create_cart, open_cart
+from tests.support.buyers.buyer import EMAIL, Tab, add_public_keys
+from tests.support.buyers.order_requests import ask_for_address
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import change_cart, create_cart, open_cart
 
 pytestmark = pytest.mark.slow
 

@@ -5,14 +5,14 @@ from dataclasses import replace
 import pytest
 
 from orders.core.buyer_links import read_link
-from tests.buyer import Tab, add_public_keys
 from tests.idempotency.rows import backdate_responses
-from tests.mandates import change_mandate, new_mandate
 from tests.protocols.entry_points import ENTRY_POINTS, Mcp, Rest, session_result
 from tests.protocols.mcp import result_of
 from tests.protocols.ucp import Ucp
-from tests.shop import BASKET, new_key, open_shop
-from tests.stores import add_product
+from tests.support.buyers.buyer import Tab, add_public_keys
+from tests.support.shops.shop import BASKET, new_key, open_shop
+from tests.support.shops.stores import add_product
+from tests.support.spending.mandates import change_mandate, new_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 
 from orders.api.protocols.caches import ExpiringCache
-from tests.threads import at_once
+from tests.support.database.threads import at_once
 
 pytestmark = pytest.mark.slow
 

@@ -16,8 +16,8 @@ from tests.protocols.acp import Acp
 from tests.protocols.buyers import BUYERS, DECLINED, PAID
 from tests.protocols.mcp import Mcp
 from tests.protocols.ucp import Ucp, stock_shop
-from tests.shop import new_key
-from tests.stores import change_cart, items
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import change_cart, items
 
 pytestmark = pytest.mark.slow
 

@@ -3,13 +3,13 @@
 import pytest
 
 from orders.models import TaxRate
-from tests import buyer
-from tests.buyer import EMAIL, Tab, add_public_keys
 from tests.orders.api.acp.shops import state, totals
 from tests.protocols import acp as acp_client
 from tests.protocols.acp import Acp
 from tests.protocols.ucp import ADDRESS, Ucp, cart, stock_shop
-from tests.stores import add_download, add_pickup, items, open_cart
+from tests.support.buyers import buyer
+from tests.support.buyers.buyer import EMAIL, Tab, add_public_keys
+from tests.support.shops.stores import add_download, add_pickup, items, open_cart
 
 pytestmark = pytest.mark.slow
 

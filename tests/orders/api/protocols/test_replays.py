@@ -6,7 +6,7 @@ from django.core.management import call_command
 from orders.api.protocols import caches
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.protocols.ucp import set_network_id
-from tests.stores import add_product
+from tests.support.shops.stores import add_product
 
 pytestmark = pytest.mark.slow
 

@@ -10,8 +10,8 @@ from django.db import OperationalError, connection
 
 from idempotency.models import IdempotencyRecord
 from tests.protocols.buyers import BUYERS, DECLINED, PAID, PENDING
-from tests.shop import new_key
-from tests.stores import add_product
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product
 
 pytestmark = pytest.mark.slow
 

@@ -14,7 +14,7 @@ from orders.models import CheckoutSession, ExternalMovement, Operation, Order
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import problem
 from tests.orders.models.rows import a_checkout, advance_to, an_operation, an_order
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

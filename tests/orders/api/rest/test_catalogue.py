@@ -9,10 +9,10 @@ from django.db import connection
 from orders.api import capacity
 from orders.models import Product, StockHold
 from orders.stores.http.connector import HttpStore
-from tests.http_store import http_store  # noqa: F401
-from tests.shop import new_key
-from tests.stores import add_product, create_cart, items, open_cart
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, create_cart, items, open_cart
 
 pytestmark = pytest.mark.slow
 

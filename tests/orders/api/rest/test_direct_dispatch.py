@@ -14,8 +14,8 @@ from idempotency import request_log
 from idempotency.models import Arrival
 from orders.api.rest.endpoints import DirectEndpoint
 from orders.merchants.merchants import revoke_api_key
-from tests.shop import new_key
-from tests.signing import Signer, row_of
+from tests.protocols.signing import Signer, row_of
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

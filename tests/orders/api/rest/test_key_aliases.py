@@ -9,8 +9,8 @@ import pytest
 from orders.purchases.request_status import what_happened
 from tests.idempotency.rows import backdate_responses
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import lose_purchase, purchase_of
-from tests.shop import new_key, open_shop
+from tests.support.database.restores import lose_purchase, purchase_of
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

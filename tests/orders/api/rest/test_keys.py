@@ -6,7 +6,7 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, assert_no_effect, complete_raw, create, problem
-from tests.shop import BASKET, Shop, new_key, open_shop
+from tests.support.shops.shop import BASKET, Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

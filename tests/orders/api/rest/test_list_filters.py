@@ -15,7 +15,7 @@ from tests.orders.api.many_rows import (
     write_orders,
 )
 from tests.orders.api.problems import problem
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -18,7 +18,7 @@ from tests.orders.api.many_rows import (
     write_orders,
 )
 from tests.orders.api.problems import problem
-from tests.shop import Shop, open_shop
+from tests.support.shops.shop import Shop, open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
 from tests.orders.api.many_rows import write_audit_entries, write_operations, write_orders
-from tests.shop import Shop, open_shop
+from tests.support.shops.shop import Shop, open_shop
 
 pytestmark = pytest.mark.slow
 

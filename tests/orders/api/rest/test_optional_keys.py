@@ -12,9 +12,9 @@ from django.utils import timezone
 from idempotency.models import IdempotencyRecord
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.webhooks.issued_secrets import response_to_store, with_secret
-from tests.described import document
 from tests.orders.models.webhooks import an_endpoint
-from tests.threads import at_once
+from tests.protocols.described import document
+from tests.support.database.threads import at_once
 
 pytestmark = pytest.mark.slow
 

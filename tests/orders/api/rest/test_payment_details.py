@@ -9,7 +9,7 @@ import pytest
 from orders.models import ExternalMovement, Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
-from tests.shop import Shop
+from tests.support.shops.shop import Shop
 
 pytestmark = pytest.mark.slow
 

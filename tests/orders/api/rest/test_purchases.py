@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -17,11 +17,11 @@ from orders.api.rest.order_requests import REQUEST, REQUESTS
 from orders.api.urls import WEBHOOK_DELIVERY, WEBHOOK_ENDPOINT
 from orders.models import ApiKey
 from orders.sandbox.client import SandboxControl
-from tests.order_requests import requested
 from tests.orders.api.problems import PAY, problem
 from tests.orders.api.rest.test_catalogue import CATALOGUE_ROUTES
 from tests.orders.api.rest.test_spending_roles import SPENDING_ROUTES
-from tests.shop import BASKET, Reply, Shop, new_key
+from tests.support.buyers.order_requests import requested
+from tests.support.shops.shop import BASKET, Reply, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

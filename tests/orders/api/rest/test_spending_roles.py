@@ -5,10 +5,10 @@ import re
 import pytest
 
 from orders.api.urls import urlpatterns
-from tests.cards import issuing_of, new_card
-from tests.confirmations import new_intent
-from tests.payouts import connect, new_payee
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
+from tests.support.spending.cards import issuing_of, new_card
+from tests.support.spending.confirmations import new_intent
+from tests.support.spending.payouts import connect, new_payee
 
 pytestmark = pytest.mark.slow
 

@@ -12,13 +12,13 @@ from orders.api.openapi.webhook_payloads import payload
 from orders.core.events import FOR_MERCHANTS
 from orders.sandbox.client import SandboxControl
 from orders.webhooks.publish import publish_events
-from tests.cards import new_card
-from tests.described import validate
 from tests.orders.api.problems import problem
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
-from tests.payouts import new_payee
-from tests.shop import Reply, Shop, new_key
+from tests.protocols.described import validate
+from tests.support.shops.shop import Reply, Shop, new_key
+from tests.support.spending.cards import new_card
+from tests.support.spending.payouts import new_payee
 
 pytestmark = pytest.mark.slow
 

@@ -12,9 +12,9 @@ from orders.api.ucp.capabilities import CHECKOUT, DISCOUNT, LATEST, ORDER, PREVI
 from orders.api.ucp.payments import payment_handlers, read_payment
 from orders.models import ApiKey, CheckoutSession, MerchantHost, Platform, PlatformProfile
 from orders.platforms.payment_settings import PaymentSettings
+from tests.protocols.signing import Signer, p256
 from tests.protocols.ucp import ADDRESS, Ucp, cart, payment, profile, stock_shop
-from tests.signing import Signer, p256
-from tests.stores import open_cart
+from tests.support.shops.stores import open_cart
 
 pytestmark = pytest.mark.slow
 

@@ -9,10 +9,10 @@ from orders.api.ucp import operations
 from orders.api.ucp.capabilities import CART, CHECKOUT, DISCOUNT, LATEST
 from orders.api.ucp.profile import _capability
 from orders.models import AgentSettings, CheckoutSession, StockHold
-from tests.buyer import Tab, add_public_keys
 from tests.idempotency.rows import backdate_responses
 from tests.protocols.ucp import ADDRESS, Ucp, cart, profile, stock_shop
-from tests.threads import at_once
+from tests.support.buyers.buyer import Tab, add_public_keys
+from tests.support.database.threads import at_once
 
 pytestmark = pytest.mark.slow
 

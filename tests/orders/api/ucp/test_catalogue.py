@@ -9,7 +9,7 @@ from orders.stores import product_groups
 from orders.stores.quotes import ListedProduct
 from tests.orders.stores.woocommerce.test_required_fields import connect
 from tests.protocols.ucp import ADDRESS, Ucp, add_hoodies, cart, profile, stock_shop
-from tests.stores import stop_calling
+from tests.support.shops.stores import stop_calling
 
 pytestmark = pytest.mark.slow
 

@@ -8,10 +8,10 @@ from django.db import OperationalError
 
 from orders.api.ucp import addresses
 from orders.models import CheckoutSession, Operation, Product
-from tests.mandates import new_mandate
 from tests.protocols.ucp import ADDRESS, Ucp, cart, payment, stock_shop
-from tests.shop import open_shop
-from tests.stores import open_cart
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import open_cart
+from tests.support.spending.mandates import new_mandate
 
 pytestmark = pytest.mark.slow
 

@@ -8,8 +8,8 @@ import subprocess
 import pytest
 
 from sarvex.dev.servers import CHECKOUT
-from tests.processes import web_process
 from tests.protocols.ucp import stock_shop
+from tests.support.deployment.processes import web_process
 
 pytestmark = pytest.mark.system
 

@@ -9,7 +9,7 @@ from orders.merchants.credentials import save_credentials
 from orders.models import Operation
 from tests.orders.api.ucp.test_tools import UcpTools
 from tests.protocols.ucp import Ucp, cart, profile, set_network_id, stock_shop, stripe_payment
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

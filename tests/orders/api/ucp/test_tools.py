@@ -10,8 +10,8 @@ import pytest
 from orders.api.ucp.capabilities import LATEST, PREVIOUS
 from orders.models import CheckoutSession
 from tests.protocols.mcp import Mcp, official_client, result_of
+from tests.protocols.signing import Signer, p256
 from tests.protocols.ucp import Ucp, cart, payment, profile, stock_shop
-from tests.signing import Signer, p256
 
 pytestmark = pytest.mark.slow
 

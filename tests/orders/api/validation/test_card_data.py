@@ -3,7 +3,7 @@
 import pytest
 
 from orders.api.validation.card_data import has_card_data
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

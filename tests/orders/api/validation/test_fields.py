@@ -9,7 +9,7 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, assert_no_effect, complete_raw, create, problem
 from tests.orders.api.raw_fields import INVALID_AMOUNTS, with_field
-from tests.shop import BASKET, TEE, Shop, new_key
+from tests.support.shops.shop import BASKET, TEE, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

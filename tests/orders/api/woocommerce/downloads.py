@@ -4,7 +4,7 @@ import re
 from io import BytesIO
 from zipfile import ZipFile
 
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 PAGE = "/orders/store/plugin"
 

@@ -11,11 +11,11 @@ from orders.merchants.merchants import create_api_key
 from orders.merchants.team import change_role, remove_member
 from orders.models import ApiKey, Member
 from orders.stores.connect import set_store
-from tests.modes import go_live
 from tests.orders.api.woocommerce.downloads import PAGE, download, key_in
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.pages.test_sensitive_changes import Team
-from tests.users import member_of
+from tests.support.providers.modes import go_live
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -18,12 +18,12 @@ from orders.core.rules.request_rules import is_open
 from orders.models import Merchant, Order, StoreOrder
 from orders.reconciliation.after_restore import compare_merchant
 from orders.stores.woocommerce.plugin_archive import plugin_archive
-from tests.order_requests import decide, requested
 from tests.orders.api.woocommerce.downloads import download
 from tests.orders.erasure.scans import erase
 from tests.real_shop.sales import sell
-from tests.restores import lose_refunds
-from tests.stores import items
+from tests.support.buyers.order_requests import decide, requested
+from tests.support.database.restores import lose_refunds
+from tests.support.shops.stores import items
 
 pytestmark = pytest.mark.system
 

@@ -2,7 +2,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 
 @pytest.fixture

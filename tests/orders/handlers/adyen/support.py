@@ -13,8 +13,8 @@ from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, Operation
 from orders.payments import look_up as reconcile
-from tests.shop import new_key
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
 
 PAST_THE_WEBHOOK_DELAY = 15 * 60
 DETAILS = "/v72/payments/details"

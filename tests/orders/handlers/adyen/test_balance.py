@@ -13,7 +13,7 @@ from orders.handlers.adyen.records import Record
 from orders.handlers.adyen.settlement_file import parse_batch
 from orders.handlers.history import EventHistory
 from tests.orders.handlers.adyen.support import lose_webhooks
-from tests.provider_books import DAY, books, read, rows, sell, stored
+from tests.support.providers.provider_books import DAY, books, read, rows, sell, stored
 
 pytestmark = pytest.mark.slow
 

@@ -24,7 +24,7 @@ from tests.orders.handlers.adyen.support import (
     unknown_charge,
     webhook,
 )
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

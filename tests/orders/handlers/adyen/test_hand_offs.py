@@ -23,7 +23,6 @@ from orders.models.secrets import needs_former_key
 from orders.payments import look_up as look_ups
 from orders.payments.outcomes import hand_offs
 from orders.reconciliation.possible_verdicts import impossible_verdicts
-from tests.mandates import change_mandate, new_mandate, spent_and_held
 from tests.orders.handlers.adyen.support import (
     DETAILS,
     PAST_THE_WEBHOOK_DELAY,
@@ -34,9 +33,10 @@ from tests.orders.handlers.adyen.support import (
     last_operation,
     look_up,
 )
-from tests.restores import lose_purchase
-from tests.shop import new_key
-from tests.threads import Threads, at_once
+from tests.support.database.restores import lose_purchase
+from tests.support.database.threads import Threads, at_once
+from tests.support.shops.shop import new_key
+from tests.support.spending.mandates import change_mandate, new_mandate, spent_and_held
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 EXPIRY = 30 * 60 + 1

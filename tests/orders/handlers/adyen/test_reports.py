@@ -28,7 +28,7 @@ from tests.orders.handlers.adyen.support import (
     unknown_charge,
     webhook,
 )
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -7,10 +7,10 @@ import json
 import pytest
 
 from orders.handlers.vaults import SavedMethod, SavingCharge, VaultUnavailable
-from tests.budgets import Assistant, stocked
 from tests.orders.handlers.adyen.support import handler_of
 from tests.orders.handlers.paypal.calls import charge_request
-from tests.shop import BASKET, new_key
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.shops.shop import BASKET, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -10,7 +10,7 @@ import pytest
 from orders.handlers.base import ChargeRequest, Result
 from orders.handlers.payment_forms import Browser, OrderDetails
 from tests.orders.handlers.adyen.support import handler_of
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.orders.handlers.braintree.steps import reconfigure
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 
 @pytest.fixture

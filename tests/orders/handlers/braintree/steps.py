@@ -13,7 +13,7 @@ from orders.models import Merchant
 from orders.payments import look_up
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
-from tests.threads import at_once
+from tests.support.database.threads import at_once
 
 HOUR = timedelta(hours=1)
 

@@ -13,7 +13,7 @@ from orders.models import BalanceReading, Merchant
 from orders.reports.balance_gaps import balance_gaps
 from orders.reports.period_totals import read_period, totals_of
 from tests.orders.handlers.braintree.steps import reconfigure
-from tests.provider_books import DAY, books, read, rows, sell, stored
+from tests.support.providers.provider_books import DAY, books, read, rows, sell, stored
 
 pytestmark = pytest.mark.slow
 

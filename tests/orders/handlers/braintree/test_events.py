@@ -13,7 +13,7 @@ from orders.handlers.braintree.events import read_event
 from orders.models import ProviderEvent
 from orders.sandbox.provider_client import SignedEvent
 from tests.orders.handlers.braintree.steps import amounts_of, payment_of
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

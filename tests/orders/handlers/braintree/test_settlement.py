@@ -15,8 +15,8 @@ from tests.orders.handlers.braintree.steps import (
     look_up_later,
     payment_of,
 )
-from tests.restores import lose_refunds
-from tests.shop import new_key
+from tests.support.database.restores import lose_refunds
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

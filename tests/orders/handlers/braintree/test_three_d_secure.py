@@ -13,8 +13,8 @@ from tests.orders.handlers.braintree.steps import (
     reconfigure,
     sent_inputs,
 )
-from tests.restores import lose_purchase
-from tests.shop import new_key
+from tests.support.database.restores import lose_purchase
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

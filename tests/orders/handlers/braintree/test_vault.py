@@ -10,15 +10,15 @@ import pytest
 from orders.handlers.base import Result
 from orders.handlers.payment_forms import Browser, OrderDetails
 from orders.handlers.vaults import SavingCharge, VaultUnavailable
-from tests.budgets import Assistant, stocked
 from tests.orders.handlers.braintree.steps import (
     charge_request,
     handler_of,
     reconfigure,
     sent_inputs,
 )
-from tests.restores import after_restore, close_all, lose_purchase
-from tests.shop import new_key, open_shop
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.database.restores import after_restore, close_all, lose_purchase
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

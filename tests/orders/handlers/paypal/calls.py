@@ -12,7 +12,7 @@ from orders.handlers.payment_forms import OrderDetails, Visit
 from orders.handlers.registry import handler_for
 from orders.models import Merchant
 from orders.models.operations import new_operation_id
-from tests.shop import TEE, new_key
+from tests.support.shops.shop import TEE, new_key
 
 UNIT = {"amount": {"currency_code": "USD", "value": "35.00"}}
 BUYER = {"email": "ada@example.com", "name": "Ada Lovelace"}

@@ -9,7 +9,7 @@ from orders.handlers.payouts import REFERENCE_DIGEST, PayoutRequest
 from orders.handlers.paypal.payouts import PayPalPayouts
 from orders.models.operations import new_operation_id
 from tests.orders.handlers.paypal.calls import handler_of
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 DIGEST = "0123456789abcdef" * 2
 CREATE = {"method": "POST", "path": "/v1/payments/payouts"}

@@ -11,8 +11,8 @@ from orders.handlers.balance import PAYOUT_REVERSAL
 from tests.orders.handlers.paypal.calls import charge_request, handler_of
 from tests.orders.handlers.paypal.payout_calls import payout_request, payouts_of
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.payouts import new_payee
-from tests.provider_books import DAY, books, read, rows, sell, stored
+from tests.support.providers.provider_books import DAY, books, read, rows, sell, stored
+from tests.support.spending.payouts import new_payee
 
 pytestmark = pytest.mark.slow
 

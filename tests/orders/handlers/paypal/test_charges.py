@@ -20,9 +20,9 @@ from tests.orders.handlers.paypal.calls import (
     handler_of,
     look_up_for,
 )
-from tests.restores import lose_purchase
-from tests.shop import new_key, open_shop
-from tests.threads import at_once
+from tests.support.database.restores import lose_purchase
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

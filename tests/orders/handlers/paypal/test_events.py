@@ -13,7 +13,7 @@ from orders.handlers.base import ForgedEvent
 from orders.handlers.paypal import signatures
 from orders.models import ProviderEvent
 from tests.orders.handlers.paypal.calls import handler_of, reference_of
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -6,9 +6,9 @@ import pytest
 import requests
 
 from orders.handlers.payment_forms import FormUnavailable, OrderDetails, TokenRejected
-from tests.buyer import Tab
 from tests.orders.handlers.paypal.calls import ADDRESS, handler_of, order_at, start, visit
-from tests.shop import new_key, open_shop
+from tests.support.buyers.buyer import Tab
+from tests.support.shops.shop import new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

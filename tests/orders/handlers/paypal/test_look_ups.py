@@ -12,8 +12,8 @@ from orders.handlers.base import Result
 from orders.handlers.look_up_request import Span
 from orders.merchants.credentials import save_credentials
 from tests.orders.handlers.paypal.calls import charge_request, handler_of, look_up_for, modification
-from tests.shop import open_shop
-from tests.threads import Threads
+from tests.support.database.threads import Threads
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

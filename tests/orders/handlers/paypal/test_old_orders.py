@@ -12,7 +12,7 @@ from orders.models import Operation
 from orders.payments.look_up import ask, look_up
 from tests.orders.handlers.paypal.calls import handler_of, reference_of
 from tests.orders.handlers.paypal.test_reconciliation import reconcile
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ import pytest
 from orders.handlers.payment_forms import OrderDetails
 from orders.handlers.paypal import order_data
 from tests.orders.handlers.paypal.calls import ADDRESS, BUYER, UNIT, approved_order, order_at
-from tests.shop import TEE, new_key
+from tests.support.shops.shop import TEE, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -13,8 +13,8 @@ from orders.models import Merchant
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.orders.handlers.paypal.calls import charge_request, handler_of, reference_of
-from tests.restores import lose_purchase
-from tests.shop import new_key
+from tests.support.database.restores import lose_purchase
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,6 @@ import pytest
 from orders.handlers.base import Result
 from orders.handlers.vaults import REPORTED, SavedMethod, SavingCharge, VaultUnavailable
 from orders.models import Operation
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS
 from tests.orders.buyers.test_succession import grant
 from tests.orders.handlers.adyen.support import last_operation, look_up
 from tests.orders.handlers.paypal.calls import (
@@ -23,8 +21,10 @@ from tests.orders.handlers.paypal.calls import (
     start,
 )
 from tests.orders.handlers.paypal.test_form import press
-from tests.restores import lose_purchase
-from tests.shop import new_key
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS
+from tests.support.database.restores import lose_purchase
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ import pytest
 
 from orders.buyers import saved_methods
 from orders.models import Consent
-from tests.budgets import Assistant, stocked, sync_consents
 from tests.orders.handlers.adyen.support import look_up
+from tests.support.buyers.budgets import Assistant, stocked, sync_consents
 
 pytestmark = pytest.mark.slow
 

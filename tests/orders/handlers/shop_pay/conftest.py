@@ -3,7 +3,7 @@ from __future__ import annotations
 import pytest
 
 from orders.handlers.shop_pay import charges
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant
 from orders.payments.look_up import look_up
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 
 def handler_of(shop):

@@ -24,7 +24,7 @@ from tests.orders.handlers.shop_pay.shops import (
     set_credentials,
     with_request,
 )
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

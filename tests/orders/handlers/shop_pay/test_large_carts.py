@@ -4,7 +4,7 @@ import pytest
 
 from tests.orders.handlers.shop_pay.shops import edited, pay, sent, with_request
 from tests.protocols.entry_points import ENTRY_POINTS
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

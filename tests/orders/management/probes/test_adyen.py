@@ -11,14 +11,14 @@ from orders.handlers.registry import handler_for
 from orders.management.provider_check.purchase import BUYER, IP_ADDRESS
 from orders.management.provider_check.suites.adyen import suite
 from orders.models import Merchant
-from tests.buyer import add_public_keys
 from tests.orders.management.probes.probing import (
     Reversal,
     assert_left_no_trace,
     pass_challenge,
     probe,
 )
-from tests.shop import open_shop
+from tests.support.buyers.buyer import add_public_keys
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

@@ -7,11 +7,11 @@ from functools import partial
 import pytest
 
 from orders.management.provider_check.suites.braintree import suite
-from tests.braintree_fields import enter_card
 from tests.orders.handlers.braintree.steps import reconfigure
 from tests.orders.management.probes.probing import Reversal, probe
-from tests.provider_books import DAY, sell
-from tests.shop import open_shop
+from tests.support.providers.braintree_fields import enter_card
+from tests.support.providers.provider_books import DAY, sell
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

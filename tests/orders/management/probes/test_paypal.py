@@ -7,8 +7,8 @@ import requests
 
 from orders.handlers.paypal.handler import PayPalHandler
 from tests.orders.management.probes.probing import Reversal, probe
-from tests.shop import open_shop
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

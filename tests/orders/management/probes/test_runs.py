@@ -14,11 +14,11 @@ from orders.management.provider_check.transcript import Redactor
 from orders.merchants.credentials import save_credentials
 from orders.merchants.probe_results import Feature, features_of
 from orders.models import ProbeRun
-from tests.buyer import add_public_keys
 from tests.orders.management.probes.probing import Reversal, pass_challenge, probe
 from tests.orders.management.probes.test_stripe import api
-from tests.shop import open_shop_at
-from tests.variants import STRIPE
+from tests.support.buyers.buyer import add_public_keys
+from tests.support.providers.variants import STRIPE
+from tests.support.shops.shop import open_shop_at
 
 
 def charges(shop):

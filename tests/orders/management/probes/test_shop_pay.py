@@ -5,7 +5,7 @@ import pytest
 from orders.merchants.credentials import save_credentials
 from tests.orders.management.probes.probing import Reversal, probe
 from tests.orders.management.probes.test_paypal import option
-from tests.shop import open_shop
+from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
 

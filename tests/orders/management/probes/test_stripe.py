@@ -12,14 +12,14 @@ from orders.handlers.registry import handler_for
 from orders.management.provider_check.purchase import ADDRESS, BUYER
 from orders.management.provider_check.suites.stripe import suite
 from orders.models import Merchant
-from tests.buyer import add_public_keys
 from tests.orders.management.probes.probing import (
     Reversal,
     assert_left_no_trace,
     pass_challenge,
     probe,
 )
-from tests.stripe_fields import enter_card
+from tests.support.buyers.buyer import add_public_keys
+from tests.support.providers.stripe_fields import enter_card
 
 pytestmark = pytest.mark.slow
 

@@ -2,8 +2,8 @@
 
 from tests.orders.pages.setup.test_profile_step import SETUP, at, hosts_form, keys_at
 from tests.orders.pages.setup.test_profile_step import host as host
-from tests.shop import open_shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of, staff_of
 
 
 def test_staff_only_save_the_suggested_host(alone, host):

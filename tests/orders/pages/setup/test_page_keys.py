@@ -9,8 +9,8 @@ from orders.merchants.credentials import schemas
 from orders.models import AgentSettings, Merchant
 from tests.orders.merchants.test_set_provider import row, run, shop_without_provider
 from tests.orders.pages.setup.test_setup import SETUP, STRIPE
-from tests.shop import new_key
-from tests.users import member_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 

@@ -12,8 +12,8 @@ from orders.api.protocols import caches
 from orders.models import MerchantHost
 from orders.platforms.signing_keys import published_jwks
 from tests.orders.platforms.commands import run
-from tests.shop import open_shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of, staff_of
 
 SETUP, CHECK, PROFILE = "/orders/setup", "/orders/setup/check-profile", "/.well-known/ucp"
 PUBLISHED = "Your UCP profile is published at"

@@ -18,12 +18,12 @@ from orders.models import (
     ProviderCredential,
     StoreOrder,
 )
-from tests.http_store import http_store  # noqa: F401
 from tests.orders.merchants.test_set_provider import row, shop_without_provider
-from tests.shop import open_shop
-from tests.stores import add_product
-from tests.threads import at_once
-from tests.users import member_of
+from tests.support.database.threads import at_once
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import add_product
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.usefixtures("stripe")
 

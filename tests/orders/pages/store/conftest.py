@@ -1,8 +1,8 @@
 import pytest
 
-from tests.http_store import http_store  # noqa: F401
 from tests.orders.pages.store.rows import forget_stores
-from tests.users import member_of
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.users import member_of
 
 
 @pytest.fixture(autouse=True)

@@ -10,7 +10,7 @@ from audit.models import MutationAttempt
 from orders.models import Product
 from tests.orders.pages.store.rows import BASE, SECRET, connect_store, entries, store_order
 from tests.orders.ui.spending.pages import MARKUP
-from tests.users import member_of, staff_of
+from tests.support.shops.users import member_of, staff_of
 
 FORM = {"intent": "b" * 32, "name": "Changed", "amount": "1", "unit_amount": "1"}
 

@@ -9,7 +9,7 @@ from redis import RedisError
 from idempotency.redis_client import redis_client
 from orders.models import Member, Store
 from orders.stores.woocommerce import key_requests
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 FORM = "/orders/setup/store/woocommerce"
 

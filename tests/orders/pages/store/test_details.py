@@ -7,8 +7,8 @@ import pytest
 from orders.models import DiscountCode, Product, ShippingOption
 from tests.orders.pages.store.rows import BASE, entries, form_of, submit
 from tests.orders.ui.spending.pages import MARKUP, text
-from tests.shop import new_key
-from tests.stores import add_product, open_cart
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, open_cart
 
 PRODUCTS = f"{BASE}/products"
 TEE = {"sku": "TEE-M", "name": "Tee", "unit_amount": "15"}

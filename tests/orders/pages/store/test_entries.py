@@ -11,9 +11,9 @@ from audit.models import MutationAttempt
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from tests.orders.pages.store.rows import BASE, connect_store, entries, form_of, submit
 from tests.orders.ui.spending.pages import ASYNC, text
-from tests.shop import new_key, open_shop
-from tests.stores import add_product, open_cart
-from tests.users import member_of
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.stores import add_product, open_cart
+from tests.support.shops.users import member_of
 
 PRODUCTS = f"{BASE}/products"
 MUG = {"sku": "MUG", "name": "Mug", "unit_amount": "15"}

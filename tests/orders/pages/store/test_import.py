@@ -12,8 +12,8 @@ from orders.models import Product, ProductImport
 from orders.pages.store import imports
 from tests.orders.pages.store.rows import BASE
 from tests.orders.ui.spending.pages import section, text
-from tests.stores import add_product
-from tests.users import member_of
+from tests.support.shops.stores import add_product
+from tests.support.shops.users import member_of
 
 UPLOAD = f"{BASE}/products/import"
 

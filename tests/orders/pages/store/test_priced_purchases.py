@@ -3,10 +3,10 @@
 import pytest
 
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
-from tests.cards import run_outbox
 from tests.orders.ui.spending.pages import ASYNC, section, text
-from tests.shop import new_key
-from tests.stores import add_product, change_cart, items, open_cart
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import add_product, change_cart, items, open_cart
+from tests.support.spending.cards import run_outbox
 
 pytestmark = pytest.mark.usefixtures("stripe")
 ADDRESS = {"name": "Ada", "line1": "Weg 1", "city": "Köln", "postal_code": "50667", "country": "DE"}

@@ -21,8 +21,8 @@ from tests.orders.pages.store.rows import (
     submit,
 )
 from tests.orders.ui.spending.pages import section, text
-from tests.stores import add_product
-from tests.users import member_of, staff_of
+from tests.support.shops.stores import add_product
+from tests.support.shops.users import member_of, staff_of
 
 NOW = datetime(2030, 1, 1, tzinfo=UTC)
 SOON = NOW + timedelta(seconds=10)

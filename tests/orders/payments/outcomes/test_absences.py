@@ -14,12 +14,12 @@ from orders.models import Merchant, Operation, ProviderEvent
 from orders.payments import look_up
 from orders.payments.outcomes.accounts import account_of
 from orders.sandbox.client import SandboxControl
-from tests.databases import settable_clock
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import unknown_reason
-from tests.shop import Shop, new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.databases import settable_clock
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
 
 EMPTY_LIST = json.dumps({"object": "list", "data": [], "has_more": False})
 TRUNCATED_LIST = json.dumps({"object": "list", "data": [], "has_more": True})

@@ -14,8 +14,8 @@ from idempotency.models import OutboxEvent
 from orders.clock import database_now
 from orders.models import Operation, ProviderEvent
 from orders.payments import submit
-from tests.shop import new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
 

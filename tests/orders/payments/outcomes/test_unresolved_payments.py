@@ -20,9 +20,9 @@ from orders.models.operations import handler_key
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import make_intent
-from tests.shop import Reply, Shop, new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Reply, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -10,9 +10,15 @@ from orders.purchases.request_status import what_happened
 from orders.purchases.verdicts import checkout_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import after_restore, bought, close_all, lose_checkout, lose_purchase
-from tests.shop import Shop, new_key, open_shop
-from tests.users import staff_of
+from tests.support.database.restores import (
+    after_restore,
+    bought,
+    close_all,
+    lose_checkout,
+    lose_purchase,
+)
+from tests.support.shops.shop import Shop, new_key, open_shop
+from tests.support.shops.users import staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

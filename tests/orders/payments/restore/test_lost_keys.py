@@ -16,9 +16,9 @@ from tests.orders.api.late_money import let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.protocols.mcp import Mcp
 from tests.protocols.ucp import Ucp
-from tests.restores import bought, lose_purchase, lose_refunds
-from tests.shop import Shop, new_key, open_shop
-from tests.users import staff_of
+from tests.support.database.restores import bought, lose_purchase, lose_refunds
+from tests.support.shops.shop import Shop, new_key, open_shop
+from tests.support.shops.users import staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -15,10 +15,10 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.api.late_money import let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import bought, lose_purchase, purchase_of
-from tests.shop import Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import staff_of
+from tests.support.database.restores import bought, lose_purchase, purchase_of
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

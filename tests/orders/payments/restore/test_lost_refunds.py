@@ -10,10 +10,10 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_manual_resolution import fail_look_ups, resolve_path
 from tests.orders.api.late_money import deliver, let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import bought, lose_purchase, lose_refunds
-from tests.shop import Shop, new_key
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import staff_of
+from tests.support.database.restores import bought, lose_purchase, lose_refunds
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import staff_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

@@ -13,8 +13,8 @@ from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import bought, lose_purchase, purchase_of
-from tests.shop import Shop, new_key, open_shop
+from tests.support.database.restores import bought, lose_purchase, purchase_of
+from tests.support.shops.shop import Shop, new_key, open_shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 

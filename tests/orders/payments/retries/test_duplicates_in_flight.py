@@ -16,9 +16,9 @@ from orders.errors import ServiceUnavailable
 from orders.payments import accept, submit
 from orders.payments.retries import duplicates as equal_requests
 from orders.payments.retries.keys import RequestInProgress
-from tests.shop import open_shop
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT, eventually
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
+from tests.support.shops.shop import open_shop
 
 
 @pytest.fixture

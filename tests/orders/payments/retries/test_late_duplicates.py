@@ -13,8 +13,8 @@ from django.core.management import call_command
 from idempotency.redis_client import redis_client
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import backdate_responses
-from tests.shop import BASKET, Reply, Shop, new_key
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import BASKET, Reply, Shop, new_key
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,8 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import backdate_responses
-from tests.shop import Shop, new_key, open_shop
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import Shop, new_key, open_shop
 
 pytestmark = pytest.mark.slow
 

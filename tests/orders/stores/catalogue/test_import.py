@@ -18,10 +18,10 @@ from orders.stores.catalogue import importer
 from orders.stores.catalogue.importer import apply_import, save_import
 from orders.stores.catalogue.preview import preview_import
 from orders.stores.catalogue.storefront import search_products
-from tests.shop import new_key
-from tests.stores import create_cart, items, open_cart
-from tests.threads import Threads, at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import Threads, at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import create_cart, items, open_cart
 
 pytestmark = pytest.mark.slow
 

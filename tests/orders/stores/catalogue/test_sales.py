@@ -10,8 +10,8 @@ from orders.models import Product
 from orders.stores.catalogue.importer import import_products
 from orders.stores.catalogue.price_changes import InvalidPrice, resolve_prices
 from orders.stores.catalogue.sales import current_price, current_price_sql
-from tests.shop import new_key
-from tests.stores import change_cart, open_cart
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import change_cart, open_cart
 
 START, END = datetime(2098, 12, 31, 23, tzinfo=UTC), datetime(2099, 1, 31, 23, tzinfo=UTC)
 SECOND = timedelta(seconds=1)

@@ -5,9 +5,9 @@ from django.utils import timezone
 
 from orders.models import Merchant, Product, ShippingOption
 from orders.stores.catalogue.importer import import_products
-from tests.german_shop import add_rate, buy, open_roastery
 from tests.orders.stores.catalogue.test_pricing import DOWNLOAD, VAT, percent, problems, quote, rate
-from tests.users import member_of
+from tests.support.shops.german_shop import add_rate, buy, open_roastery
+from tests.support.shops.users import member_of
 
 REDUCED = {"tax_class": "reduced"}
 BEANS, MUGS = (1500, 2, REDUCED), (900, 2)

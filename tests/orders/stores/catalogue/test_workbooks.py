@@ -8,7 +8,7 @@ from orders.base.spreadsheet import UnreadableFile
 from orders.stores.catalogue.product_file import read_products
 from orders.stores.catalogue.questions import Questions
 from orders.ui.purchases.shipment_lines import workbook_text, written_lines
-from tests.workbooks import edited, workbook
+from tests.support.shops.workbooks import edited, workbook
 
 HEADER = ["sku", "name", "price"]
 MUG = [HEADER, ["MUG", "Mug", 12.5]]

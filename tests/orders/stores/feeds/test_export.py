@@ -15,14 +15,14 @@ from orders.models import Merchant, Product, ShippingOption, Store
 from orders.platforms.agent_settings import set_agent_settings
 from orders.stores.connect import set_store
 from orders.stores.feeds import export
-from tests.http_store import http_store  # noqa: F401
 from tests.orders.ui.spending.pages import ASYNC, text
 from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp
 from tests.protocols.ucp import Ucp, cart
-from tests.shop import new_key
-from tests.stores import create_cart, items, open_cart, stock_of, stop_calling
-from tests.users import member_of
+from tests.support.shops.http_store import http_store  # noqa: F401
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import create_cart, items, open_cart, stock_of, stop_calling
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

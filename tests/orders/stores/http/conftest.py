@@ -1,1 +1,1 @@
-from tests.http_store import http_store  # noqa: F401
+from tests.support.shops.http_store import http_store  # noqa: F401

@@ -17,7 +17,7 @@ from orders.stores.http.client import signing_key
 from orders.stores.http.connector import HttpStore
 from orders.stores.records import Refund
 from tests.orders.stores.http.samples import DAY, a_cart, a_snapshot
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

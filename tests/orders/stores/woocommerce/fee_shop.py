@@ -7,8 +7,8 @@ from django.utils import timezone
 from orders.models import Store
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
-from tests.shop import new_key
-from tests.stores import create_cart, stop_calling
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import create_cart, stop_calling
 
 
 @contextmanager

@@ -8,9 +8,6 @@ from orders.models import Order
 from orders.stores.attribution import with_attribution
 from orders.stores.http.copies import order_document
 from orders.stores.snapshots import snapshot_of
-from tests.budgets import Assistant
-from tests.buyer import add_public_keys
-from tests.buyer_accounts import a_buyer, a_connection
 from tests.orders.stores.test_following import shop, sync  # noqa: F401
 from tests.orders.stores.woocommerce.samples import (
     ADDRESS,
@@ -20,6 +17,9 @@ from tests.orders.stores.woocommerce.samples import (
     quoted_order,
     write_paid,
 )
+from tests.support.buyers.budgets import Assistant
+from tests.support.buyers.buyer import add_public_keys
+from tests.support.buyers.buyer_accounts import a_buyer, a_connection
 
 pytestmark = pytest.mark.slow
 

@@ -11,7 +11,7 @@ from orders.stores.woocommerce.responses import find_json
 from tests.orders.stores.woocommerce.proxy import proxy_for
 from tests.orders.stores.woocommerce.samples import HOUR, cart, connect, merchant_order, write_paid
 from tests.orders.webhooks.receivers import certificate_for
-from tests.threads import at_once
+from tests.support.database.threads import at_once
 
 pytestmark = pytest.mark.slow
 

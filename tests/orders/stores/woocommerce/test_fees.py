@@ -30,8 +30,8 @@ from tests.orders.stores.woocommerce.samples import (
     write_paid,
 )
 from tests.protocols.mcp import tool_request
-from tests.stores import items
-from tests.users import member_of
+from tests.support.shops.stores import items
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 

@@ -14,8 +14,8 @@ from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
 from orders.stores.woocommerce.connector import WooCommerce
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
-from tests.shop import new_key
-from tests.stores import open_cart, stop_calling
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import open_cart, stop_calling
 
 pytestmark = pytest.mark.slow
 

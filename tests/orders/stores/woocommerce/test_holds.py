@@ -9,8 +9,8 @@ from orders.stores.connect import set_store
 from tests.orders.erasure.scans import erase
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
 from tests.protocols.acp import Acp
-from tests.shop import new_key
-from tests.stores import create_cart, items, stop_calling
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import create_cart, items, stop_calling
 
 pytestmark = pytest.mark.slow
 

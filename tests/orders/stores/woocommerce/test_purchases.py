@@ -13,12 +13,12 @@ from orders.models import Store, StoreOrder
 from orders.order_requests.receive_withdrawal import Statement, receive_withdrawal
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
-from tests import buyer
-from tests.budgets import Assistant
-from tests.order_requests import decide
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
-from tests.shop import new_key
-from tests.stores import create_cart, items
+from tests.support.buyers import buyer
+from tests.support.buyers.budgets import Assistant
+from tests.support.buyers.order_requests import decide
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import create_cart, items
 
 
 @pytest.fixture(autouse=True)

@@ -6,13 +6,13 @@ from django.utils import timezone
 from orders.models import Merchant, Store
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
-from tests import buyer
-from tests.budgets import Assistant
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, cart
 from tests.protocols import acp, ucp
 from tests.protocols.mcp import Mcp
-from tests.shop import new_key
-from tests.stores import create_cart, items, open_cart, stop_calling
+from tests.support.buyers import buyer
+from tests.support.buyers.budgets import Assistant
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import create_cart, items, open_cart, stop_calling
 
 pytestmark = pytest.mark.slow
 

@@ -12,8 +12,8 @@ from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.overlap import Overlap
 from orders.stores.woocommerce import client
 from tests.orders.stores.woocommerce.samples import ADDRESS, cart, connect
-from tests.threads import at_once
-from tests.timeouts import TEST_TIMEOUT
+from tests.support.database.threads import at_once
+from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,8 @@ from orders.purchases import purchase_dates
 from orders.reconciliation.read_balances import read_balance
 from orders.reports import attempt_rollups
 from orders.reports.attempt_counts import Attempts, attempt_counts
-from tests.shop import new_key, open_shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.users import member_of, staff_of
 
 CARD = re.compile(
     r'<section class="card metric (\w+)".*?<strong>(.*?)</strong>(.*?)</section>', re.DOTALL

@@ -2,9 +2,9 @@
 
 from orders.models import RefundRequest
 from tests.orders.ui.conftest import in_both_uis
-from tests.stores import add_download, stock_of
-from tests.users import member_of, staff_of
-from tests.vat_shop import buy_items
+from tests.support.shops.stores import add_download, stock_of
+from tests.support.shops.users import member_of, staff_of
+from tests.support.shops.vat_shop import buy_items
 
 
 @in_both_uis

@@ -6,8 +6,8 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from tests.users import member_of, staff_of
-from tests.vat_shop import buy_items, units
+from tests.support.shops.users import member_of, staff_of
+from tests.support.shops.vat_shop import buy_items, units
 
 
 def contents(shop, order_id):

@@ -13,8 +13,8 @@ from tests.orders.mails.servers import MailServer
 from tests.orders.mails.test_send import deliver
 from tests.orders.mails.test_send import only_on_request as only_on_request
 from tests.orders.ui.sites import SITES, Site
-from tests.shop import Shop
-from tests.users import SignedInUser
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser
 
 BUYER = "b@example.com"
 

@@ -8,9 +8,9 @@ from orders.models import Order
 from orders.purchases.timeline import purchase_timeline
 from orders.reports.purchase_evidence import purchase_evidence
 from tests.orders.pages.store.rows import connect_store, forget_stores, store_order
-from tests.shop import Shop
-from tests.stores import add_download, items, open_cart
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.stores import add_download, items, open_cart
+from tests.support.shops.users import member_of, staff_of
 
 ADDRESS = {"line1": "1 Wrongway Street", "city": "Leeds", "country": "GB"}
 

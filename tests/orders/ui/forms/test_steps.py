@@ -11,8 +11,8 @@ from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.reconciliation.test_lagging_reads import lagging
 from tests.orders.ui.conftest import UiUser, in_both_uis, sign_in_to
-from tests.shop import Shop, open_shop
-from tests.threads import at_once
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import Shop, open_shop
 
 REFUNDS = "/v1/refunds"
 ACTION_LABEL = re.compile(r">([^<>]+)</(?:a|span)>")

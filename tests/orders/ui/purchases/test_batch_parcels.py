@@ -8,8 +8,8 @@ from tests.orders.fulfilment.test_parcels import now_text
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_buyer_updates import new_mails
 from tests.orders.ui.purchases.test_ship_many import preview_batch
-from tests.users import member_of
-from tests.vat_shop import buy_items, units
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,8 @@ from django.utils import timezone
 
 from orders.purchases.comments import due_follow_ups
 from tests.orders.ui.sites import SITES, Site
-from tests.shop import Shop
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 
 def comments_path(user: SignedInUser, checkout_id: str) -> str:

@@ -12,16 +12,16 @@ from django.utils.html import escape
 from orders.buyers.budgets import lower_budget, pause_budget
 from orders.core.buyer_links import SEPARATOR
 from orders.models import AgentSettings, CheckoutSession, Connection, Mandate, Order, ProviderEvent
-from tests.budgets import PAY_ON_PAGE, Assistant, stocked, sync_consents
-from tests.buyer import ADDRESS, EMAIL, Tab
 from tests.orders.erasure.scans import erase
 from tests.orders.erasure.test_everywhere import run_workers
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.reports.test_evidence import download_evidence, evidence_in, run_verify
 from tests.protocols.mcp import tool_request
-from tests.shop import open_shop
-from tests.stores import items
-from tests.users import member_of, staff_of
+from tests.support.buyers.budgets import PAY_ON_PAGE, Assistant, stocked, sync_consents
+from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
+from tests.support.shops.shop import open_shop
+from tests.support.shops.stores import items
+from tests.support.shops.users import member_of, staff_of
 
 NAME = "Helper <b>"
 LABEL = escape(f"{NAME} (assistant.example)")

@@ -6,7 +6,7 @@ import re
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.ui.conftest import Reader, in_both_uis
-from tests.shop import Shop, new_key
+from tests.support.shops.shop import Shop, new_key
 
 BUYER = {"email": "zoe@example.com", "name": "Zoe O'Hara"}
 

@@ -9,12 +9,12 @@ from django.db import connections
 from audit.models import MutationAttempt
 from orders.models import CheckoutSession, Mail, Order
 from orders.ui.purchases import erase_step
-from tests.budgets import Assistant, stocked
-from tests.buyer import ADDRESS, EMAIL
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_notices import add_email
 from tests.orders.ui.conftest import in_both_uis
-from tests.users import PASSWORD_FIELD, member_of, staff_of
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.shops.users import PASSWORD_FIELD, member_of, staff_of
 
 BUYER = {"email": EMAIL}
 

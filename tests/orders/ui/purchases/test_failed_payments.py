@@ -8,7 +8,7 @@ from tests.orders.ui.states import (
     metric_queues,
     purchase,
 )
-from tests.shop import new_key
+from tests.support.shops.shop import new_key
 
 
 @in_both_uis

@@ -8,7 +8,7 @@ from tests.orders.ui.states import (
     is_listed,
     purchase,
 )
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 
 def warn(shop, stripe, order_id, kind="review"):

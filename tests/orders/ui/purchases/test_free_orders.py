@@ -14,8 +14,8 @@ from tests.orders.ui.states import (
     receipt_text,
 )
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.shop import open_shop
-from tests.users import member_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of
 
 FREE = {"discount_amount": 3500, "buyer": {"email": "zoe@example.com"}}
 MESSAGE = "Free order: there is nothing to pay."

@@ -9,11 +9,11 @@ from orders.models import Merchant, Operation
 from orders.payments import look_up
 from orders.payments.outcomes.accounts import account_of
 from orders.reports.attempt_counts import attempt_counts
-from tests.buyer import Tab
 from tests.orders.api.intents import make_intent
 from tests.orders.ui.states import is_listed, purchase
-from tests.shop import new_key, open_shop
-from tests.users import member_of, staff_of
+from tests.support.buyers.buyer import Tab
+from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.users import member_of, staff_of
 
 FAILED = {"verdict": "failed", "reference": "", "reason": "Not in the dashboard"}
 

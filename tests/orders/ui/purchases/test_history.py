@@ -9,8 +9,8 @@ from orders.mails.write import ACTOR as MAILER
 from orders.models import Mail
 from orders.payments.look_up import look_up
 from tests.orders.admin.test_manual_resolution import EVIDENCE, fail_look_ups, resolve_path
-from tests.shop import new_key
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of, staff_of
 
 PAID = ["35.00 USD paid", "Order confirmed"]
 UNKNOWN = "Payment of 35.00 USD: outcome unknown"

@@ -3,10 +3,10 @@
 from tests.orders.api.intents import make_intent
 from tests.orders.api.late_money import fail_as_not_sent
 from tests.orders.ui.states import findings, is_listed, purchase
-from tests.shop import new_key
-from tests.threads import Threads
-from tests.timeouts import TEST_TIMEOUT
-from tests.users import member_of
+from tests.support.database.threads import Threads
+from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of
 
 
 def test_a_late_authorisation_that_gets_its_order_and_is_voided_leaves_no_finding(acme, stripe):

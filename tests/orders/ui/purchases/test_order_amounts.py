@@ -14,8 +14,8 @@ from tests.orders.ui.states import (
     receipt_text,
 )
 from tests.orders.ui.test_exports import csv_rows, download_export
-from tests.shop import new_key
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of, staff_of
 
 
 class TestAPartialCapture:

@@ -10,10 +10,10 @@ from orders.base.json_documents import time_text
 from orders.models import Merchant, Order, Product
 from orders.reports.evidence_blocks import evidence_blocks
 from orders.reports.purchase_evidence import purchase_evidence
-from tests.buyer import Tab
 from tests.orders.ui.states import is_listed, purchase
-from tests.users import member_of
-from tests.vat_shop import buy_items, stock_shelves, units
+from tests.support.buyers.buyer import Tab
+from tests.support.shops.users import member_of
+from tests.support.shops.vat_shop import buy_items, stock_shelves, units
 
 
 def text(html):

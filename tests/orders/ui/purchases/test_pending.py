@@ -20,8 +20,8 @@ from tests.orders.ui.states import (
     purchase,
     receipt_text,
 )
-from tests.shop import new_key
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of, staff_of
 
 TOP_UP = "Top up your Stripe balance"
 

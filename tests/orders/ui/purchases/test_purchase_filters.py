@@ -12,8 +12,8 @@ from orders.purchases import purchase_dates
 from orders.sandbox.client import SandboxControl
 from tests.orders.ui.purchases.test_purchase_list import names
 from tests.orders.ui.test_exports import csv_rows
-from tests.shop import Shop, new_key, open_shop
-from tests.users import member_of, staff_of
+from tests.support.shops.shop import Shop, new_key, open_shop
+from tests.support.shops.users import member_of, staff_of
 
 pytestmark = pytest.mark.usefixtures("alone")
 

@@ -22,9 +22,9 @@ from tests.orders.models.rows import a_checkout, advance_to, an_operation, an_or
 from tests.orders.purchases.test_purchase_facts import checkouts_without_orders, paid_orders
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.orders.ui.test_exports import csv_rows
-from tests.restores import bought, lose_purchase
-from tests.shop import Shop, new_key
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.database.restores import bought, lose_purchase
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 ROW = re.compile(r'<th scope="row" class="of-name"><a href="[^"]*(\w{8})/?"[^>]*>([^<]+)</a>')
 TAB = re.compile(r'<a href="[^"]*"[^>]*>([^<]+?) <span class="count(?: some)?">([^<]+)</span></a>')

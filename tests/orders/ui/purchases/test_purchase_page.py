@@ -9,9 +9,15 @@ import pytest
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.ui.conftest import Reader, in_both_uis
-from tests.restores import after_restore, bought, close_all, lose_checkout, lose_purchase
-from tests.shop import Shop, new_key
-from tests.users import member_of
+from tests.support.database.restores import (
+    after_restore,
+    bought,
+    close_all,
+    lose_checkout,
+    lose_purchase,
+)
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of
 
 HEADLINE = re.compile(r'<p class="headline">([^<]*)</p>(?:\s*<p>([^<]*)</p>)?')
 CHARGE_VERDICT = re.compile(r'<p class="answer (\w*)">([^<]*)</p>(?:\s*<p>([^<]*)</p>)?')

@@ -5,8 +5,8 @@ import pytest
 from orders.models import Operation
 from orders.payments.submit import submit_accepted
 from tests.orders.ui.states import is_listed, priced, purchase
-from tests.shop import new_key
-from tests.users import member_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of
 
 
 def assert_owes(shop, order_id, amount):

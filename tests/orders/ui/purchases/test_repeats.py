@@ -11,8 +11,8 @@ from orders.anomalies.anomalies import anomalies
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding, Order
 from orders.purchases.verdicts import buyer_verdict
-from tests.shop import Shop
-from tests.users import SignedInUser, member_of, staff_of
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
 
 pytestmark = pytest.mark.usefixtures("alone")
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from orders.sandbox.client import SandboxControl
-from tests.shop import Shop, new_key
-from tests.users import member_of
+from tests.support.shops.shop import Shop, new_key
+from tests.support.shops.users import member_of
 
 
 class TestASearch:

@@ -11,10 +11,10 @@ from orders.models import Order, ShipmentLine
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, refund_request_by
 from tests.orders.reconciliation.test_lagging_reads import lagging
-from tests.shop import Shop
-from tests.threads import at_once
-from tests.users import SignedInUser, member_of, staff_of
-from tests.workbooks import workbook
+from tests.support.database.threads import at_once
+from tests.support.shops.shop import Shop
+from tests.support.shops.users import SignedInUser, member_of, staff_of
+from tests.support.shops.workbooks import workbook
 
 NUMBER = "AB123456785GB"
 

@@ -1,6 +1,6 @@
 import pytest
 
-from tests.users import member_of
+from tests.support.shops.users import member_of
 
 
 @pytest.fixture

@@ -5,7 +5,7 @@ from html import unescape
 
 from django.utils.html import strip_tags
 
-from tests.shop import TEE
+from tests.support.shops.shop import TEE
 
 BASE = "/orders/spending"
 MARKUP = '<img src=x> "{{7}}"'

@@ -10,13 +10,13 @@ from django.test.utils import CaptureQueriesContext
 from audit.models import MutationAttempt
 from orders.ui.spending import lists
 from orders.ui.spending.urls import SPENDING
-from tests.buyer_accounts import a_connection
-from tests.cards import new_card
-from tests.confirmations import new_intent
-from tests.mandates import change_mandate, new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import BASE, MARKUP, priced
-from tests.payouts import connect, execute, post_beneficiary
-from tests.users import member_of, staff_of
+from tests.support.buyers.buyer_accounts import a_connection
+from tests.support.shops.users import member_of, staff_of
+from tests.support.spending.cards import new_card
+from tests.support.spending.confirmations import new_intent
+from tests.support.spending.mandates import change_mandate, new_mandate, purchase, read_mandate
+from tests.support.spending.payouts import connect, execute, post_beneficiary
 
 pytestmark = pytest.mark.usefixtures("stripe")
 STOPS = {"suspend-mandate", "revoke-mandate", "freeze-card", "close-card", "disconnect-assistant"}

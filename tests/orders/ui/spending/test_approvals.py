@@ -7,13 +7,13 @@ import pytest
 from django.utils import timezone
 
 from orders.models import ApiKey, ConfirmationIntent
-from tests.cards import new_card
-from tests.confirmations import new_intent, read_intent
-from tests.mandates import new_mandate, post_mandate
 from tests.orders.ui.spending.pages import BASE, section, text
-from tests.payouts import new_beneficiary, post_beneficiary
-from tests.shop import new_key
-from tests.users import member_of
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of
+from tests.support.spending.cards import new_card
+from tests.support.spending.confirmations import new_intent, read_intent
+from tests.support.spending.mandates import new_mandate, post_mandate
+from tests.support.spending.payouts import new_beneficiary, post_beneficiary
 
 pytestmark = pytest.mark.usefixtures("stripe")
 TERMS = {"agent": "default", "currency": "usd"}

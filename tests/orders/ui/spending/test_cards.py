@@ -5,9 +5,9 @@ import re
 import pytest
 
 from orders.models import Card
-from tests.cards import IssuedCard, issuing_of, new_card, run_periodic_sync
-from tests.mandates import change_mandate, new_mandate
 from tests.orders.ui.spending.pages import BASE, MARKUP, section, text
+from tests.support.spending.cards import IssuedCard, issuing_of, new_card, run_periodic_sync
+from tests.support.spending.mandates import change_mandate, new_mandate
 
 pytestmark = pytest.mark.usefixtures("stripe")
 CREATE = f"{BASE}/cards/create"

@@ -1,8 +1,8 @@
 """Changing a mandate's limits on the merchant's pages."""
 
-from tests.confirmations import approved
-from tests.mandates import new_mandate, read_mandate, set_limits
 from tests.orders.ui.spending.pages import BASE, text
+from tests.support.spending.confirmations import approved
+from tests.support.spending.mandates import new_mandate, read_mandate, set_limits
 
 
 def form_of(manager, mandate, **fields):

@@ -6,12 +6,12 @@ from html import unescape
 import pytest
 
 from orders.models import ApiKey, Mandate, Platform
-from tests.confirmations import require_confirmations
-from tests.mandates import new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import BASE, MARKUP, text
-from tests.payouts import new_beneficiary
-from tests.shop import open_shop
-from tests.users import member_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of
+from tests.support.spending.confirmations import require_confirmations
+from tests.support.spending.mandates import new_mandate, purchase, read_mandate
+from tests.support.spending.payouts import new_beneficiary
 
 CREATE = f"{BASE}/mandates/create"
 

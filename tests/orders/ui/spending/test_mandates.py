@@ -7,12 +7,12 @@ from django.db import connection
 
 from orders.models import Mandate
 from orders.ui.spending.mandate_history import stops_of
-from tests.cards import new_card
-from tests.mandates import change_mandate, new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import ASYNC, BASE, MARKUP, priced, section, text
-from tests.payouts import new_payee
-from tests.shop import open_shop
-from tests.users import member_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of
+from tests.support.spending.cards import new_card
+from tests.support.spending.mandates import change_mandate, new_mandate, purchase, read_mandate
+from tests.support.spending.payouts import new_payee
 
 pytestmark = pytest.mark.usefixtures("stripe")
 

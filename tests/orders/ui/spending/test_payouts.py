@@ -6,9 +6,9 @@ import pytest
 
 from orders.models import Beneficiary
 from tests.orders.ui.spending.pages import BASE, section, text
-from tests.payouts import connect, new_payee
-from tests.shop import open_shop
-from tests.users import member_of
+from tests.support.shops.shop import open_shop
+from tests.support.shops.users import member_of
+from tests.support.spending.payouts import connect, new_payee
 
 pytestmark = pytest.mark.usefixtures("stripe")
 CREATE = f"{BASE}/beneficiaries/create"

@@ -1,8 +1,8 @@
 import pytest
 from django.conf import settings
 
-from tests.budgets import Assistant, stocked
 from tests.orders.mails.conftest import mails  # noqa: F401
+from tests.support.buyers.budgets import Assistant, stocked
 
 
 @pytest.fixture(autouse=True)

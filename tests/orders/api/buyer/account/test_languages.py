@@ -6,12 +6,12 @@ from orders.api.buyer.account import sessions
 from orders.core.buyer_links import BuyerLink, short_buyer_url
 from orders.mails import pause_notices
 from orders.models import Buyer, CheckoutSession, Consent, Mail, Order
-from tests.buyer import EMAIL
 from tests.orders.api.buyer.account.test_overview import account_of
 from tests.orders.api.oauth.flows import Flow
 from tests.orders.mails.servers import text_of
 from tests.orders.mails.test_budget_notices import new_mails
-from tests.sign_in import BuyerBrowser, mailed_codes
+from tests.support.buyers.buyer import EMAIL
+from tests.support.buyers.sign_in import BuyerBrowser, mailed_codes
 
 pytestmark = pytest.mark.slow
 

@@ -12,10 +12,10 @@ from orders.api.buyer.account import order_list, sessions
 from orders.api.mcp.budgets import PAY
 from orders.models import Consent, Mandate, Operation, ProviderCredential
 from orders.payments.look_up import look_up
-from tests.budgets import Assistant, sync_consents
-from tests.buyer_accounts import a_buyer, sign_in
 from tests.orders.mails.test_budget_notices import manually_captured_cart
-from tests.sign_in import BuyerBrowser
+from tests.support.buyers.budgets import Assistant, sync_consents
+from tests.support.buyers.buyer_accounts import a_buyer, sign_in
+from tests.support.buyers.sign_in import BuyerBrowser
 
 pytestmark = pytest.mark.slow
 

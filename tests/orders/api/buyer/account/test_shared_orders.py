@@ -7,14 +7,14 @@ import pytest
 from orders.api.buyer.account import sessions
 from orders.core.address_books import read_book
 from orders.models import Order
-from tests.budgets import Assistant, pay_at_stripe, stocked
-from tests.buyer import ADDRESS, EMAIL
 from tests.orders.api.buyer.account.test_overview import account_of, double_click, error_of
 from tests.orders.api.mcp.test_guest_carts import CART, signed_in_tab
 from tests.orders.api.oauth.flows import Flow, query_of
 from tests.orders.erasure.scans import erase
 from tests.protocols.guests import Chat, open_to_guests, tab_of
-from tests.sign_in import BuyerBrowser
+from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.buyers.sign_in import BuyerBrowser
 
 pytestmark = pytest.mark.slow
 

@@ -15,11 +15,11 @@ from orders.api.buyer.account import sessions
 from orders.buyers import sign_in_limits
 from orders.models import Buyer, Mail, Merchant, SignInCode
 from orders.prune import prune
-from tests.buyer import EMAIL
-from tests.buyer_accounts import a_buyer
 from tests.orders.mails.servers import text_of
-from tests.sign_in import BuyerBrowser, mailed_codes
-from tests.threads import at_once
+from tests.support.buyers.buyer import EMAIL
+from tests.support.buyers.buyer_accounts import a_buyer
+from tests.support.buyers.sign_in import BuyerBrowser, mailed_codes
+from tests.support.database.threads import at_once
 
 pytestmark = pytest.mark.slow
 

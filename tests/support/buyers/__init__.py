@@ -1,0 +1,1 @@
+"""Buyers with their pages, accounts and assistants."""

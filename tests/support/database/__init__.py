@@ -1,0 +1,1 @@
+"""Test databases, their roles, and ways to make them fail."""

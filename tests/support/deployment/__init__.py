@@ -1,0 +1,1 @@
+"""Sarvex's processes and deployment files, as an operator uses them."""

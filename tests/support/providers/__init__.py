@@ -1,0 +1,1 @@
+"""Accounts, card fields and balances at the simulated providers."""

@@ -1,0 +1,1 @@
+"""Pytest plugins: servers, tiers, shards and timeouts."""

@@ -1,0 +1,1 @@
+"""Merchants with their catalogues, stores and users."""

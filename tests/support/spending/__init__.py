@@ -1,0 +1,1 @@
+"""Mandates, confirmations, cards and payouts."""
