@@ -25,8 +25,8 @@ class Scheduler(PersistentScheduler):
         self._work = DueWork(TASKS)
         self._due: set[str] = set()
         self._next_poll = 0.0
-        self._held: dict[str, ScheduleEntry] = {}
-        self._sent_at: dict[str, float] = {}
+        self._held: dict[str | None, ScheduleEntry] = {}
+        self._sent_at: dict[str | None, float] = {}
         super().__init__(*args, **kwargs)
 
     def setup_schedule(self) -> None:

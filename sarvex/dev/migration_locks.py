@@ -23,12 +23,13 @@ from sarvex.config.garbage_collection import collect_less_often
 from sarvex.database.table_locks import tables_to_lock
 
 OURS = ("audit", "idempotency", "orders")
-# The baselines. The released migrations that they replace never change, and are not checked again.
 APPLIED_TO_EMPTY_TABLES = {
     ("audit", "0000_squashed_0015"),
     ("idempotency", "0000_squashed_0012"),
     ("orders", "0000_squashed_0153"),
 }
+# Released migrations never change, and are not checked again.
+LAST_RELEASED = {"audit": "0015", "idempotency": "0013", "orders": "0201"}
 OLDEST_POSTGRESQL = 14
 NOT_ABOUT_WAITING = (
     "adding-foreign-key-constraint",  # a new column holds nothing to check; others are found below
@@ -104,7 +105,7 @@ def _lock_problems(scripts: dict[str, str]) -> Iterator[str]:
 
 
 def statements_of_migrations() -> dict[str, str]:
-    """Return the SQL of each of our migrations by the migration's name, such as `orders.0002_x`."""
+    """Return the SQL of each unreleased migration by its name, such as `orders.0002_x`."""
     # Django would otherwise open a connection to get these from the server.
     vars(connection)["pg_version"] = OLDEST_POSTGRESQL * 10_000
     vars(connection.ops)["compose_sql"] = _with_values
@@ -113,7 +114,9 @@ def statements_of_migrations() -> dict[str, str]:
     return {
         f"{app}.{name}": _statements(loader, migration)
         for (app, name), migration in loader.graph.nodes.items()
-        if app in OURS and (app, name) not in APPLIED_TO_EMPTY_TABLES
+        if app in OURS
+        and (app, name) not in APPLIED_TO_EMPTY_TABLES
+        and name[:4] > LAST_RELEASED[app]
     }
 
 
