@@ -22,7 +22,8 @@ from tests.support.shops.shop import new_key
 from tests.support.shops.stores import create_cart, items
 
 SEED, BUYERS = 28, 4
-PURCHASES = proof.times(quick=180, full=500)
+PURCHASES = proof.times(quick=90, full=500)
+KILLS_PER_WRITE = proof.times(quick=1, full=2)
 PRICES, STOCK = {"MUG": "12.99", "TEE": "24.50", "PEN": "1.35"}, 10_000
 ADDRESS = {
     "name": "Ada Buyer",
@@ -38,8 +39,8 @@ WRITES = {
     "refund": {"method": "POST", "route": "orders/*/refunds"},
 }
 # Percent of each kind of write. `drop_then_act` applies it after Sarvex has seen it fail.
-# A shorter run drops a larger share, so that it meets each kind as often.
-DROPS = dict.fromkeys(("drop_before", "drop_after", "drop_then_act"), 2000 // PURCHASES)
+# A shorter run drops a larger share, so that it still meets each kind.
+DROPS = dict.fromkeys(("drop_before", "drop_after", "drop_then_act"), proof.times(quick=11, full=4))
 # The sender dies while the store has such a write, before or after the store applies it.
 SENDER_KILLS = [(write, when) for write in WRITES for when in ("before", "after")]
 WORKER_KILLS = (
@@ -88,7 +89,7 @@ class StoreStorm:
 
     def _buy_in_rounds(self, count):
         """Each round kills the sender and a worker."""
-        rounds, unfinished = 2 * len(SENDER_KILLS), []
+        rounds, unfinished = KILLS_PER_WRITE * len(SENDER_KILLS), []
         kills = zip(range(rounds), cycle(SENDER_KILLS), cycle(WORKER_KILLS))
         for number, (write, when), point in kills:
             batch = [self._plan() for _ in range(number, count, rounds)]

@@ -112,7 +112,10 @@ def test_purchases_and_their_refunds_reach_the_store_once(stack, sender):
     assert unsynced(shop) == []
     assert {purchase.final_action for purchase in storm.purchases} >= set(store_storm.FINAL_ACTIONS)
     assert set(storm.dropped_writes()) == set(product(store_storm.WRITES, store_storm.DROPS))
-    assert all(storm.killed_writes[kill] >= 2 for kill in store_storm.SENDER_KILLS)
+    assert all(
+        storm.killed_writes[kill] >= store_storm.KILLS_PER_WRITE
+        for kill in store_storm.SENDER_KILLS
+    )
 
 
 @pytest.mark.timeout(300)
