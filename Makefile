@@ -13,13 +13,13 @@ INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etc
 INSTALL_PATRONI = $(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
 	--only-binary=:all: --upgrade --target $(VENV)/patroni -r requirements/patroni.txt
 .DEFAULT_GOAL := help
-.PHONY: help run test test-slow test-system test-all coverage check lint check-scripts system-packages test-wheel test-shop conformance bench proof crash-matrix storms failover screenshots docs lock
+.PHONY: help run test test-slow test-system test-extended test-all coverage check lint check-scripts system-packages test-wheel test-shop conformance bench proof crash-matrix storms failover screenshots docs lock
 MAKEFLAGS += --no-print-directory
 # Some containers set it; then each of the hundred processes of a test run compiles Sarvex anew.
 unexport PYTHONDONTWRITEBYTECODE
 
 help: ## List the targets
-	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
+	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
 
 run: ## Start a local stack and run the fifty-request demo (PORT, SARVEX_HOME, DEMO=0, VERBOSE=1)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" run
@@ -35,6 +35,9 @@ test-slow: ## Run the other tests that need only Python: further cases, races, c
 
 test-system: ## Run the tests that need other programs: browser, proxies, packaging, upgrades (ARGS, JOBS)
 	@$(MAKE) test-all TIERS=system
+
+test-extended: ## Run the cases that CI leaves out, because other tests reach their branches (ARGS, JOBS)
+	@$(MAKE) test-all TIERS=extended
 
 test-all: system-packages $(SCRIPTS)/node_modules/.package-lock.json ## Run the fast, slow and system tests (ARGS, JOBS, TIERS="slow system")
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test

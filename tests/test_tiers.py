@@ -116,3 +116,27 @@ def test_hanging(): time.sleep(60)
     output = run("-p", "timeout", "--timeout=0.5", *arguments, files=files)
 
     assert passed(output) == {"test_long"}, output
+
+
+SAMPLED = """
+PYTESTMARK = MARK.slow
+
+@MARK.fast("a")
+@MARK.sample("b")
+@MARK.parametrize("case", "abc")
+def test_it(case): pass
+"""
+
+
+@pytest.mark.parametrize(
+    ("argument", "cases"),
+    [("--tier=fast", "a"), ("-q", "ab"), ("--tier=extended", "c"), (".", "abc")],
+)
+def test_markers_can_name_cases(run, argument, cases):
+    output = run(argument, files={"test_cases.py": SAMPLED})
+
+    assert passed(output) == {f"test_it[{case}]" for case in cases}
+
+
+def test_a_marker_that_names_no_case_is_an_error(run):
+    assert "unknown case 'b'" in run(files={"test_cases.py": SAMPLED.replace("abc", "axc")})

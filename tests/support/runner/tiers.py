@@ -2,6 +2,9 @@
 
 The closest marker decides: on the parameter, the test, its class, or in the `pytestmark` of its
 file or of a folder's `__init__.py`. A test without one is fast.
+
+A tier's marker with case ids applies only to those cases. `sample` keeps the cases that it names in
+their tier, and makes the others extended.
 """
 
 from __future__ import annotations
@@ -18,8 +21,14 @@ TIERS = {
     "fast": "rules, the payment flow and one journey for each feature",
     "slow": "further cases, pages, races, crashes and restores",
     "system": "tests that need a browser, a proxy, git or other programs",
+    "extended": "cases whose branches other tests also reach",
 }
-TARGETS = {"fast": "make test", "slow": "make test-slow", "system": "make test-system"}
+TARGETS = {
+    "fast": "make test",
+    "slow": "make test-slow",
+    "system": "make test-system",
+    "extended": "make test-extended",
+}
 FULL_PROOF = "full_proof"
 
 _MARKER = re.compile(rf"pytest\.mark\.({'|'.join(TIERS)})\b")
@@ -39,6 +48,7 @@ def pytest_addoption(parser):
 def pytest_configure(config):
     for name, description in TIERS.items():
         config.addinivalue_line("markers", f"{name}: {description}")
+    config.addinivalue_line("markers", "sample(*ids): the test's other cases are extended")
     config.addinivalue_line("markers", f"{FULL_PROOF}: runs with SARVEX_PROOF=full only")
 
 
@@ -63,7 +73,9 @@ def pytest_collectstart(collector):
             collector.add_marker(marker)
 
 
+@pytest.hookimpl(tryfirst=True)  # before -k removes cases
 def pytest_collection_modifyitems(config, items):
+    _check_case_ids(items, config)
     tiers, kept, left_out = selected(config), [], []
     for item in items:
         needs_full_proof = item.get_closest_marker(FULL_PROOF) and not proof.IS_FULL
@@ -78,23 +90,45 @@ def pytest_terminal_summary(terminalreporter, config):
     if config.option.file_or_dir:
         return
     left_out = {TARGETS[tier]: TIERS[tier] for tier in TIERS if tier not in selected(config)}
-    hint = " (`make test-all` runs all three tiers)" if left_out else ""
     left_out["make conformance"] = "checks against the providers' and protocols' schemas"
     if not proof.IS_FULL:
         left_out["make proof"] = "the whole crash matrix, more repetitions and the longest tests"
-    terminalreporter.line(f"\nLeft out{hint}:")
+    terminalreporter.line("\nLeft out:")
     for target, description in left_out.items():
-        terminalreporter.line(f"  {target:18}{description}")
+        terminalreporter.line(f"  {target:20}{description}")
 
 
 def selected(config):
-    return list(TIERS) if config.option.file_or_dir else config.option.tier or list(TIERS)
+    if config.option.file_or_dir:
+        return list(TIERS)
+    return config.option.tier or [tier for tier in TIERS if tier != "extended" or proof.IS_FULL]
+
+
+def _case_of(item):
+    return item.callspec.id if hasattr(item, "callspec") else ""
+
+
+def _check_case_ids(items, config):
+    """Refuse an id that names no case, or renaming a case would silently take it out of CI."""
+    if config.option.file_or_dir or config.getoption("lf") or proof.IS_FULL:
+        return  # these collect other cases
+    cases = {(item.parent, item.originalname, _case_of(item)) for item in items}
+    for item in items:
+        markers = [marker for marker in item.own_markers if marker.name in (*TIERS, "sample")]
+        for case in (case for marker in markers for case in marker.args):
+            if (item.parent, item.originalname, case) not in cases:
+                raise pytest.UsageError(f"{item.nodeid}: its marker names an unknown case {case!r}")
 
 
 def _tier_of(item):
+    tier, sample = _marked_tier(item), item.get_closest_marker("sample")
+    return "extended" if sample and tier != "fast" and _case_of(item) not in sample.args else tier
+
+
+def _marked_tier(item):
     for node in item.iter_parents():
         for marker in reversed(node.own_markers):  # a parameter's markers come last
-            if marker.name not in TIERS:
+            if marker.name not in TIERS or (marker.args and _case_of(item) not in marker.args):
                 continue
             # Otherwise no tier would run the test: its own tier skips the file.
             if marker.name not in _tiers_in(item.path):
@@ -105,7 +139,8 @@ def _tier_of(item):
 
 @cache
 def _tiers_in(path):
-    return {_default_tier(path), *_MARKER.findall(path.read_text("utf-8"))}
+    text = path.read_text("utf-8").replace("mark.sample", "mark.extended")
+    return {_default_tier(path), *_MARKER.findall(text)}
 
 
 @cache
