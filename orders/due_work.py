@@ -11,10 +11,12 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from itertools import compress
 from threading import Event, Thread
+from typing import Any
 
+import psycopg
 import structlog
 from django.conf import settings
-from django.db import Error, connection
+from django.db import connection
 
 from idempotency.wake_ups import WakeUpListener
 from orders.stores.poll import ACTIVE_FOR
@@ -89,25 +91,31 @@ class DueWork:
         self._names = list(conditions)
         columns = [" OR ".join(map(_HAS_ROWS.format, rows)) for rows in conditions.values()]
         self._query = f"SELECT current_setting('transaction_read_only')::bool, {', '.join(columns)}"
-        self.connection = connection.copy()
-        options = self.connection.settings_dict["OPTIONS"]
-        options.pop("pool", None)
-        if "options" in options:  # a pooler takes none
-            options["options"] += " -c statement_timeout=1000"
+        self.options = connection.get_connection_params() | {"autocommit": True}
+        if "options" in self.options:  # a pooler takes none
+            self.options["options"] += " -c statement_timeout=1000"
+        self._session: psycopg.Connection[Any] | None = None
         self._paused_until = 0.0
 
     def find(self) -> set[str]:
         """Return the names that have work, or all of them if the primary did not respond."""
         if time.monotonic() >= self._paused_until:
-            with suppress(Error), self.connection.cursor() as cursor:
-                cursor.execute(self._query, {"mail": list(settings.OUTBOX_APART)})
-                is_read_only, *has_work = cursor.fetchone()
+            with suppress(psycopg.Error):
+                # Django's wrapper updates a metric, whose files `worker --beat` has closed.
+                self._session = self._session or connection.Database.connect(**self.options)  # type: ignore[attr-defined]
+                mail = {"mail": list(settings.OUTBOX_APART)}
+                [(is_read_only, *has_work)] = self._session.execute(self._query, mail)
                 if not is_read_only:  # a former primary sees no new work
                     return set(compress(self._names, has_work))
             log.warning("due_work_unknown")
-            self.connection.close()
+            self.close()
             self._paused_until = time.monotonic() + ERROR_PAUSE
         return set(self._names)
+
+    def close(self) -> None:
+        if self._session:
+            self._session.close()
+        self._session = None
 
 
 class SenderWatch(Thread):
@@ -130,14 +138,16 @@ class SenderWatch(Thread):
                         has_work.clear()
                 wake_ups.wait(POLL_INTERVAL)
         finally:
-            work.connection.close()
+            work.close()
             wake_ups.close()
 
-    def wait(self, name: str, meanwhile: Callable[[], None] = lambda: None) -> None:
+    def wait(
+        self, name: str, meanwhile: Callable[[], None] = lambda: None, *, timeout: float = MAX_IDLE
+    ) -> None:
         """Block until this sender has work or must stop. Never block once the watch has ended."""
         if self._has_work[name].is_set():
             return
-        deadline = time.monotonic() + MAX_IDLE
+        deadline = time.monotonic() + timeout
         while self.is_alive() and not self._stopping.is_set() and time.monotonic() < deadline:
             if self._has_work[name].wait(STOP_INTERVAL):
                 break

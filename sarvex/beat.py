@@ -45,7 +45,7 @@ class Scheduler(PersistentScheduler):
 
     def close(self) -> None:
         super().close()
-        self._work.connection.close()
+        self._work.close()
         if self._lock is not None:
             self._lock.close()
 

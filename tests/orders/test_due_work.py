@@ -3,6 +3,7 @@
 from contextlib import closing, contextmanager
 from datetime import timedelta
 from threading import Event
+from uuid import uuid4
 
 import pytest
 import redis
@@ -52,7 +53,7 @@ def no_earlier_work(initial_rows):
 
 def due():
     work = DueWork(TASKS | SENDERS)
-    with closing(work.connection):
+    with closing(work):
         return work.find()
 
 
@@ -72,15 +73,14 @@ def test_a_merchant_without_purchases_has_no_work(acme):
 
 def test_everything_is_due_if_the_database_cannot_be_asked():
     work = DueWork(TASKS)
-    work.connection.settings_dict["NAME"] = "missing"
+    work.options["dbname"] = "missing"
 
     assert work.find() == work.find() == set(TASKS)
 
 
 def test_everything_is_due_if_the_database_is_no_longer_the_primary():
     work = DueWork(TASKS)
-    with work.connection.cursor() as cursor:
-        cursor.execute("SET default_transaction_read_only = on")
+    work.options["options"] += " -c default_transaction_read_only=on"
 
     assert work.find() == set(TASKS)
 
@@ -140,7 +140,7 @@ class TestTasks:
         assert_due_until_run("orders.sync_saved_methods")
 
     def test_revocations_are_copied(self):
-        Revocation.objects.create(kind=Kind.END_PASSWORD, details={})
+        Revocation.objects.create(id=uuid4(), kind=Kind.END_PASSWORD, details={})
 
         assert_due_until_run("orders.copy_revocations")
 
@@ -152,10 +152,9 @@ def wakes(sender):
     watch = SenderWatch(stop)
     with pytest.MonkeyPatch.context() as patch, Threads(1) as threads:
         patch.setattr(due_work, "POLL_INTERVAL", HOUR.total_seconds())
-        patch.setattr(due_work, "MAX_IDLE", HOUR.total_seconds())
         watch.start()
         try:
-            waiting = threads.submit(watch.wait, sender, is_asleep.set)
+            waiting = threads.submit(lambda: watch.wait(sender, is_asleep.set, timeout=3600))
             assert is_asleep.wait(TEST_TIMEOUT)
             assert not waiting.done()
             yield

@@ -6,12 +6,11 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from sys import executable
-from typing import Any
 
 import pytest
 import requests
 from django.db import connection, transaction
-from django.db.migrations.executor import MigrationExecutor
+from django.db.migrations.recorder import MigrationRecorder
 from pytest_django.plugin import DjangoDbBlocker
 
 from orders.models import CheckoutSession
@@ -128,14 +127,13 @@ class TestReadiness:
     def test_fails_while_migrations_are_missing(
         self, shared_shop: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        class Behind(MigrationExecutor):
-            def migration_plan(self, *_: Any, **__: Any) -> list[Any]:
-                return [(object(), False)]
-
         monkeypatch.setattr(health, "_migrated", False)
-        monkeypatch.setattr(health, "MigrationExecutor", Behind)
-
-        response = shared_shop.call("GET", "/readyz")
+        recorder = MigrationRecorder(connection)
+        recorder.record_unapplied("sessions", "0001_initial")
+        try:
+            response = shared_shop.call("GET", "/readyz")
+        finally:
+            recorder.record_applied("sessions", "0001_initial")
 
         assert response.status == 503
         assert response.json()["checks"]["database"] == "migrations are missing"

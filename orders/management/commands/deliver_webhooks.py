@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import os
 import signal
 import time
@@ -71,6 +72,7 @@ class Command(SarvexCommand):
 def _sync(stores: StoreSender, watch: SenderWatch, stop: Event) -> None:
     """Exit on a crash, so that the process restarts instead of running without store sync."""
     try:
+        watch.wait("stores", timeout=math.inf)  # without a store, hold no connection
         stores.run(stop, wait_for_work=partial(watch.wait, "stores"))
     except Exception:
         log.exception("store_sender_crashed")
