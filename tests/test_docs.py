@@ -8,6 +8,7 @@ import sys
 import tomllib
 from pathlib import Path
 
+import pytest
 from django.conf import settings
 from django.core.management import get_commands, load_command_class
 
@@ -145,6 +146,7 @@ class TestContributingAndChangelog:
         assert commands
         assert [name for name in commands if not re.search(f"`make {name}[` ]", page)] == []
 
+    @pytest.mark.slow
     def test_has_an_entry_for_the_version(self) -> None:
         version = tomllib.loads(read("pyproject.toml"))["project"]["version"]
         assert version in VERSION.findall(read("CHANGELOG.md"))

@@ -28,6 +28,9 @@ def seeds(quick=2):
     return range(1, proof.times(quick=quick, full=50) + 1)
 
 
+@pytest.mark.sample(
+    "1-stripe", "1-paypal", "1-adyen", "1-braintree", "1-braintree_with_keys", "2-shop_pay"
+)
 @pytest.mark.parametrize("variant", VARIANTS.values(), ids=VARIANTS)
 @pytest.mark.parametrize("seed", seeds())
 def test_provider_api_and_webhooks_agree(alone, stripe, settings, variant, seed):

@@ -169,6 +169,7 @@ def check_agreement(history):
     assert stock_of(shop) == (STOCK - sold, 0)
 
 
+@pytest.mark.sample("2")
 @pytest.mark.parametrize("seed", seeds())
 def test_providers_orders_mandate_and_stock_agree(alone, stripe, settings, seed):
     settings.SARVEX_DUPLICATE_WAIT = timedelta(milliseconds=10)

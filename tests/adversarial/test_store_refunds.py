@@ -151,6 +151,7 @@ class History:
         assert shipped == goods(ORDERED - self.taken_off)
 
 
+@pytest.mark.sample("1")
 @pytest.mark.parametrize("seed", seeds(quick=4))
 def test_each_unit_is_paid_back_and_deducted_once(manager, merchant, staff, seed):
     sale = sell(merchant, staff, items(MUG=ORDERED[MUG], TEE=ORDERED[TEE]))

@@ -36,6 +36,7 @@ def user_with_role(role: str, shop: Shop) -> SignedInUser:
     return staff_of(role) if role == "finance" else member_of(shop, role)
 
 
+@pytest.mark.sample("viewer-desktop")
 @pytest.mark.parametrize("size", WIDTHS)
 @pytest.mark.parametrize("role", ["viewer", "finance"])
 def test_totals_and_exports_are_accessible(

@@ -13,6 +13,7 @@ from tests.orders.ui.sites import SITES, Site
 from tests.support.shops.shop import Shop
 
 
+@pytest.mark.sample("desktop-back office")
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)
 @pytest.mark.parametrize("size", WIDTHS)
 def test_user_sets_their_email(acme: Shop, visit: Visit, site: Site, size: ViewportSize) -> None:

@@ -58,6 +58,7 @@ def assert_clicks(journey: str, *visitors: Visitor) -> None:
 
 
 class TestCustomerQuestions:
+    @pytest.mark.sample("viewer")
     def test_was_i_charged_twice(self, acme: Shop, reader: Visitor, number: str) -> None:
         buy(acme, buyer=JOHN)
         buy(acme, buyer=JOHN, metadata={"merchant_order_id": number})
@@ -69,6 +70,7 @@ class TestCustomerQuestions:
         reader.see("35.00 USD was charged once")
         assert_clicks("Was I charged twice?", reader)
 
+    @pytest.mark.sample("manager")
     @only_for("manager", "support", "viewer", "finance", "auditor")
     def test_where_is_my_money(self, acme: Shop, reader: Visitor, number: str) -> None:
         order_id = acme.bought("pm_card_pendingRefund", metadata={"merchant_order_id": number})
@@ -79,6 +81,7 @@ class TestCustomerQuestions:
         reader.see("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
         assert_clicks("Where is my money?", reader)
 
+    @pytest.mark.sample("viewer")
     @only_for("viewer", "finance", "manager", "support", "auditor")
     def test_why_was_my_card_declined(self, acme: Shop, reader: Visitor, number: str) -> None:
         acme.bought()
@@ -91,6 +94,7 @@ class TestCustomerQuestions:
         reader.see("Declined: the card has insufficient funds. No money was taken.")
         assert_clicks("Why was my card refused?", reader)
 
+    @pytest.mark.sample("manager")
     @only_for("manager", "support", "finance")
     def test_i_got_no_confirmation(self, acme: Shop, reader: Visitor, number: str) -> None:
         order = buy(acme, buyer=JOHN, metadata={"merchant_order_id": number})
@@ -106,6 +110,11 @@ class TestCustomerQuestions:
 
 class TestSearch:
     # One role in each UI: `TestCustomerQuestions` searches and opens a result with every role.
+    @pytest.mark.sample(
+        "Find by amount and day-37.31 today-viewer",
+        "Find by a misspelt name-Joerg Mueler-viewer",
+        "Find by the last four digits-0505-viewer",
+    )
     @only_for("viewer", "auditor")
     @pytest.mark.parametrize(
         ("journey", "text"),
@@ -130,6 +139,7 @@ class TestSearch:
 
 
 class TestDailyTasks:
+    @pytest.mark.sample("manager")
     @only_for("manager", "finance")
     def test_partial_refund(self, acme: Shop, reader: Visitor, number: str) -> None:
         order = buy(acme, metadata={"merchant_order_id": number})
@@ -163,6 +173,7 @@ class TestDailyTasks:
         assert acme.order(order.id)["amount_refunded"] == 3500
         assert_clicks("Ask for approval, and approve", support, finance)
 
+    @pytest.mark.sample("manager")
     @only_for("manager", "support", "finance")
     def test_ship_twenty(self, acme: Shop, reader: Visitor, number: str) -> None:
         orders = [buy(acme, metadata={"merchant_order_id": f"{number}-{n}"}) for n in range(20)]
@@ -179,6 +190,7 @@ class TestDailyTasks:
         assert {acme.order(order.id)["status"] for order in orders} == {"shipped"}
         assert_clicks("Ship twenty orders", reader)
 
+    @pytest.mark.sample("viewer")
     @only_for("viewer", "auditor", "manager", "finance")
     def test_export_a_month(self, acme: Shop, reader: Visitor) -> None:
         buy(acme)

@@ -14,6 +14,7 @@ from tests.orders.api.oauth.flows import ISSUER
 STEPS = 20
 
 
+@pytest.mark.sample("1")
 @pytest.mark.parametrize("seed", seeds(quick=5))
 def test_each_purchase_is_paid_once_to_its_address_within_budget(
     stripe, advance_clock, settings, seed

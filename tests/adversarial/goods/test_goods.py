@@ -13,6 +13,7 @@ from tests.adversarial.test_histories import seeds
 ORDERS, STEPS = 2, 14
 
 
+@pytest.mark.sample("1", "4")
 @pytest.mark.parametrize("seed", seeds(quick=4))
 def test_no_unit_ships_unpaid_or_is_refunded_twice_and_the_reports_agree(stripe, settings, seed):
     settings.SARVEX_DUPLICATE_WAIT = timedelta(milliseconds=10)

@@ -325,6 +325,7 @@ class TestSupportRefundLimit:
         assert entry["actor"] == finance.actor
         assert entry["handler_response"] == {"before": 0, "after": 1250, "currency": "usd"}
 
+    @pytest.mark.fast
     def test_cannot_exceed_the_maximum_checkout_total(
         self, acme: Shop, finance: SignedInUser
     ) -> None:

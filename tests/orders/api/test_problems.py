@@ -96,6 +96,7 @@ class TestMissingResource:
 
         problem(shared_shop.call("GET", path, role="merchant"), "not_found")
 
+    @pytest.mark.fast
     def test_leaves_the_key_unused(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
 

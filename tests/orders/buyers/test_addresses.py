@@ -65,6 +65,7 @@ class TestTheDefault:
 
         assert assistant.pay_saved(more(assistant)["id"])["order"]["shipping_address"] == ADDRESS
 
+    @pytest.mark.sample("braintree")
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
     def test_is_set_by_a_first_order_only_if_the_buyer_opts_in(self, stripe, handler):
         assistant = Assistant.of(stocked(open_shop("acme", handlers=(handler,))))
@@ -166,6 +167,7 @@ class TestTheAddresses:
 
         assert account_of(assistant).response.text.count(">Remove address<") == 3
 
+    @pytest.mark.fast
     def test_another_buyer_cannot_change_them(self, acme, assistant):
         assistant.grant()
         other = Assistant.of(acme, "eve@example.com")

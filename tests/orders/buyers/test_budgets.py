@@ -72,6 +72,7 @@ class TestEachProvider:
     def assistant(self, stripe, handler):
         return Assistant.of(stocked(open_shop("acme", handlers=(handler,))))
 
+    @pytest.mark.sample("braintree")
     def test_saves_the_method_charges_it_and_removes_it(self, assistant, consent):
         shop, cart = assistant.shop, assistant.cart(2)
 
@@ -88,6 +89,7 @@ class TestEachProvider:
         sync_consents()
         assert assistant.connection.consents.get().removed_at
 
+    @pytest.mark.sample("braintree")
     def test_both_responses_can_be_lost(self, assistant):
         shop, first = assistant.shop, assistant.cart(1)
         # Adyen's first request only starts the bank's challenge.
@@ -112,7 +114,6 @@ class TestSpending:
 
         assert read_mandate(assistant.shop, consent.mandate_id)["max_per_month"] == 5000
 
-    @pytest.mark.fast
     def test_above_the_limit_the_buyer_pays_and_can_raise_it(self, assistant, consent):
         assistant.pay_saved(assistant.cart(6))
         cart = assistant.cart(2)
@@ -136,7 +137,6 @@ class TestSpending:
 
         assert len(charges(assistant.shop)) == 2
 
-    @pytest.mark.fast
     def test_concurrent_duplicate_carts_are_charged_once(self, assistant, consent):
         carts = [assistant.cart(2) for _ in range(3)]
 
@@ -316,7 +316,6 @@ class TestChanging:
         with pytest.raises(NotFound):
             budgets.resume_budget(*ids, now=now)
 
-    @pytest.mark.fast
     def test_a_pause_is_not_undone_by_a_pending_consent(self, assistant, consent):
         assistant.shop.provider().fault("drop_after", kind="charge")
         assistant.buyer_pays(assistant.cart(), budget="200")

@@ -155,6 +155,7 @@ def sync(shop, order):
 
 
 class TestAFraudDispute:
+    @pytest.mark.sample("braintree")
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
     def test_pauses_the_budget_and_notifies_both_sides(self, assistant, budget, handler):
         shop = assistant.shop
@@ -199,6 +200,7 @@ class TestAFraudDispute:
 
 
 class TestADeclinedMethod:
+    @pytest.mark.sample("adyen")
     @pytest.mark.parametrize("handler", ["adyen", "paypal"])
     def test_is_paused_after_three_until_the_buyer_resumes(self, assistant):
         budget = grant(assistant, "decline_later")
@@ -222,6 +224,7 @@ class TestADeclinedMethod:
 
         assert buy(assistant) == PAUSED
 
+    @pytest.mark.sample("stripe")
     @pytest.mark.parametrize(
         "handler", [pytest.param("stripe", marks=pytest.mark.fast), "braintree"]
     )
@@ -236,6 +239,7 @@ class TestADeclinedMethod:
         assert len(notices(assistant.shop)) == 1
         assert buy(assistant) == PAID
 
+    @pytest.mark.sample("braintree")
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
     def test_that_the_provider_deleted_is_tried_once(self, assistant, budget, handler):
         mandate = Mandate.objects.get(id=budget)

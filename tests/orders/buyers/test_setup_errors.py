@@ -55,6 +55,7 @@ def test_the_budget_pays_once_the_setup_is_fixed(assistant, budget, status, body
     assert buy(assistant) == PAID
 
 
+@pytest.mark.sample("paypal")
 @pytest.mark.parametrize("handler", PAY_ON_PAGE)
 def test_switching_provider_accounts_is_a_setup_error(assistant, budget, handler):  # noqa: F811
     shop = assistant.shop

@@ -81,7 +81,6 @@ class TestApproval:
         assert (card.spent_and_held, card.authorizations()[0]["status"]) == (amounts, status)
         assert card.read()["status"] == "active"
 
-    @pytest.mark.fast
     def test_spreads_a_capture_over_its_increments(self, card):
         authorization = card.pay(1000)
         card.issuing.increment(authorization, 500)
@@ -389,7 +388,6 @@ class TestRefund:
 
         assert (synced(card), reconcile(card), synced(card)) == ((spent, 0), [], (spent, 0))
 
-    @pytest.mark.fast
     def test_adds_to_an_earlier_refund_of_the_purchase(self, acme):
         card = new_card(acme, refunds_restore=True)
         card.issuing.capture(card.pay(1000))

@@ -15,6 +15,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestCancelledCheckoutWithLateCharge:
+    @pytest.mark.fast
     def test_is_not_reported_as_uncharged(self, acme: Shop, stripe: SandboxControl) -> None:
         """Otherwise the caller would open another checkout and pay twice."""
         key = new_key()

@@ -85,6 +85,13 @@ def read_before_the_upgrade(agent):
 
 
 class TestChangedTotal:
+    @pytest.mark.sample(
+        "rest-created",
+        "rest-read",
+        "rest-was_declined",
+        "rest-read_before_the_upgrade",
+        "mcp-read_with_order_number",
+    )
     @pytest.mark.parametrize(
         "set_up", [created, read, read_with_order_number, was_declined, read_before_the_upgrade]
     )
@@ -167,6 +174,7 @@ class TestNamedMandate:
 
 
 class TestEnforcedMandate:
+    @pytest.mark.sample("mcp")
     def test_binds_a_cached_key_at_once_and_after_a_stop(self, acme, agent, monkeypatch):
         monkeypatch.setattr(authentication, "REMEMBERED_FOR", 600)
         first, second = agent.open(), agent.open()
@@ -204,6 +212,7 @@ class TestRequiredMandate:
             else ("mandate_required", "mandate_required", (0, 0))
         )
 
+    @pytest.mark.sample("rest-mandate_revoked", "rest-mandate_limit_exceeded")
     @pytest.mark.parametrize("error", ["mandate_revoked", "mandate_limit_exceeded"])
     def test_is_not_substituted_after_it_refuses(self, acme, agent, error):
         named, other_mandate = new_mandate(acme, max_purchases=1), new_mandate(acme)
@@ -219,6 +228,7 @@ class TestRequiredMandate:
         assert retry.code == (error if agent.fills_terms else "mandate_required")
         assert spent_and_held(acme, other_mandate) == (0, 0)
 
+    @pytest.mark.sample("rest-False", "mcp-True")
     @pytest.mark.parametrize("before_upgrade", [False, True])
     def test_is_not_substituted_after_a_decline(self, acme, agent, before_upgrade):
         named, _, checkout_id = new_mandate(acme), new_mandate(acme), acme.checkout()
@@ -288,6 +298,8 @@ class TestApproval:
         assert complete().code == "approval_required"
         return complete
 
+    @pytest.mark.fast("rest")
+    @pytest.mark.sample("rest")
     def test_lets_the_same_request_pay_once(self, acme, complete):
         assert (complete(key="other").code, charges(acme)) == ("approval_required", [])
 
@@ -305,12 +317,14 @@ class TestApproval:
 
         assert (agent.complete(checkout_id).code, charges(acme)) == ("mandate_revoked", [])
 
+    @pytest.mark.sample("rest")
     def test_survives_a_decline(self, acme, complete):
         decide_newest(acme, "approve")
 
         assert complete(DECLINED).code == "payment_declined"
         assert (complete(key="other").code, charges(acme)) == ("paid", [1500])
 
+    @pytest.mark.sample("rest")
     def test_is_not_requested_again_after_a_rejection(self, acme, complete):
         decide_newest(acme, "reject")
 
@@ -347,6 +361,7 @@ def test_the_buyer_of_a_completion_reaches_the_order(acme, agent):
     assert Order.objects.get(checkout=checkout_id).buyer == kept | buyer
 
 
+@pytest.mark.sample("rest-many", "rest-long")
 @pytest.mark.parametrize("names", [range(20_000), ["x" * 200_000]], ids=["many", "long"])
 def test_unknown_fields_get_a_short_response(agent, names):
     result = agent.complete(agent.open(), **dict.fromkeys(map(str, names), 0))

@@ -73,6 +73,7 @@ class TestPricing:
         assert (error.status, error.json()["code"]) == (503, "store_unavailable")
         assert create_cart(acme, key=key).status == 201
 
+    @pytest.mark.fast
     def test_leaves_the_order_number_to_the_store(self, acme, store):
         response = create_cart(acme, role="merchant", metadata={"merchant_order_id": "7"})
 

@@ -94,7 +94,6 @@ class TestAnAssistant:
 
         assert (outcome(assistant.pay_saved(assistant.cart())), charges(acme)) == (REPEAT, 1)
 
-    @pytest.mark.fast
     def test_gets_no_details_of_another_assistants_duplicate_purchase(self, acme, assistant):
         first = assistant.pay_saved(assistant.cart())
         disconnect(assistant.connection.id, actor="system:test", now=timezone.now())
@@ -133,6 +132,7 @@ class TestAnAssistant:
 
 
 class TestThePage:
+    @pytest.mark.sample("adyen")
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
     def test_needs_buy_again_after_the_budget_paid(self, handler, stripe):
         shop = stocked(open_shop("acme", handlers=(handler,)))
@@ -183,7 +183,6 @@ class TestAnEarlierPurchase:
         for other in (items(MUG=2), items(MUG=1, TEA=2)):
             assert outcome(assistant.pay_saved(cart(other))) == "completed"
 
-    @pytest.mark.fast
     def test_counts_for_a_day_unless_it_is_fully_refunded(self, acme, assistant):
         def buy():
             return assistant.pay_saved(assistant.cart())
@@ -306,6 +305,7 @@ class TestApiKeys:
 
         assert sorted(response.status for response in responses) == [200] + [409] * 7
 
+    @pytest.mark.sample("rest")
     @pytest.mark.parametrize("protocol", ENTRY_POINTS)
     def test_get_a_link_on_which_the_buyer_can_buy_again(self, acme, protocol):
         agent = ENTRY_POINTS[protocol](acme)

@@ -5,6 +5,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from itertools import product
 
+import pytest
 from django.db import transaction
 from django.utils import timezone
 from hypothesis import example, given, settings
@@ -114,6 +115,7 @@ def test_held_stock(acme, rival):
     check()
 
 
+@pytest.mark.slow
 def test_an_unlocked_charge_reads_the_same_as_a_locked_one(acme):
     add_product(acme)
     numbered = {"metadata": {"merchant_order_id": "1001"}}
@@ -184,6 +186,7 @@ def test_an_unlocked_charge_reads_the_same_as_a_locked_one(acme):
     check()
 
 
+@pytest.mark.slow
 def test_the_orders_whose_address_hold_depends_on_the_setting(acme):
     add_product(acme)
     cart = acme.complete(open_cart(acme), "buy").json()["order_id"]

@@ -26,7 +26,6 @@ def disputed_order(shop, stripe, amount, status="lost"):
 
 
 class TestRefundingTheUndisputedAmount:
-    @pytest.mark.fast
     def test_is_limited_to_the_undisputed_amount(self, acme, stripe):
         order_id = disputed_order(acme, stripe, 3000)
         assert events_of(acme, "order")[-1]["amount_refundable"] == 7000

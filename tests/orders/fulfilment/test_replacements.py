@@ -53,6 +53,7 @@ def test_deducts_stock_once_and_moves_no_money(acme):
     assert Order.objects.get(id=order_id).operations.count() == 1
 
 
+@pytest.mark.fast
 def test_racing_requests_for_one_label_send_one_parcel(acme):
     order_id = shipped_order(acme)
 
@@ -108,6 +109,7 @@ def test_is_held_by_a_dispute(acme, stripe):
     assert "The replacement is shipped" in send(despite_dispute="on")
 
 
+@pytest.mark.fast
 def test_leaves_the_rest_of_a_partly_shipped_order_to_ship(acme):
     order_id = buy_items(acme)
     assert resend(acme, order_id).status == 400

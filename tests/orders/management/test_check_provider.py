@@ -63,6 +63,7 @@ def provider(request, stripe, monkeypatch):
 
 
 class TestEveryProvider:
+    @pytest.mark.sample("stripe")
     def test_passes_and_leaves_nothing_to_reconcile(self, provider):
         shop, now = provider.shop, datetime.now(UTC)
 
@@ -97,6 +98,7 @@ class TestEveryProvider:
         assert not Operation.objects.filter(merchant=shop.id).exists()
         assert not ProviderEvent.objects.filter(merchant=shop.id, processed_at=None).exists()
 
+    @pytest.mark.sample("stripe")
     def test_reports_a_decline_and_goes_on_with_the_second_token(self, provider):
         tokens = [
             provider.shop.token(behaviour, amount=1000) for behaviour in ("decline", "succeed")
@@ -117,6 +119,7 @@ class TestEveryProvider:
         assert "for the outcome of the void" in run.progress
         assert len(provider.simulator.requests(kind="void")) == 1
 
+    @pytest.mark.sample("stripe")
     def test_refuses_live_credentials_before_any_request(self, provider):
         shop = open_shop_at(replace(provider.variant, credentials=provider.variant.live))
         before = provider.control.requests(handler=shop.handler)[-1:]

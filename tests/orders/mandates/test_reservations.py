@@ -148,7 +148,6 @@ class TestLateCharge:
             >= {"spent": 7000, "held": 0, "purchases": 2}.items()
         )
 
-    @pytest.mark.fast
     def test_stays_with_its_mandate_when_the_retry_names_another(self, acme, stripe):
         first, second = new_mandate(acme), new_mandate(acme)
         _, retry = late_charge(acme, stripe, first, lambda: None, in_header=True)

@@ -22,6 +22,7 @@ def disable(shop, handler="stripe"):
     call_command("set_provider", shop.id, handler, "--disable")
 
 
+@pytest.mark.sample("rest")
 @pytest.mark.parametrize("entry_point", ENTRY_POINTS.values(), ids=ENTRY_POINTS)
 def test_it_takes_no_payment_until_it_is_enabled(acme, entry_point):
     add_product(acme)
@@ -70,6 +71,7 @@ def test_the_merchants_key_cannot_start_anything_either(acme):
         assert "disabled Stripe" in response.json()["detail"]
 
 
+@pytest.mark.fast
 def test_disabling_the_live_provider_does_not_allow_test_cards(acme):
     go_live(acme)
 

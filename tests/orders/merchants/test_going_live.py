@@ -62,6 +62,7 @@ def store(acme, woo):
     stop_calling(Store.objects.filter(merchant=acme.id))
 
 
+@pytest.mark.sample("rest")
 @pytest.mark.parametrize("entry_point", ENTRY_POINTS.values(), ids=ENTRY_POINTS)
 def test_an_agent_can_no_longer_pay_with_a_test_card(acme, entry_point):
     add_product(acme)

@@ -73,6 +73,7 @@ class TestSettings:
         entries = acme.mutations(mutation_type="set_refund_limit")
         assert entries[-1]["handler_response"] == {"before": 2500, "after": 0, "currency": "usd"}
 
+    @pytest.mark.fast("arguments2-Must be a lower-case ISO 4217 currency")
     @pytest.mark.parametrize(
         ("arguments", "message"),
         [

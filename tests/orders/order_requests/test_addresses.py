@@ -101,6 +101,7 @@ def test_the_order_page_confirms_an_address_only_in_its_buyers_session(acme):
     assert address_id_of(new) not in read_book(buyer.id).entries
 
 
+@pytest.mark.fast
 def test_a_confirmation_is_for_one_address(acme):
     order_id = buy_items(acme)
     first, second = (ask_for_address(acme, order_id, line1=f"{n} Quay").json() for n in (1, 2))
@@ -122,6 +123,7 @@ def test_address_requests_never_block_a_cancellation(acme):
     assert current(acme, responses[4].json())["status"] == "closed"
 
 
+@pytest.mark.fast
 def test_the_address_must_be_usable_and_in_time(acme):
     order_id = buy_items(acme)
     assert "another country" in ask_for_address(acme, order_id, country="FR").json()["detail"]

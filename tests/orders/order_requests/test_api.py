@@ -109,6 +109,7 @@ def test_a_refund_that_was_not_sent_is_sent_by_accepting_again(acme, stripe):
     assert (result_of(acme, request), stock_of(acme)) == (("accepted", "succeeded"), (8, 0))
 
 
+@pytest.mark.slow
 def test_an_accepted_cancellation_stops_shipping_although_its_refund_failed(acme, stripe):
     request = requested(acme, buy_items(acme))
     fail_next_refund(acme, stripe)
@@ -238,6 +239,7 @@ def test_the_replacement_of_an_older_failed_refund_is_not_deducted(acme, stripe)
     assert decide(acme, request, "accept", deduct_unassigned=False).json()["amount"] == 999
 
 
+@pytest.mark.slow
 def test_a_return_that_was_refunded_in_the_dashboard_is_not_refunded_again(acme, stripe):
     order_id = shipped_items(acme, "pm_card_pendingRefund")
     request = requested(acme, order_id, 0, 1)

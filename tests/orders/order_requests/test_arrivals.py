@@ -46,6 +46,7 @@ def test_a_refund_that_was_not_sent_keeps_its_units(acme, stripe):
     assert decide(acme, request, "accept", line_items=units(2)).json()["amount"] == 999
 
 
+@pytest.mark.fast
 def test_a_return_that_never_arrives_is_declined(acme, stripe):
     request = requested(acme, shipped_items(acme), 1)
     assert decide(acme, request, "approve").status == 200

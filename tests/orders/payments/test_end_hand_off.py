@@ -126,6 +126,7 @@ class TestEnding:
         assert at_adyen.retry().json()["decline_code"] == "authentication_canceled"
         assert at_adyen.state() == RELEASED
 
+    @pytest.mark.fast
     def test_at_adyen_is_refused_once_the_result_was_sent(self, at_adyen):
         at_adyen.shop.provider().fault("drop_after", path=DETAILS)
         Client().get(at_adyen.authenticate_at_adyen())

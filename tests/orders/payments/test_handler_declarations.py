@@ -35,6 +35,7 @@ class Limited(StripeHandler):
     amounts = AmountRules(currencies=frozenset({"usd", "kwd"}))
 
 
+@pytest.mark.fast("checkout1-card-payment.handler")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("checkout", "method", "field"),

@@ -118,6 +118,7 @@ class TestOrderOperation:
         assert (response.status, response.json()["status"]) == (202, "submitting")
         assert response.json()["order"] == acme.order(order_id)
 
+    @pytest.mark.fast("capture", "refund")
     def test_keeps_its_hold_while_the_request_can_still_arrive(
         self, acme: Shop, stripe: SandboxControl, action: str
     ) -> None:

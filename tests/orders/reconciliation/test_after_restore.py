@@ -273,6 +273,7 @@ class TestLostPurchaseRetriedBeforeReconciliation:
 
         assert (response.status, response.json().get("order_id")) == (200, order["order_id"])
 
+    @pytest.mark.fast
     def test_gets_its_order_however_much_was_sold_since(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
@@ -289,6 +290,7 @@ class TestLostPurchaseRetriedBeforeReconciliation:
 
 
 class TestALostRefundThatWasFound:
+    @pytest.mark.fast
     def test_rejects_its_key_with_a_different_amount(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -49,6 +49,7 @@ def status_after_retry(shop, reference):
     return ExternalMovement.objects.get(merchant=shop.id, reference=reference).status
 
 
+@pytest.mark.sample("stripe")
 @pytest.mark.parametrize("handler", ["stripe", "paypal", "braintree", "shop_pay"])
 def test_each_change_is_applied_once_the_provider_shows_it(handler):
     shop, payment = purchase(handler)
@@ -111,6 +112,7 @@ def test_an_unconfirmed_dispute_is_an_anomaly_and_holds_its_order(is_closed):
     assert shop.order_action(order_id, "ship").status == (200 if is_closed else 409)
 
 
+@pytest.mark.sample("stripe")
 @pytest.mark.parametrize("handler", ["stripe", "adyen", "braintree", "shop_pay"])
 def test_a_waiting_dispute_stops_shipping(handler):
     shop, payment = purchase(handler)

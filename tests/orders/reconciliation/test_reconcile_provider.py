@@ -109,7 +109,6 @@ class TestReconcilingWithTheProvider:
         kinds = [anomaly["kind"] for anomaly in acme.get("{m}/anomalies").json()["data"]]
         assert "charge_without_order" in kinds
 
-    @pytest.mark.fast
     def test_syncs_changes_that_no_event_reported(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         payment = acme.order(order_id)["payment"]["reference"]

@@ -104,7 +104,6 @@ def paid_another_way(shop: Shop, stripe: SandboxControl) -> str:
 
 
 class TestAfterPayingAnotherWay:
-    @pytest.mark.fast
     def test_a_guarded_refund_must_expect_the_payment(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

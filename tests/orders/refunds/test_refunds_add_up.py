@@ -2,6 +2,7 @@
 
 from datetime import UTC, datetime
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -136,6 +137,7 @@ def test_an_all_tax_line_is_fully_refunded_after_a_share_below_the_smallest_amou
     assert [split.parts[0].tax for split in account_of(order, refunds).refunds] == [4, 96]
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(orders(), st.randoms())
 def test_units_refunded_one_by_one_and_the_shipping_add_up_to_the_total(order, random):

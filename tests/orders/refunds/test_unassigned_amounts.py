@@ -77,6 +77,7 @@ def test_a_capture_by_item_includes_the_shipping_by_default(acme, extra, amount)
     assert (capture["amount"], capture["order"].get("amount_unassigned")) == (amount, None)
 
 
+@pytest.mark.fast
 def test_a_capture_that_does_not_fit_the_order_is_rejected(acme):
     order_id = buy(acme, capture="manual", SAMPLE=1)
     invalid = [{"line_items": units(*quantities)} for quantities in ([], [3], [0, 0, 0, 1])]
@@ -98,6 +99,7 @@ def test_the_remainder_of_a_capture_by_amount_is_not_refunded_but_assigned(acme)
     assert ship(acme, order_id) == [2, 0]
 
 
+@pytest.mark.fast
 def test_a_dashboard_refund_is_assigned_once_and_its_units_do_not_ship(acme, stripe):
     order_id = buy(acme)
     refund_outside(acme, stripe, order_id, 3000)
@@ -109,6 +111,7 @@ def test_a_dashboard_refund_is_assigned_once_and_its_units_do_not_ship(acme, str
     assert ship(acme, order_id) == [0, 2]
 
 
+@pytest.mark.fast
 def test_each_of_several_refunds_is_assigned_by_name(acme, stripe):
     order_id = buy(acme)
     sarvex_refund = acme.order_action(order_id, "refund", {"amount": 500}).json()["id"]
@@ -199,6 +202,7 @@ def test_units_that_were_never_charged_are_not_refunded_after_shipping(acme):
     ]
 
 
+@pytest.mark.fast("earlier0-1")
 @pytest.mark.parametrize(
     ("earlier", "mugs"), [([1998], 1), ([999, 999], 2), ([500, 499], 1), ([1998 + 495], 2)]
 )
@@ -232,6 +236,7 @@ def test_the_last_items_do_not_give_away_a_restocking_fee(acme, stripe):
     assert acme.order_action(order_id, "refund", MUGS).status == 409
 
 
+@pytest.mark.fast
 def test_an_amount_below_the_price_takes_a_unit_only_if_confirmed(acme):
     order_id, bag = buy(acme), {"line_items": units(1)}
     acme.order_action(order_id, "refund", {"amount": 100})

@@ -132,6 +132,7 @@ class TestARefundThatTheProviderRefuses:
 
 
 class TestARefundUnderAKeyThatTheProviderRefuses:
+    @pytest.mark.fast("body1")
     @pytest.mark.parametrize("body", [{}, {"expected_amount_refunded": 0}])
     def test_returns_the_same_error_on_every_retry(
         self, acme: Shop, stripe: SandboxControl, body: dict[str, int]

@@ -180,7 +180,6 @@ def test_days_rolled_up_by_an_earlier_release_get_their_tax(merchant, monkeypatc
     assert june_at(merchant)["tax"] == (900, True)
 
 
-@pytest.mark.fast
 def test_a_refund_returns_the_tax_of_its_own_items(acme, stripe):
     stock_shelves(acme)
     Product.objects.filter(merchant=acme.id, sku="TEE").update(taxable=False)

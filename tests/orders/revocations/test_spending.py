@@ -64,6 +64,7 @@ def test_a_budget_cannot_spend_its_monthly_limit_twice(assistant, acme):
     assert check_mandates(Merchant.objects.get()) == []
 
 
+@pytest.mark.sample("stripe")
 @pytest.mark.parametrize("handler", ["stripe", "paypal", "adyen", "braintree", "shop_pay"])
 def test_a_lost_payment_counts_once_towards_its_own_mandate(stripe, handler):
     shop = open_shop("acme", handlers=(handler,))

@@ -27,6 +27,7 @@ def refunded_by_staff(shop, store, card="pm_card_visa"):
     return order_id
 
 
+@pytest.mark.fast
 def test_an_unreported_dashboard_refund_is_not_paid_again(acme, store, stripe, manager):
     order_id = refunded_by_staff(acme, store)
     acme.refund_in_dashboard(stripe, order_id, 400)
@@ -111,6 +112,7 @@ def test_a_cancellation_waits_for_supports_request_and_outlasts_the_copy(acme, s
     assert buyer_reads(order_id) == "Refunded: 35.00 USD was paid to you another way."
 
 
+@pytest.mark.fast
 def test_a_deleted_order_does_not_confirm_a_request(acme, store, manager):
     order_id = refunded_by_staff(acme, store)
     form = manager.opens(f"/orders/{order_id}/store-refund")
@@ -135,6 +137,7 @@ def test_a_mistaken_cancellation_keeps_only_its_hold(acme, store, manager):
     assert codes(acme.order(order_id)) == ["cancelled_in_store"]
 
 
+@pytest.mark.fast
 def test_managers_are_asked_to_void_an_authorisation(acme, store):
     order_id = acme.bought(capture="manual")
     sync(order_id)

@@ -42,6 +42,7 @@ def buy_hours_ago(shop, sandbox):
     return order
 
 
+@pytest.mark.sample("braintree")
 @pytest.mark.parametrize("handler", HANDLERS)
 def test_credentials_are_checked_stored_and_never_shown(handler):
     shop, staff = shop_without_provider(), provider_admin()
@@ -67,6 +68,7 @@ def test_credentials_are_checked_stored_and_never_shown(handler):
     assert [name for name in wrong if values[name][:-4] in shown] == []
 
 
+@pytest.mark.sample("adyen")
 def test_pages_and_search_name_the_provider(shop):
     order_id, label = shop.buy(), label_of(shop.handler)
     shop.catch_up()
@@ -122,6 +124,7 @@ def test_money_movements_of_one_provider_do_not_wait_for_another(monkeypatch):
     assert "from PayPal" in note["date"]
 
 
+@pytest.mark.sample("adyen")
 def test_reconciliation_is_scheduled_and_its_lag_is_reported(shop, stripe):
     shop.buy()
     shop.catch_up()
@@ -146,6 +149,7 @@ def test_reconciliation_is_scheduled_and_its_lag_is_reported(shop, stripe):
     assert "0 to review" in output.getvalue()
 
 
+@pytest.mark.sample("adyen", "braintree")
 def test_after_restore_waits_for_the_lists_and_finds_a_lost_charge(shop, stripe):
     order, now = buy_hours_ago(shop, stripe), timezone.now()
     lose_purchase(order["checkout_session_id"])

@@ -56,6 +56,7 @@ def merchant_view(ui: str, acme: Shop) -> MerchantView:
     return MerchantView(support, "/admin/purchases/", "/", {"merchant": acme.id}, "finance")
 
 
+@pytest.mark.sample("pages")
 @in_both_uis
 def test_unknown_payment_is_found_by_each_identifier(
     acme: Shop, stripe: SandboxControl, merchant_view: MerchantView

@@ -56,7 +56,6 @@ def only_delivery(endpoint: WebhookEndpoint) -> WebhookDelivery:
 
 
 class TestAnEndpoint:
-    @pytest.mark.fast
     def test_gets_every_event_as_it_is_stored_and_signed(self, acme: Shop) -> None:
         merchant = Merchant.objects.get(id=acme.id)
         with receiver() as shop:

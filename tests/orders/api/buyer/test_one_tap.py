@@ -29,6 +29,7 @@ def assistant(acme):
     return Assistant.of(stocked(acme))
 
 
+@pytest.mark.sample("braintree")
 @pytest.mark.parametrize("handler", ["stripe", "adyen", "paypal", "braintree"])
 def test_pays_outside_the_budget_and_records_the_approval(stripe, handler):
     shop = stocked(open_shop("acme", handlers=(handler,)))

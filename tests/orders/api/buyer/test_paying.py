@@ -54,6 +54,7 @@ def add_delivery(shop):
     return create(name="Standard", amount=500), create(name="Express", amount=1200)
 
 
+@pytest.mark.sample("rest")
 @pytest.mark.parametrize("protocol", ENTRY_POINTS)
 def test_the_agent_sees_the_order_that_the_buyer_paid_after_a_decline(shop, protocol):
     agent = ENTRY_POINTS[protocol](shop)
@@ -124,6 +125,7 @@ class TestDelivery:
 
         assert shop.complete(cart, new_key()).json()["code"] == "amount_changed"
 
+    @pytest.mark.fast("agent")
     @pytest.mark.parametrize("role", ["agent", "merchant"])
     def test_caller_must_read_a_changed_address_before_paying(self, shop, role):
         cart = open_cart(shop, role=role)

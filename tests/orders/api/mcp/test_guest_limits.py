@@ -99,6 +99,7 @@ def test_free_orders_are_limited(acme, limit):
     assert (results[2]["error"]["code"], len(acme.orders())) == ("rate_limited", 2)
 
 
+@pytest.mark.fast
 def test_a_new_cart_does_not_reset_the_limit_on_declines(acme, limit):
     stocked(acme)
     limit("AGENT_DECLINE_LIMIT", 1)

@@ -97,6 +97,7 @@ def test_a_replay_keeps_its_link_until_the_window_ends(acme, settings):
     assert create().json()["buyer_url"].startswith("https://pay.example/buyer/")
 
 
+@pytest.mark.sample("mcp", "ucp")
 def test_an_agent_without_a_token_hands_over_the_link_and_finds_the_order(acme, agent, card_form):
     checkout_id = agent.open()
     link = link_of(agent, checkout_id)

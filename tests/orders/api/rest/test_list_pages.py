@@ -106,6 +106,7 @@ class TestPaging:
 
 
 class TestALimit:
+    @pytest.mark.fast("ten")
     @pytest.mark.parametrize(
         "text", ["0", "101", "-1", "1.5", "", "ten", "1e1", "99999", "%00", "%D9%A1", "+5", "5%20"]
     )

@@ -194,6 +194,7 @@ class TestReturn:
 
         assert (last_operation(shop).error_code, shop.orders()) == ("amount_mismatch", [])
 
+    @pytest.mark.fast("rate_limited")
     @pytest.mark.parametrize("fault", ["drop_before", "drop_after", "rate_limited"])
     def test_the_buyer_can_retry_under_the_same_key(self, shop, hand_off, fault):
         shop.provider().fault(fault, path=DETAILS)

@@ -93,6 +93,7 @@ class TestAPurchase:
         assert pay(shop).json()["code"] == "payment_handler_misconfigured"
         assert sent(shop, "charge") == []
 
+    @pytest.mark.fast
     def test_rejects_another_wallet(self, shop):
         payment = {"handler": "shop_pay", "token": shop.token(), "method": "apple_pay"}
 

@@ -101,6 +101,7 @@ class TestProvider:
         assert shop.account not in f"{pages}{entry}{caplog.text}"
         manager.see(f"{SETUP}/providers/square", status=404)
 
+    @pytest.mark.sample("paypal")
     @pytest.mark.parametrize("handler", ["paypal", "adyen", "braintree", "shop_pay"])
     def test_of_any_kind_can_be_connected(self, acme, handler):
         manager = member_of(acme, "manager")
@@ -187,6 +188,7 @@ def test_an_error_report_holds_no_secret(acme, monkeypatch, caplog, path, field,
 
 
 class TestPurchase:
+    @pytest.mark.sample("stripe")
     @pytest.mark.parametrize("handler", ["stripe", "adyen", "braintree"])
     def test_is_made_once_however_often_the_form_is_sent(self, handler):
         shop = open_shop("acme", handlers=(handler,))

@@ -80,6 +80,7 @@ class TestALostCheckout:
         after_restore()
         assert what_happened(key, merchant_id=acme.id).headline.startswith("Charged once")
 
+    @pytest.mark.fast
     def test_is_reported_as_paid_once_its_payment_is_found(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -41,7 +41,6 @@ def request_count(stripe: SandboxControl, shop: Shop) -> int:
 
 
 class TestALostPurchase:
-    @pytest.mark.fast
     def test_recovers_its_order_on_retry(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key, order = bought(acme)
         lose_purchase(checkout)

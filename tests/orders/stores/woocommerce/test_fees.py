@@ -148,6 +148,7 @@ def test_an_assistant_is_told_how_to_show_them(acme, sell):
     assert "each of `fees` by name" in result["next_step"]
 
 
+@pytest.mark.fast
 def test_the_shipping_and_each_fee_are_refunded_at_their_own_rate(acme, woo, sell):
     order = sell()
 

@@ -231,9 +231,11 @@ def test_the_payment_page_asks_for_a_downloads_name(shop, woo):
 
 
 def test_the_hold_ends_when_only_a_download_is_left(shop, woo):
-    woo.add_product("GUIDE", "5.00", virtual=True)
+    woo.add_product("GUIDE", "5.00", stock=10, virtual=True)
     checkout = create_cart(shop, items(MUG=1, GUIDE=1), shipping_address=ADDRESS).json()
-    order_id = shop.complete(checkout["id"], new_key()).json()["order_id"]
+    paid = shop.complete(checkout["id"], new_key())
+    assert paid.status == 200, paid.json()["detail"]
+    order_id = paid.json()["order_id"]
     assert holds(shop) == [["address_missing"]]
 
     refund = shop.order_action(order_id, "refund", {"line_items": [{"index": 0, "quantity": 1}]})

@@ -1,5 +1,7 @@
 """Refunding items and cancelling an order on its page."""
 
+import pytest
+
 from orders.models import RefundRequest
 from tests.orders.ui.conftest import in_both_uis
 from tests.support.shops.stores import add_download, stock_of
@@ -7,6 +9,7 @@ from tests.support.shops.users import member_of, staff_of
 from tests.support.shops.vat_shop import buy_items
 
 
+@pytest.mark.sample("pages")
 @in_both_uis
 def test_shows_the_amount_first_and_refunds_once(acme, ui_user):
     order_id = buy_items(acme)

@@ -151,6 +151,7 @@ def test_support_disconnects_an_assistant_from_the_customers_page(acme, rival, a
     assert "The buyer" in audit_log
 
 
+@pytest.mark.sample("stripe")
 @pytest.mark.usefixtures("stripe")
 @pytest.mark.parametrize("handler", PAY_ON_PAGE)
 def test_nothing_shows_the_ids_that_could_charge_the_saved_method(handler):

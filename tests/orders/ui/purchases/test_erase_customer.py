@@ -27,6 +27,7 @@ def buyer_of(order_id):
     return Order.objects.get(id=order_id).buyer
 
 
+@pytest.mark.sample("pages")
 @pytest.mark.usefixtures("mails")
 @in_both_uis
 def test_previews_then_erases_once_with_the_password(acme, ui_user):

@@ -40,6 +40,7 @@ def charge_verdict(page: str) -> tuple[str, str, str]:
 
 
 class TestAPurchase:
+    @pytest.mark.sample("pages")
     @in_both_uis
     def test_title_has_the_order_number_and_buyer(self, acme: Shop, reader: Reader) -> None:
         checkout = acme.checkout(metadata={"merchant_order_id": "W-1047"}, buyer=BUYER)
@@ -183,6 +184,7 @@ class TestAPurchase:
 
 
 class TestTheHistory:
+    @pytest.mark.sample("pages")
     @in_both_uis
     def test_is_newest_first_with_technical_entries_separate(
         self, acme: Shop, stripe: SandboxControl, reader: Reader

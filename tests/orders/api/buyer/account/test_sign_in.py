@@ -212,6 +212,7 @@ class TestSending:
         backdate_codes(acme, hours=1)
         assert request_from(acme, "192.0.2.2").status == 200
 
+    @pytest.mark.fast
     def test_is_limited_for_one_network(self, acme, monkeypatch):
         monkeypatch.setattr(sign_in_limits, "PER_CLIENT", 2)
 
@@ -252,6 +253,7 @@ class TestSending:
         ada.submit("Sign in", code=mailed_codes(acme)[0])
         assert is_signed_in(ada)
 
+    @pytest.mark.fast
     def test_creates_no_account_once_the_merchant_has_stopped_accepting_them(self, acme):
         ada = request_from(acme, "192.0.2.1")
         Merchant.objects.filter(id=acme.id).update(accepts_buyers=False)
