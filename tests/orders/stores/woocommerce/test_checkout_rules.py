@@ -1,11 +1,15 @@
 """Sarvex applies the same rules as the shop's own checkout."""
 
 import pytest
+from django.utils import timezone
 
+from orders.checkouts.contact_details import check_contact
 from orders.checkouts.delivery import check_delivery
+from orders.checkouts.quoter import DatedQuote
+from orders.models import CheckoutSession, Merchant
 from orders.stores import cache
 from orders.stores.base import StoreUnavailable, UnknownProducts
-from tests.orders.stores.woocommerce.samples import ADDRESS, cart
+from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, cart
 
 pytestmark = pytest.mark.slow
 
@@ -53,7 +57,10 @@ class TestCountries:
         }
 
         def checked(address):
-            return check_delivery(cart(address=address), store.quote(cart(address=address)))
+            quote = check_delivery(cart(address=address), store.quote(cart(address=address)))
+            dated = DatedQuote(quote=quote, quoted_at=timezone.now())
+            checkout = CheckoutSession(merchant=Merchant(), shipping_address=address)
+            return check_contact(dated, checkout, buyer=BUYER, agent="agent:default").quote
 
         estimate = checked(tokyo)
 

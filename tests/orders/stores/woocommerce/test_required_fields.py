@@ -232,7 +232,9 @@ def test_the_payment_page_asks_for_a_downloads_name(shop, woo):
 
 def test_the_hold_ends_when_only_a_download_is_left(shop, woo):
     woo.add_product("GUIDE", "5.00", stock=10, virtual=True)
-    checkout = create_cart(shop, items(MUG=1, GUIDE=1), shipping_address=ADDRESS).json()
+    checkout = create_cart(
+        shop, items(MUG=1, GUIDE=1), shipping_address=ADDRESS, buyer={"email": buyer.EMAIL}
+    ).json()
     paid = shop.complete(checkout["id"], new_key())
     assert paid.status == 200, paid.json()["detail"]
     order_id = paid.json()["order_id"]
