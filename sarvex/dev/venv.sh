@@ -20,13 +20,13 @@ is_installed() { [ -f "$1" ] && [ "$(expected_stamp)" = "$(cat "$1")" ]; }
 install_lock() {
     {
         PYTHONUNBUFFERED=1 .venv/bin/python -m pip install --disable-pip-version-check --no-input \
-            --require-hashes --no-deps --only-binary=:all: --no-compile -r "$1" && echo succeeded
+            --require-hashes --no-deps --only-binary=:all: --no-compile -r "$1" 2>&1 && echo succeeded
     } | show_progress || fail "installing $1 failed: see pip's lines above; try again with the same command"
 }
 
-# Summarise pip's output, and fail unless its last line says that pip succeeded.
+# Summarise pip's output up to its first error, and fail unless its last line says that pip succeeded.
 show_progress() {
-    count=0 last=
+    count=0 last= failed=
     while read -r line; do
         last=$line
         case $line in
@@ -35,7 +35,9 @@ show_progress() {
             [ $((count % 25)) -ne 0 ] || say "downloading package $count"
             ;;
         "Installing collected"*) [ $count -le 1 ] || say "unpacking $count packages" ;;
+        ERROR* | error* | Traceback* | *"No module named"*) failed=1 ;;
         esac
+        [ -z "$failed" ] || printf '%s\n' "$line" >&2
     done
     [ "$last" = succeeded ]
 }
