@@ -139,7 +139,8 @@ class TestTasks:
 
         assert_due_until_run("orders.sync_saved_methods")
 
-    def test_revocations_are_copied(self):
+    def test_revocations_are_copied(self, settings, tmp_path):
+        settings.SARVEX_REVOCATION_DIR = tmp_path
         Revocation.objects.create(id=uuid4(), kind=Kind.END_PASSWORD, details={})
 
         assert_due_until_run("orders.copy_revocations")
