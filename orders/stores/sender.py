@@ -63,7 +63,7 @@ class StoreSender:
                 break
             else:
                 stop.wait(IDLE)
-                wait_for_work()
+                self._database(wait_for_work)  # which checks that thread's connection afterwards
         wait([*self._syncs, *self._polls], GRACE)
         self._threads.shutdown(wait=False)
         self._database(lambda: connection.close())  # resolved in that thread
