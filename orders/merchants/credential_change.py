@@ -7,7 +7,7 @@ from copy import copy
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from orders.handlers.base import Handler, KeyCheck
+from orders.handlers.base import CredentialsRefused, Handler, KeyCheck
 from orders.handlers.registry import handler_for, label_of
 from orders.mails.security_notices import notify_managers
 from orders.merchants.credentials import readable_values, schemas, seal, write_row
@@ -148,3 +148,11 @@ class CredentialChange:
         merchant = copy(self._merchant)
         row.pin_to(merchant)
         return handler_for(row.handler, merchant)
+
+
+def key_problems(merchant_id: str) -> tuple[str, ...]:
+    """Check a merchant's stored key at the provider."""
+    try:
+        return handler_for("stripe", Merchant.objects.get(id=merchant_id)).check_key().problems
+    except CredentialsRefused as error:
+        return (f"{error}.",)

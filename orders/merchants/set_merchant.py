@@ -15,14 +15,13 @@ from orders.core.audit_lines import noted
 from orders.core.noted_holds import announce_later
 from orders.core.shipping_holds import LACKS_OPTIONAL_ADDRESS
 from orders.currencies import row_of
-from orders.handlers.base import CredentialsRefused
-from orders.handlers.registry import handler_for
 from orders.mails.security_notices import notify_managers
 from orders.merchants.credential_change import Accounts as Accounts
 from orders.merchants.credential_change import CredentialChange
 from orders.merchants.credential_change import KeyReplacedMeanwhile as KeyReplacedMeanwhile
 from orders.merchants.credential_change import KeyUnusable as KeyUnusable
 from orders.merchants.credential_change import MayBeAnotherAccount as MayBeAnotherAccount
+from orders.merchants.credential_change import key_problems as key_problems
 from orders.merchants.credentials import schemas
 from orders.merchants.lookup import NoSuchMerchant as NoSuchMerchant
 from orders.merchants.lookup import find_merchant
@@ -133,14 +132,6 @@ def set_merchant(
 def set_time_zone(*, merchant_id: str, time_zone: str, actor: str, now: datetime) -> None:
     """Change only the time zone; see `set_merchant`."""
     set_merchant(merchant_id=merchant_id, changes={"time_zone": time_zone}, actor=actor, now=now)
-
-
-def key_problems(merchant_id: str) -> tuple[str, ...]:
-    """Check a merchant's stored key at the provider."""
-    try:
-        return handler_for("stripe", Merchant.objects.get(id=merchant_id)).check_key().problems
-    except CredentialsRefused as error:
-        return (f"{error}.",)
 
 
 def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str, Any]]:

@@ -10,7 +10,8 @@ def collect_less_often() -> None:
     """Raise the collection threshold. Call this before Django's setup.
 
     Building queries allocates many short-lived objects. At Python's default threshold of 700,
-    collections take about a tenth of a page's time.
+    collections take about a tenth of a page's time. The second threshold keeps a command from
+    scanning all that it has imported a second time.
     """
-    gc.set_threshold(20_000)
+    gc.set_threshold(20_000, 40)
     atexit.register(gc.freeze)  # otherwise exiting collects every loaded class and function

@@ -11,8 +11,8 @@ from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
 from audit.management.base import SarvexCommand
+from orders.merchants.credential_change import key_problems
 from orders.merchants.merchants import AlreadyThere, create_merchant
-from orders.merchants.set_merchant import key_problems
 from orders.platforms.page_keys import set_page_key
 
 
