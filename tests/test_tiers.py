@@ -98,6 +98,7 @@ def test_a_marker_that_its_tier_would_overlook_is_an_error(run):
     assert "test_hidden: write its tier's marker" in run("--tier=fast", files=files)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("arguments", [(), ("install/wheel/test_wait.py",)])
 def test_a_folders_timeout_applies_unless_a_test_has_its_own(run, arguments):
     files = {

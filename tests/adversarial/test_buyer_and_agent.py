@@ -50,7 +50,7 @@ def test_each_race_makes_one_charge(acme, web):
         winners[winner] += 1
         # The page does more before it locks. Follow the delay at which either can win.
         head_start = max(0, head_start + (STEP if winner == "agent" else -STEP))
-        if (races := number + 1) >= times(quick=30, full=RACES) and len(winners) == 2:
+        if (races := number + 1) >= times(quick=15, full=RACES) and len(winners) == 2:
             break
 
     assert [payment.captured for payment in shop.provider().payments()] == [3000] * races

@@ -76,6 +76,7 @@ KINDS = [Spends.purchase, Spends.transfer, Spends.paypal_payout, Spends.card_pay
 TOTAL = {"max_total": 4 * AMOUNT - 1}
 
 
+@pytest.mark.sample("mixed", "mixed_by_count")
 @pytest.mark.parametrize(
     ("kinds", "limit"),
     [

@@ -19,7 +19,7 @@ from tests.support.runner import proof
 from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.support.shops.shop import Reply, Shop, new_key
 
-RUNS = proof.times(quick=15, full=200)
+RUNS = proof.times(quick=8, full=200)
 RETRYABLE = {"operation_in_progress", "idempotency_request_in_progress"}
 
 

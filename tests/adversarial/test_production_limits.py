@@ -46,6 +46,7 @@ def until_final(send):
     return result.code
 
 
+@pytest.mark.extended
 def test_a_burst_spends_exactly_the_mandate(acme, server):
     ApiKey.objects.filter(merchant=acme.id, role="agent").update(requires_mandate=True)
     add_product(acme, price=PRICE, stock=CARTS)

@@ -134,6 +134,7 @@ def successful(stripe: SandboxControl, shop: Shop, kind: str) -> list[dict[str, 
 
 
 class TestRequestsFromBeforeARestore:
+    @pytest.mark.sample("10")
     @pytest.mark.parametrize("seed", SEEDS)
     def test_move_no_money_twice_when_retried(self, stripe: SandboxControl, seed: int) -> None:
         shop, random = open_shop("chaos"), Random(seed)

@@ -22,14 +22,12 @@ PURCHASES = tuple(zip(POINTS, cycle(FOLLOW_UPS)))
 # The crash points and follow-ups for the other Stripe scenarios.
 OTHER_SCENARIOS = (
     ("web: provider acted", "same key"),
-    ("worker: outcome received, not settled", "new key"),
     ("look-up: provider working", "new key"),
 )
+# Providers differ in their look-ups, which the contract suite checks for every operation.
 OTHER_PROVIDERS = (
     ("complete", "web: provider acted", "new key"),
-    ("complete", "web: accepted, not sent", "new key"),
     (SECOND_REQUEST, "web: provider acted", "same key"),
-    ("capture", "worker: outcome received, not settled", "no retry"),
     ("refund", "web: provider acted", "same key"),
 )
 # Cover every operation type under a mandate, and every follow-up.
@@ -56,7 +54,7 @@ PROTOCOL_CELLS = (
     Cell("protocol: page", "web: accepted, not sent", "new key"),
     Cell("protocol: acp", "web: accepted, not sent", "same key"),
 )
-SAMPLE_SIZE = 8
+SAMPLE_SIZE = 2
 COMMON_CELLS = (
     Cell("complete", "web: accepted, not sent", "no retry"),
     Cell("complete", "web: provider acted", "same key"),

@@ -167,6 +167,11 @@ def check(stack: CrashStack, action: Action) -> None:
 
 
 class TestCrashedAction:
+    @pytest.mark.sample(
+        "refund-web: accept not committed",
+        "refund-web: provider acted",
+        "settle-web: response stored, not committed",
+    )
     @pytest.mark.parametrize(("action_name", "point"), CELLS)
     def test_runs_once_on_resubmission_and_informs_the_colleague(
         self, stack: CrashStack, users: Users, action_name: str, point: str
@@ -184,6 +189,7 @@ class TestCrashedAction:
             or "before you; the refund was sent once." in colleague_page
         )
 
+    @pytest.mark.sample("refund-web: accepted, not sent", "settle-web: settle not committed")
     @pytest.mark.parametrize(
         ("action_name", "point"), [cell for cell in CELLS if cell[1] in COLLEAGUE_POINTS]
     )

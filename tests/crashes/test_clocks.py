@@ -50,6 +50,7 @@ def skewed_stack(
 
 @pytest.mark.parametrize(("point", "follow_up"), list(CELLS))
 class TestClocksThatAreHoursApart:
+    @pytest.mark.sample("worker ahead-web: provider acted-same key")
     def test_do_not_affect_recovery(
         self, skewed_stack: CrashStack, point: str, follow_up: str
     ) -> None:
@@ -59,6 +60,7 @@ class TestClocksThatAreHoursApart:
 
 
 class TestAWorkerWhoseClockIsAhead:
+    @pytest.mark.sample("worker ahead")
     def test_does_not_treat_a_charge_in_flight_as_lost(self, skewed_stack: CrashStack) -> None:
         shop = open_shop("apart").at(skewed_stack.url)
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 
+import pytest
+
 from idempotency.models import OutboxEvent
 from orders.models import Operation
 from tests.crashes.cells import Cell
@@ -40,6 +42,7 @@ def test_another_merchants_event_does_not_trigger_the_crash(stack, stripe, monke
     assert [event.attempts for event in events] == [1]
 
 
+@pytest.mark.extended
 def test_no_worker_recovers_a_spending_cell_before_its_follow_up(stack, stripe, monkeypatch):
     cell = Cell("spending: queued close", "worker: outcome received, not settled", "event")
     shop = shop_for(stack, cell)

@@ -70,6 +70,7 @@ class TestFiftyAgents:
         assert stock_of(shop, "CAP") == (2, 0)
         assert stock_of(shop, "TEE") == (0, 0)
 
+    @pytest.mark.extended
     def test_declines_release_their_items_to_the_others(self, shop, stripe):
         add_product(shop, "TEE", price=PRICE, stock=3)
         declined = [purchase(shop, "TEE", card=DECLINED) for _ in range(3)]

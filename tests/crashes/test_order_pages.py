@@ -32,6 +32,7 @@ def shop(stack: CrashStack, stripe: SandboxControl) -> Shop:
 
 @pytest.mark.parametrize("point", POINTS)
 class TestCrashedRefundForm:
+    @pytest.mark.sample("web: outcome received, not settled")
     def test_refunds_once_when_resubmitted(self, stack: CrashStack, shop: Shop, point: str) -> None:
         order_id = shop.bought()
         user = member_of(shop, "manager").at(stack.url)

@@ -80,6 +80,7 @@ def unsynced(shop):
     return list(rows.values_list("order_id", "state", "detail"))
 
 
+@pytest.mark.extended
 @pytest.mark.timeout(900)
 def test_purchases_and_their_refunds_reach_the_store_once(stack, sender):
     shop, woo = open_store(stack, "acme")

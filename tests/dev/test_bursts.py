@@ -55,6 +55,7 @@ def spend_with_cards_only(shop, sandbox, **settings):
     return outcomes[2], movements
 
 
+@pytest.mark.sample("rate_limited")
 @pytest.mark.parametrize("fault", ["delay", "drop_after", "rate_limited"])
 def test_a_409_a_202_and_a_503_are_retried(shop, stripe, fault):
     stripe.fault(fault, ms=1000, kind="charge", account=shop.account)
@@ -65,6 +66,7 @@ def test_a_409_a_202_and_a_503_are_retried(shop, stripe, fault):
     assert (row.answers, row.orders, row.charges, row.violation) == (50, 1, 1, "")
 
 
+@pytest.mark.extended
 def test_duplicate_carts_make_one_charge_at_each_start(acme, web, stripe):
     add_public_keys(acme)
     merchant, sandbox = Api(web, acme.keys["merchant"]), Api(stripe.base_url, acme.account)
@@ -83,6 +85,7 @@ def buy_tees(shop, sandbox, *, price):
     return buy_cart(merchant, agent, provider, profile_url=Ucp.of(shop).profile_url)
 
 
+@pytest.mark.extended
 def test_every_protocol_retries_until_the_cart_is_paid(shop, stripe):
     for fault in ("delay", "drop_after"):
         stripe.fault(fault, ms=1000, kind="charge", account=shop.account)

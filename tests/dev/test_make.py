@@ -108,6 +108,7 @@ class TestVenv:
         assert "installing the locked requirements" in venv(installed)[1]
         assert venv(installed) == (0, "")
 
+    @pytest.mark.extended
     def test_is_recreated_after_an_interrupted_pip_upgrade(self, installed):
         pip_lock = installed / "requirements/pip.txt"
         pip_lock.write_text("no-hash-given==1.0\n")
@@ -119,6 +120,7 @@ class TestVenv:
 
         assert code == 0, printed
 
+    @pytest.mark.extended
     def test_retries_a_failed_install(self, installed: Path) -> None:
         (installed / "requirements/run.txt").write_text("no-hash-given==1.0\n")
         for _ in range(2):

@@ -32,6 +32,7 @@ def manage(home: Path, *arguments: str, **environment: str) -> subprocess.Comple
 
 
 class TestManage:
+    @pytest.mark.sample("arguments1")
     @pytest.mark.parametrize("arguments", [("help",), ("check",), ("create_merchant", "--help")])
     def test_help_and_check_need_no_server(self, home: Path, arguments: tuple[str, ...]) -> None:
         result = manage(home, *arguments)
@@ -54,6 +55,7 @@ class TestManage:
         line = f'PostgreSQL of {home} is not running: start it with "make run"\n'
         assert result.stderr == line
 
+    @pytest.mark.extended
     @pytest.mark.usefixtures("initialised")
     def test_reports_killed_servers_as_not_running(self, home: Path) -> None:
         endpoints = servers.start(home, kept=True)
@@ -82,6 +84,7 @@ class TestManage:
         assert (result.returncode, result.stderr.count("\n")) == (1, 1), result.stderr
         assert "SARVEX_HOME" in result.stderr
 
+    @pytest.mark.extended
     def test_reports_an_unreachable_database_url(self, home: Path) -> None:
         url = "postgresql://somebody:hidden@127.0.0.1:1/shop"
 
@@ -145,6 +148,7 @@ class TestACommandBesideMakeRun:
         assert result.returncode == 0, result.stderr
         assert result.stdout.startswith("0 payments read")
 
+    @pytest.mark.extended
     def test_uses_the_simulator_only_by_default_for_the_running_stack(
         self, stack: RunningStack
     ) -> None:

@@ -63,6 +63,7 @@ def eventually(condition: Callable[[], object], description: str) -> None:
 
 
 class TestRun:
+    @pytest.mark.extended
     def test_starts_when_the_demos_database_was_replaced(self, start, folder, migrated):
         home = folder / "home"
         copy_home(migrated, home)
@@ -73,6 +74,7 @@ class TestRun:
         assert "the demo merchant is gone" in stack.printed
         assert demo.read(home) is None
 
+    @pytest.mark.extended
     def test_serves_until_stopped_and_leaves_other_stacks_running(self, serving, start):
         stack = start(verbose=True).await_ready()
         others = serving.processes()
@@ -156,6 +158,7 @@ class TestRun:
         assert "is served by another `make run`" in second.printed
         assert serving.process.poll() is None
 
+    @pytest.mark.extended
     def test_refuses_a_port_that_is_taken(self, start: Start) -> None:
         with socket.create_server(("127.0.0.1", 0)) as taken:
             port = taken.getsockname()[1]
@@ -172,6 +175,7 @@ class TestRun:
         assert second.wait() == 1
         assert f"port {serving.port} is in use" in second.printed
 
+    @pytest.mark.sample("DATABASE_URL-mysql://localhost/sarvex")
     @pytest.mark.parametrize(
         ("name", "value"),
         [

@@ -108,6 +108,7 @@ class TestServers:
             anonymous.ping()
         anonymous.close()
 
+    @pytest.mark.extended
     def test_concurrent_starts_share_the_same_servers(self, home: Path) -> None:
         starts = [command("start", "--home", home) for _ in range(2)]
         printed = [start.communicate(timeout=TEST_TIMEOUT)[0] for start in starts]
@@ -131,6 +132,7 @@ class TestServers:
         assert after.redis_url == before.redis_url
         assert after.database_url == before.database_url
 
+    @pytest.mark.extended
     @pytest.mark.usefixtures("initialised")
     def test_ignore_a_pid_file_that_names_another_process(self, home: Path) -> None:
         before = servers.start(home, kept=True)
@@ -152,6 +154,7 @@ class TestServers:
             other.kill()
             other.wait()
 
+    @pytest.mark.extended
     def test_socket_path_fits_the_kernel_limit_in_a_long_home(self, folder: Path) -> None:
         home = folder / ("long" * 20) / ("longer" * 10) / "home"
         try:
@@ -163,6 +166,7 @@ class TestServers:
         finally:
             clean_up_home(home)
 
+    @pytest.mark.extended
     def test_start_in_a_folder_with_spaces_and_punctuation(self, folder):
         home = folder / "Zoë's shop, Inc"
         try:
@@ -172,6 +176,7 @@ class TestServers:
         finally:
             clean_up_home(home)
 
+    @pytest.mark.extended
     @pytest.mark.usefixtures("initialised")
     def test_run_beside_those_of_another_home(self, home: Path, folder: Path) -> None:
         other = folder / "other"
@@ -193,6 +198,7 @@ class TestServers:
         assert run("status", "--home", home) == (1, f"the servers of {home} are not running\n")
         assert not any(map(liveness.lives, (started.postgres_pid, started.valkey_pid)))
 
+    @pytest.mark.extended
     @pytest.mark.usefixtures("initialised")
     def test_exit_when_their_parent_is_killed(self, home: Path) -> None:
         program = (

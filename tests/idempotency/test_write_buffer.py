@@ -300,12 +300,14 @@ def run(script: str, argument: str, database: str) -> int:
 
 
 class TestProcess:
+    @pytest.mark.extended
     def test_flushes_its_buffer_on_exit(self, database: str) -> None:
         key = f"key-{secrets.token_hex(8)}"
 
         assert run(EXIT, key, database) == 3
         assert outcomes(key) == [f"note {number}" for number in range(700)]
 
+    @pytest.mark.extended
     def test_forked_child_writes_its_own_rows(self, database: str, tmp_path: Path) -> None:
         file = tmp_path / "paper"
 

@@ -5,6 +5,7 @@ import pytest
 from tests.journeys.browser import Inaccessible
 
 
+@pytest.mark.extended
 def test_a_second_scan_finds_new_faults(visitor):
     visitor.go("/orders/sign-in")
     visitor.examine()

@@ -32,6 +32,7 @@ def accept(visitor):
     visitor.see("Welcome to")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
 @pytest.mark.timeout(300)
 def test_a_merchant_gets_a_team(visit, size):

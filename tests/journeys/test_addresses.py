@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
 from tests.journeys.test_paying import GOOD, pay
 from tests.journeys.test_paying import buyer as buyer
@@ -10,6 +12,7 @@ from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.buyers.buyer import ADDRESS
 
 
+@pytest.mark.extended
 def test_only_the_buyer_makes_an_address_the_default(buyer, acme):
     assistant = Assistant.of(stocked(acme))
     cookie = {"name": cookie_name(acme.id), "value": cookie_value(assistant.connection.buyer)}

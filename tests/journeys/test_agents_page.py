@@ -7,6 +7,7 @@ from tests.support.shops.users import member_of
 
 
 class TestManager:
+    @pytest.mark.extended
     @pytest.mark.parametrize("size", WIDTHS)
     def test_sets_up_a_platform(self, acme, visit, size):
         manager = visit(size=size)

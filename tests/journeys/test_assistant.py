@@ -91,6 +91,7 @@ def pay_and_save(buyer, handler):
         buyer.press("Complete authentication")
 
 
+@pytest.mark.sample("stripe-True")
 @pytest.mark.parametrize(
     ("handler", "has_guests"),
     [("stripe", True), ("adyen", False), ("braintree", False), ("paypal", True)],

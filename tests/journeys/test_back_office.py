@@ -44,6 +44,7 @@ def finance() -> SignedInUser:
 
 
 class TestFinance:
+    @pytest.mark.extended
     def test_finds_an_order_by_each_of_its_ids(
         self, order: SampleOrder, visitor: Visitor, finance: SignedInUser
     ) -> None:
@@ -83,6 +84,7 @@ class TestFinance:
         visitor.follow("See the result")
         visitor.see("No. 35.00 USD was charged once, and 10.00 USD of it was refunded.")
 
+    @pytest.mark.extended
     def test_resolves_an_unknown_outcome_manually(
         self, acme: Shop, stripe: SandboxControl, visitor: Visitor, finance: SignedInUser
     ) -> None:
@@ -104,6 +106,7 @@ class TestFinance:
         entry = acme.mutations(idempotency_key=key)[-1]
         assert entry["handler_response"]["settled_by"] == f"staff:{finance.username}"
 
+    @pytest.mark.extended
     def test_approves_a_refund_request_and_signs_out(
         self,
         acme: Shop,

@@ -16,6 +16,7 @@ from tests.support.spending.mandates import read_mandate
 from tests.support.spending.payouts import new_payee
 
 
+@pytest.mark.extended
 def test_support_follows_an_overspent_mandate_and_suspends_it(acme, visitor):
     card = new_card(acme, max_total=5000, description="Office supplies")
     card.issuing.force_capture(card.reference, 6200)
@@ -35,6 +36,7 @@ def test_support_follows_an_overspent_mandate_and_suspends_it(acme, visitor):
     assert read_mandate(acme, card.mandate)["status"] == "suspended"
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("stripe")
 def test_finance_finds_a_lost_paypal_payout_and_repeats_it(visitor, phone):
     shop, reference = open_shop("acme", handlers=("paypal",)), new_key("INV")

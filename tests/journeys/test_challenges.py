@@ -20,6 +20,7 @@ def back_from_the_bank(buyer, handler):
     return shop, cart
 
 
+@pytest.mark.sample("stripe")
 @pytest.mark.parametrize("handler", ["stripe", "adyen"])
 def test_the_buyer_cancels_the_payment_and_changes_card(buyer, handler):
     shop, _ = back_from_the_bank(buyer, handler)
@@ -47,6 +48,7 @@ def test_the_page_follows_a_failure_elsewhere_and_the_buyer_gives_up(buyer, stri
     assert (charges(shop), stock_of(shop)) == ([], (10, 0))
 
 
+@pytest.mark.extended
 def test_a_manager_cancels_the_payment(buyer):
     shop, cart = back_from_the_bank(buyer, "stripe")
     member_of(shop, "manager").enter(buyer)

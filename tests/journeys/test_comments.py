@@ -15,7 +15,7 @@ from tests.orders.ui.sites import SITES, Site
 from tests.support.shops.shop import Shop
 
 
-@pytest.mark.sample("desktop-back office")
+@pytest.mark.extended
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)
 @pytest.mark.parametrize("size", WIDTHS)
 def test_a_comment_is_written_and_followed_up(

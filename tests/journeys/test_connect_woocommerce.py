@@ -31,6 +31,7 @@ def manager(acme, browser, certificate, database, stripe_url, tmp_path):
         yield session
 
 
+@pytest.mark.extended
 def test_a_manager_denies_and_then_approves(manager, woo, certificate):
     woo.configure(trusted_certificate=certificate.read_text().partition("-----BEGIN PRIVATE")[0])
     manager.follow("Connect WooCommerce")

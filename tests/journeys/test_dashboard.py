@@ -12,6 +12,7 @@ from tests.support.shops.shop import open_shop
 from tests.support.shops.users import member_of, staff_of
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
 def test_a_manager_goes_from_a_bar_to_its_orders(stripe, visit, size):
     shop, visitor = open_shop("nordljus", time_zone="Europe/Stockholm"), visit(size=size)

@@ -98,6 +98,7 @@ class TestEveryPage:
         visitor.go("/orders/not-a-page")
         check_page("not-found")
 
+    @pytest.mark.extended
     def test_action_forms_are_accessible(
         self, shop: Shop, orders: dict[str, SampleOrder], tour: tuple[Visitor, CheckPage]
     ) -> None:
@@ -132,6 +133,7 @@ class TestEveryPage:
         visitor.page.get_by_role("link", name="signing for").first.click()
         check_page("key-signing")
 
+    @pytest.mark.extended
     def test_viewer_pages_without_orders_are_accessible(
         self, shop: Shop, tour: tuple[Visitor, CheckPage]
     ) -> None:

@@ -36,7 +36,7 @@ def user_with_role(role: str, shop: Shop) -> SignedInUser:
     return staff_of(role) if role == "finance" else member_of(shop, role)
 
 
-@pytest.mark.sample("viewer-desktop")
+@pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
 @pytest.mark.parametrize("role", ["viewer", "finance"])
 def test_totals_and_exports_are_accessible(
@@ -52,6 +52,7 @@ def test_totals_and_exports_are_accessible(
         visitor.show(f"{name}-{role}")
 
 
+@pytest.mark.extended
 def test_a_month_of_money_movements_takes_two_clicks(
     shop: Shop, visitor: Visitor, tmp_path: Path
 ) -> None:

@@ -12,7 +12,7 @@ from tests.support.shops.shop import Shop
 from tests.support.shops.users import member_of
 
 
-@pytest.mark.sample("desktop")
+@pytest.mark.extended
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
 def test_a_failed_refund_is_paid_another_way(
     acme: Shop, stripe: SandboxControl, visit: Visit, size: ViewportSize

@@ -48,6 +48,7 @@ def inspect(browser, name, text):
     browser.examine()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
 @pytest.mark.timeout(300)
 def test_an_invited_manager_refunds_a_first_order(visit, size, stripe, woo, mails, merchant_id):  # noqa: F811

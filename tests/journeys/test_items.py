@@ -1,8 +1,11 @@
 """A manager captures some items, and assigns a refund from the provider's dashboard."""
 
+import pytest
+
 from tests.orders.refunds.test_unassigned_amounts import buy, refund_outside, ship
 
 
+@pytest.mark.extended
 def test_only_the_items_that_stay_paid_ship(acme, stripe, manager):
     order_id, page = buy(acme, capture="manual"), manager.page
     manager.go(f"/orders/{order_id}/capture")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import Visitor
 from tests.journeys.goods import SampleOrder, buy
@@ -10,6 +12,7 @@ from tests.support.shops.users import member_of
 
 
 class TestViewer:
+    @pytest.mark.extended
     def test_sees_no_action_buttons(self, order: SampleOrder, viewer: Visitor) -> None:
         viewer.go(f"/orders/{order.id}")
         viewer.see("Payments and refunds")

@@ -30,6 +30,7 @@ def busy_shop(acme: Shop) -> Shop:
 
 
 class TestSmallScreen:
+    @pytest.mark.extended
     @pytest.mark.parametrize("path", ["/orders/", "/admin/purchases/?queue=to_ship"])
     def test_shows_twenty_orders(self, busy_shop: Shop, visit: Visit, path: str) -> None:
         visitor = visit(size=SMALL_SCREEN)

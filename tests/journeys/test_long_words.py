@@ -30,7 +30,7 @@ def overflowing(visitor: Visitor) -> list[str]:
 
 
 class TestBackOffice:
-    @pytest.mark.sample("desktop")
+    @pytest.mark.extended
     @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
     def test_shows_every_amount_beside_long_words(
         self, acme: Shop, visit: Visit, size: ViewportSize

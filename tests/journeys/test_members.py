@@ -14,6 +14,7 @@ from tests.support.shops.shop import Shop
 
 
 class TestSearch:
+    @pytest.mark.extended
     def test_opens_an_order_by_each_of_its_ids(
         self, acme: Shop, order: SampleOrder, manager: Visitor
     ) -> None:
@@ -44,6 +45,7 @@ class TestSearch:
 
 
 class TestOrderActions:
+    @pytest.mark.extended
     def test_ship_an_order(self, acme: Shop, order: SampleOrder, manager: Visitor) -> None:
         manager.go(f"/orders/{order.id}")
         manager.follow("Ship")
@@ -60,6 +62,7 @@ class TestOrderActions:
         }
         assert {actor.rpartition("@")[2] for actor in actors} == {"pages"}
 
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("link", "button", "statuses"),
         [
@@ -80,6 +83,7 @@ class TestOrderActions:
 
 
 class TestRequestLookUp:
+    @pytest.mark.extended
     def test_opens_the_purchase(self, order: SampleOrder, viewer: Visitor) -> None:
         viewer.go("/orders/")
         viewer.follow("Request look-up")
@@ -113,6 +117,7 @@ class TestExporting:
 
 
 class TestApiKeys:
+    @pytest.mark.extended
     def test_are_shown_once_and_can_be_revoked(self, acme: Shop, manager: Visitor) -> None:
         manager.go("/orders/keys")
         manager.choose("Role", "Operator: read-only access")

@@ -138,6 +138,7 @@ def test_another_method_a_double_click_a_lost_response_and_the_back_button(buyer
     assert GOOD.replace(" ", "") not in "".join(posted).replace(" ", "")
 
 
+@pytest.mark.extended
 def test_a_pickup_is_offered_beside_the_address_and_costs_no_postage(buyer):
     shop = new_shop(buyer.url, "stripe")
     ShippingOption.objects.create(merchant_id=shop.id, name="Standard", amount=500)

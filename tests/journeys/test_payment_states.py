@@ -1,5 +1,7 @@
 """Partial capture, fraud warnings, hand-offs and early releases in a real browser."""
 
+import pytest
+
 from tests.orders.admin.test_manual_resolution import resolve_path
 from tests.orders.ui.purchases.test_fraud_warnings import warn
 from tests.orders.ui.states import hand_off
@@ -7,6 +9,7 @@ from tests.support.shops.shop import new_key
 from tests.support.shops.users import member_of, staff_of
 
 
+@pytest.mark.extended
 def test_a_manager_captures_part_of_a_suspect_payment_and_ships(acme, stripe, manager):
     order_id = acme.bought(capture="manual")
     warn(acme, stripe, order_id)
@@ -27,6 +30,7 @@ def test_a_manager_captures_part_of_a_suspect_payment_and_ships(acme, stripe, ma
     manager.see("The order is shipped.")
 
 
+@pytest.mark.extended
 def test_waiting_and_free_purchases_fit_a_phone(acme, stripe, phone):
     checkout, _ = hand_off(acme)
     unfunded, free = acme.bought(), acme.bought(discount_amount=3500)

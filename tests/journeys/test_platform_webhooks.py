@@ -1,5 +1,6 @@
 """A manager sends an ACP platform its orders, and reads the log."""
 
+import pytest
 from django.conf import settings
 from django.db.models.functions import Now
 
@@ -19,6 +20,7 @@ def examine(visitor):
         visitor.examine()
 
 
+@pytest.mark.extended
 def test_registers_a_platform_and_sees_its_order(acme, manager, monkeypatch):
     monkeypatch.setattr(settings, "SARVEX_URL", "https://sarvex.example")
     add_product(acme)

@@ -9,6 +9,7 @@ from tests.orders.management.probes.probing import Reversal, probe
 from tests.support.shops.users import member_of
 
 
+@pytest.mark.sample("stripe")
 @pytest.mark.parametrize("handler", ["stripe", "adyen"])
 def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler):
     settings.SARVEX_URL = buyer.url
@@ -32,6 +33,7 @@ def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler)
     buyer.see("This check has ended")
 
 
+@pytest.mark.extended
 def test_setup_shows_the_last_result_before_going_live(acme, phone):
     def show():
         phone.go("/orders/setup")

@@ -8,6 +8,7 @@ from tests.support.shops.shop import open_shop
 from tests.support.shops.users import member_of
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
 def test_staff_switch_a_merchants_paypal_account(stripe, visit, size):
     shop, staff = open_shop("acme", handlers=("paypal", "stripe")), visit(size=size)
@@ -33,6 +34,7 @@ def test_staff_switch_a_merchants_paypal_account(stripe, visit, size):
     staff.see("The PayPal credentials are saved.")
 
 
+@pytest.mark.extended
 def test_a_manager_is_warned_of_a_failed_capture(stripe, visitor):
     shop = open_shop("acme", handlers=("adyen",))
     order = shop.order(shop.buy())

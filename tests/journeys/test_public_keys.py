@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.protocols.signing import Signer, pem_of, row_of
 
 
+@pytest.mark.extended
 def test_a_manager_adds_and_revokes_a_public_key(acme, manager):
     manager.go("/orders/keys")
     manager.follow(f"Off (signing for {row_of(acme.keys['agent']).prefix})")

@@ -58,12 +58,14 @@ def test_the_script_charges_once_through_the_handler(python, acme, stripe):
     assert charge["params"]["description"] == "Acme agent purchase"
 
 
+@pytest.mark.extended
 def test_the_subscriber_runs_after_the_payment_is_submitted(python, acme):
     acme.complete(acme.checkout(shipping_amount=7), "key", headers={"Prefer": "respond-async"})
 
     assert " charge succeeded 3007\n" in python("-m", "sarvex", "deliver_outbox", "--once")
 
 
+@pytest.mark.extended
 def test_the_connector_prices_a_cart(python, extensions, acme, stripe, http_store, tmp_path):  # noqa: F811
     python("-m", "sarvex", "set_store", acme.id, "discount", stdin=json.dumps(http_store.options))
     servers = {"database": connection.settings_dict["NAME"], "stripe": stripe.base_url}

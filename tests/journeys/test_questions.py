@@ -58,7 +58,7 @@ def assert_clicks(journey: str, *visitors: Visitor) -> None:
 
 
 class TestCustomerQuestions:
-    @pytest.mark.sample("viewer")
+    @pytest.mark.extended
     def test_was_i_charged_twice(self, acme: Shop, reader: Visitor, number: str) -> None:
         buy(acme, buyer=JOHN)
         buy(acme, buyer=JOHN, metadata={"merchant_order_id": number})
@@ -81,7 +81,7 @@ class TestCustomerQuestions:
         reader.see("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
         assert_clicks("Where is my money?", reader)
 
-    @pytest.mark.sample("viewer")
+    @pytest.mark.extended
     @only_for("viewer", "finance", "manager", "support", "auditor")
     def test_why_was_my_card_declined(self, acme: Shop, reader: Visitor, number: str) -> None:
         acme.bought()
@@ -94,7 +94,7 @@ class TestCustomerQuestions:
         reader.see("Declined: the card has insufficient funds. No money was taken.")
         assert_clicks("Why was my card refused?", reader)
 
-    @pytest.mark.sample("manager")
+    @pytest.mark.extended
     @only_for("manager", "support", "finance")
     def test_i_got_no_confirmation(self, acme: Shop, reader: Visitor, number: str) -> None:
         order = buy(acme, buyer=JOHN, metadata={"merchant_order_id": number})
@@ -110,11 +110,7 @@ class TestCustomerQuestions:
 
 class TestSearch:
     # One role in each UI: `TestCustomerQuestions` searches and opens a result with every role.
-    @pytest.mark.sample(
-        "Find by amount and day-37.31 today-viewer",
-        "Find by a misspelt name-Joerg Mueler-viewer",
-        "Find by the last four digits-0505-viewer",
-    )
+    @pytest.mark.extended
     @only_for("viewer", "auditor")
     @pytest.mark.parametrize(
         ("journey", "text"),
@@ -139,7 +135,7 @@ class TestSearch:
 
 
 class TestDailyTasks:
-    @pytest.mark.sample("manager")
+    @pytest.mark.extended
     @only_for("manager", "finance")
     def test_partial_refund(self, acme: Shop, reader: Visitor, number: str) -> None:
         order = buy(acme, metadata={"merchant_order_id": number})
@@ -154,6 +150,7 @@ class TestDailyTasks:
         assert acme.order(order.id)["amount_refunded"] == 1050
         assert_clicks("Refund in part", reader)
 
+    @pytest.mark.extended
     def test_ask_for_approval_and_approve(self, acme: Shop, visit: Visit, number: str) -> None:
         order = buy(acme, metadata={"merchant_order_id": number})
         support, finance = visit(), visit()
@@ -173,7 +170,7 @@ class TestDailyTasks:
         assert acme.order(order.id)["amount_refunded"] == 3500
         assert_clicks("Ask for approval, and approve", support, finance)
 
-    @pytest.mark.sample("manager")
+    @pytest.mark.extended
     @only_for("manager", "support", "finance")
     def test_ship_twenty(self, acme: Shop, reader: Visitor, number: str) -> None:
         orders = [buy(acme, metadata={"merchant_order_id": f"{number}-{n}"}) for n in range(20)]

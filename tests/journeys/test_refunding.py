@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
@@ -28,6 +30,7 @@ def fill_in_refund(visitor: Visitor, order: SampleOrder, amount: str) -> None:
 
 
 class TestRefunding:
+    @pytest.mark.extended
     def test_full_refund_takes_three_keystrokes(
         self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor
     ) -> None:
@@ -105,6 +108,7 @@ class TestRefunding:
         assert manager.page.locator("main button").count() == 0
         assert refunds(stripe, acme) == 1
 
+    @pytest.mark.extended
     def test_reports_an_unknown_outcome(
         self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor
     ) -> None:
@@ -117,6 +121,7 @@ class TestRefunding:
         manager.see("its outcome is being checked")
         assert refunds(stripe, acme) == 1
 
+    @pytest.mark.extended
     def test_unsent_refund_can_be_retried(
         self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor
     ) -> None:
@@ -142,6 +147,7 @@ class TestRefunding:
         colleague.see("Nothing was refunded by this request.")
         assert refunds(stripe, acme) == 1
 
+    @pytest.mark.extended
     def test_rejects_invalid_amounts(self, order: SampleOrder, manager: Visitor) -> None:
         manager.go(f"/orders/{order.id}/refund")
         for text in ("0", "-5", "1e1", "", "٣"):

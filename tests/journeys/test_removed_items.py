@@ -1,5 +1,7 @@
 """The buyer and the packer see a line's options, and that it will not be sent."""
 
+import pytest
+
 from orders.core.buyer_links import buyer_url
 from orders.stores.sender import sync_due
 from tests.support.shops.http_store import http_store  # noqa: F401
@@ -9,6 +11,7 @@ from tests.support.shops.vat_shop import units
 TEE = "Tee (Colour: Forest green, Size: Large)"
 
 
+@pytest.mark.extended
 def test_an_assigned_line_is_named_with_its_options(acme, http_store, manager, phone):  # noqa: F811
     http_store.connect(acme)
     http_store.edit("order.", lambda body: body["order"].pop("items_reference"), times=100)

@@ -14,6 +14,7 @@ from tests.support.shops.shop import Shop
 from tests.support.shops.users import member_of, staff_of
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
 def test_staff_dismiss_a_likely_duplicate(acme: Shop, visit: Visit, size: ViewportSize) -> None:
     for _ in range(2):
@@ -33,6 +34,7 @@ def test_staff_dismiss_a_likely_duplicate(acme: Shop, visit: Visit, size: Viewpo
     visitor.see("Marked as not a duplicate.")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
 def test_a_manager_sees_duplicates_and_a_wrong_amount(
     acme: Shop, stripe: SandboxControl, visit: Visit, size: ViewportSize

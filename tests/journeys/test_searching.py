@@ -14,7 +14,7 @@ from tests.support.shops.users import member_of, staff_of
 
 
 class TestTheSearchBox:
-    @pytest.mark.sample("size0")
+    @pytest.mark.extended
     @pytest.mark.parametrize("size", [DESKTOP, PHONE])
     def test_finds_purchases_only_for_authorised_users(
         self, acme: Shop, rival: Shop, stripe: SandboxControl, visit: Visit, size: object

@@ -14,6 +14,7 @@ from tests.support.shops.shop import open_shop
 from tests.support.spending.mandates import change_mandate
 
 
+@pytest.mark.sample("paypal")
 @pytest.mark.parametrize("handler", ["stripe", "paypal"])
 def test_the_choices_survive_a_failed_payment(buyer, handler):  # noqa: F811
     shop, page = stocked(open_shop("acme", handlers=(handler,))), buyer.page

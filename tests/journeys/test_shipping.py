@@ -56,7 +56,7 @@ def test_a_manager_uploads_labels_and_corrects_one(
     assert shipping == {"carrier": "Royal Mail", "tracking_number": "AB000000014GB"}
 
 
-@pytest.mark.sample("1280")
+@pytest.mark.extended
 @pytest.mark.parametrize("width", [1280, 360])
 def test_a_shipper_prints_slips_ships_two_boxes_and_sends_one_again(
     acme: Shop, visit: Visit, width: int

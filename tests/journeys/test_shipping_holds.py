@@ -7,7 +7,7 @@ from tests.support.buyers.order_requests import requested
 from tests.support.shops.users import member_of
 
 
-@pytest.mark.sample("1280")
+@pytest.mark.extended
 @pytest.mark.parametrize("width", [1280, 360])
 def test_a_manager_sees_the_holds_and_overrides_them(acme, visit, width):
     order_id = acme.bought(**BEANS_AND_MUGS)

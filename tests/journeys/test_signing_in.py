@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
 from tests.support.shops.shop import Shop
@@ -18,6 +20,7 @@ class TestSigningIn:
         visitor.press("Sign in")
         visitor.page.wait_for_url("**/orders/?status=shipped")
 
+    @pytest.mark.extended
     def test_does_not_reveal_which_usernames_exist(self, acme: Shop, visitor: Visitor) -> None:
         manager = member_of(acme, "manager")
         alerts = []
@@ -38,6 +41,7 @@ class TestSigningIn:
         visitor.sign_in("/admin/", finance.username, finance.password)
         visitor.see("Needs attention")
 
+    @pytest.mark.extended
     def test_denies_staff_the_merchant_pages(self, visitor: Visitor) -> None:
         support = staff_of("support")
         visitor.sign_in("/orders/sign-in", support.username, support.password)

@@ -30,6 +30,7 @@ def shown_id(browser):
 class TestEveryPage:
     """`make screenshots` selects this class by its name."""
 
+    @pytest.mark.extended
     def test_a_manager_grants_watches_and_stops_spending(self, visit, stripe, size):
         shop, browser = open_shop("nordljus", time_zone="Europe/Stockholm"), visit(size=size)
         member_of(shop, "manager").enter(browser)
@@ -126,6 +127,7 @@ class TestEveryPage:
         assert (terms["max_per_day"], terms["beneficiaries"]) == (8000, [beneficiary])
         assert terms["expires_at"] == "2037-06-30T16:00:00.000Z"
 
+    @pytest.mark.extended
     def test_a_manager_approves_requests_and_staff_revoke(self, visit, acme, size):
         browser = visit(size=size)
         member_of(acme, "manager").enter(browser)

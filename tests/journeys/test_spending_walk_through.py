@@ -6,6 +6,8 @@ import subprocess
 import sys
 from urllib.parse import urlsplit
 
+import pytest
+
 from orders.merchants.credentials import save_credentials
 from sarvex.dev.servers import CHECKOUT
 from tests.journeys.test_tutorial import BLOCKS, MARK, Block, as_pattern, substitute_exports
@@ -44,6 +46,7 @@ def approve_as_manager(shop, approval_url):
     assert "The request was approved." in manager.do(link)
 
 
+@pytest.mark.extended
 def test_output_and_money_movements_match_the_tutorial(acme, stripe, web, database):
     connect_issuing(acme, stripe, web)
     matches = BLOCKS.finditer(PAGE.read_text("utf-8"))

@@ -76,6 +76,7 @@ def create(browser, tab, noun, fields):
 class TestEveryPage:
     """`make screenshots` selects this class by its name."""
 
+    @pytest.mark.extended
     def test_a_manager_sells_from_the_catalogue_and_then_from_a_store(
         self,
         visit,

@@ -68,6 +68,7 @@ def test_the_example_store_receives_and_ships_an_order(walk_through, acme, strip
     assert stripe.summary(acme.account).charges == 1
 
 
+@pytest.mark.extended
 def test_woocommerce_receives_its_first_order(walk_through, acme, woo):
     woo.add_product("MUG-1", "25.00", stock=10)
     woo.add_shipping("Flat rate", "5.00")

@@ -11,6 +11,7 @@ from tests.support.shops.users import member_of
 from tests.support.shops.vat_shop import units
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
 def test_a_shop_files_two_rates_in_two_countries(visit, acme, stripe, size):
     browser = visit(size=size)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from standardwebhooks import Webhook
 
 from tests.journeys.browser import Visitor
@@ -9,6 +10,7 @@ from tests.orders.webhooks.receivers import receiver
 
 
 class TestAManager:
+    @pytest.mark.extended
     def test_resends_a_test_event_until_it_is_delivered(self, manager: Visitor) -> None:
         with receiver(status=500, body=b"unknown type") as shop:
             manager.go("/orders/webhooks")

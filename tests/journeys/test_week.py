@@ -135,7 +135,7 @@ def close_the_month(manager):
     assert float(total["fees"]) > 0
 
 
-@pytest.mark.sample("desktop")
+@pytest.mark.extended
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
 @pytest.mark.timeout(300)
 def test_a_merchant_does_the_weeks_work(acme, stripe, visit, size):

@@ -203,6 +203,11 @@ def differences(folder: Path, series: dict[str, str], *, firing: tuple[str, ...]
 
 
 class TestAnAlert:
+    @pytest.mark.sample(
+        "SarvexChargeWithoutOrder-changes0",
+        "SarvexChargedTwice-changes2",
+        "SarvexOutcomeUnknown-changes4",
+    )
     @pytest.mark.parametrize(("alert", "changes"), CAUSES)
     def test_fires_alone_for_its_cause(
         self, tmp_path: Path, alert: str, changes: dict[str, str]

@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from sarvex.dev.servers import CHECKOUT
 
 NAME = "sarvex_http_request_duration_seconds_count"
@@ -46,6 +48,7 @@ class TestAFullDisk:
     def test_lets_processes_start_and_work(self, tmp_path: Path) -> None:
         assert counted(tmp_path, routes=3, largest_file="0") == 0
 
+    @pytest.mark.extended
     def test_keeps_the_counts_that_fit(self, tmp_path: Path) -> None:
         counts = counted(tmp_path, routes=100, largest_file="128")
 

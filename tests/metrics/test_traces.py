@@ -140,6 +140,7 @@ class TestATrace:
         assert spans[REQUEST].parent_span_id == b""
         assert spans[DELIVERY].parent_span_id == spans[REQUEST].span_id
 
+    @pytest.mark.extended
     def test_contains_no_error_text(self, shop: Shop, collector: Collector) -> None:
         trace_id, _ = buy(shop)
         spans = collector.trace(trace_id, names={REQUEST, "stripe charge"})

@@ -48,6 +48,7 @@ print(orders.verbs.__name__, ChargeOrder.__name__, Outcome.__name__, readings.__
 
         assert output == "orders.base.verbs ChargeRequest Outcome orders.search.parse\n"
 
+    @pytest.mark.extended
     def test_are_not_used_by_sarvex_itself(self):
         old_paths = {old.replace(":", ".") for old in ALIASES}
         uses = [

@@ -11,7 +11,7 @@ from tests.support.shops.vat_shop import units
 from tests.upgrades.quick_migrations import quick_migrations
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 @pytest.mark.timeout(300)
 @pytest.mark.usefixtures("alone", "stripe")
 def test_one_request_and_the_standard_rate_survive_migrating_back_and_forth(acme):

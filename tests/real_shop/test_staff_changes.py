@@ -120,6 +120,7 @@ def test_a_mistaken_or_deleted_refund_is_not_paid(manager, sale):
     assert_nets(sale, "77.00")
 
 
+@pytest.mark.sample("cancelled")
 @pytest.mark.parametrize("status", ["cancelled", "refunded"])
 def test_an_ended_order_does_not_ship(manager, sale, status):
     sale.edit_in_shop(status=status)

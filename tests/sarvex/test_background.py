@@ -125,6 +125,7 @@ def test_pays_while_long_tasks_hang_and_finishes_its_payment_on_sigterm(
         assert not any(map(is_running, part_pids(log).values()))
 
 
+@pytest.mark.extended
 def test_two_instances_pay_and_notify_once_and_leave_no_process_when_killed(
     environment, acme, stripe, tmp_path, settings
 ):
@@ -181,6 +182,7 @@ def test_kills_a_part_that_does_not_stop_and_fails(tmp_path):
     assert "part_killed" in log.read_text()
 
 
+@pytest.mark.extended
 def test_a_forked_process_sends_its_last_spans_when_it_exits(tmp_path):
     with receiver(status=200) as collector:
         env = {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url, "OTEL_BSP_SCHEDULE_DELAY": "3600000"}

@@ -136,6 +136,7 @@ class TestFrozenDatabase:
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == len(acme.orders()) == 1
 
+    @pytest.mark.sample("pgbouncer")
     def test_readiness_and_metrics_have_their_own_deadlines(self, server, acme, monkeypatch):
         assert (health.DEADLINE, installation.DEADLINE) == (5, 10)
         monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))

@@ -89,6 +89,7 @@ def failing_proxy(web):
 
 
 class TestTheGuide:
+    @pytest.mark.extended
     def test_retries_each_request_after_a_proxys_error_page(self, acme, web, stripe, client):
         with failing_proxy(web) as proxy:
             process = run(client, PROGRAM.replace("sleep(5)", "sleep(0.1)"), acme, proxy)
@@ -98,6 +99,7 @@ class TestTheGuide:
         assert (order["amount_captured"], order["amount_refunded"]) == (3500, 500)
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.extended
     def test_retries_an_unknown_outcome_and_charges_once(self, acme, web, stripe, client):
         program = PROGRAM.replace("pm_card_visa", "pm_sandbox_drop_after")
 
@@ -111,6 +113,7 @@ class TestTheGuide:
 
         assert "payment_declined" in run(client, program, acme, web).stderr
 
+    @pytest.mark.extended
     def test_passes_mypy_and_completes_a_purchase_and_refund(
         self, acme: Shop, web: str, stripe: SandboxControl, client: Path
     ) -> None:

@@ -176,6 +176,7 @@ class TestExhaustedPool:
         assert (paid.status, paid.replayed, again.replayed) == (200, False, True)
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.extended
     def test_serves_many_requests_with_one_connection(
         self, database: str, stripe_url: str, stripe: SandboxControl, acme: Shop, tmp_path: Path
     ) -> None:

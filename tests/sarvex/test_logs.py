@@ -173,6 +173,7 @@ class TestTheLog:
 
 
 class TestWorkerLog:
+    @pytest.mark.extended
     @pytest.mark.parametrize(("level", "shown"), [("INFO", False), ("DEBUG", True)])
     def test_logs_each_periodic_task_only_if_configured(self, level: str, shown: bool) -> None:
         program = (

@@ -114,6 +114,7 @@ class TestMigrate:
 
         assert migrate.called != is_refused
 
+    @pytest.mark.extended
     def test_retries_a_migration_that_lost_a_deadlock(self, outdated_url):
         with psycopg.connect(outdated_url) as connection:
             connection.execute(DEADLOCK_ONCE)

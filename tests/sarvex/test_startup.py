@@ -40,12 +40,14 @@ class TestWithoutASecretKey:
         assert f"set SECRET_KEY to the content of {tmp_path / 'secret_key'}" in error
         assert "hidden" not in error
 
+    @pytest.mark.extended
     def test_a_job_that_only_migrates_still_runs(self, tmp_path, database):
         result = sarvex(tmp_path, "migrate", "--check", DATABASE_URL=database_url_of(database))
 
         assert result.returncode == 0, result.stderr
         assert not (tmp_path / ".sarvex/secret_key").exists()
 
+    @pytest.mark.extended
     def test_the_deployment_check_names_the_other_missing_settings_too(self, tmp_path):
         error = sarvex(tmp_path, "check", "--deploy", **SERVERS).stderr
 
@@ -53,6 +55,7 @@ class TestWithoutASecretKey:
         assert "SARVEX_URL is not set" in error
 
 
+@pytest.mark.extended
 def test_the_current_folder_replaces_no_package_and_can_hold_settings(tmp_path):
     failure = "raise SystemExit('imported from the current folder')"
     for name in ("orders", "audit", "django"):
@@ -68,6 +71,7 @@ def test_the_current_folder_replaces_no_package_and_can_hold_settings(tmp_path):
 
 
 class TestAUsedPort:
+    @pytest.mark.extended
     def test_a_second_server_warns_and_starts_once_the_first_has_stopped(self, tmp_path):
         port, log = free_port(), tmp_path / "second.log"
         command = [sys.executable, "-m", "sarvex", "web", f"--port={port}", "--workers=1"]

@@ -120,6 +120,7 @@ def test_the_same_tax_classes_and_assignments_get_compatible_responses(old, shar
     assert list(response_changes(old.eu_scenario, scenario)) == []
 
 
+@pytest.mark.sample("0.1.0", "0.5.0")
 def test_the_releases_stripe_handler_works_as_a_third_party_handler(release, old, shared):
     package = shared.home / f"stripe_{release.commit}"
     package.mkdir()

@@ -220,6 +220,7 @@ def proxy(request, server):
 
 @pytest.mark.usefixtures("proxy")
 class TestEachProxy:
+    @pytest.mark.sample("nginx")
     def test_takes_the_largest_product_file(self, client, proxy):
         row = f"{proxy.name}-{{:04}},Mug,9.50,{'x' * (MAX_FILE_SIZE // 1000 - 30)}\n"
         content = "sku,name,price,remarks\n" + "".join(map(row.format, range(1000)))

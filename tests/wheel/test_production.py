@@ -49,9 +49,11 @@ def host(installations):
 
 
 class TestWithoutExtras:
+    @pytest.mark.extended
     def test_run_names_its_extra(self, host):
         assert 'install the "embedded" extra' in host.error_of("run")
 
+    @pytest.mark.extended
     def test_tracing_names_its_extra(self, host):
         host.configure(OTEL_EXPORTER_OTLP_ENDPOINT="http://127.0.0.1:1")
 
@@ -62,6 +64,7 @@ class TestWithoutExtras:
 
         host.run("check", "--deploy", "--fail-level=WARNING")
 
+    @pytest.mark.extended
     def test_migrate_names_the_role_that_it_needs(self, host):
         with documented_roles() as roles:
             host.configure(DATABASE_URL=roles.url(roles.app))

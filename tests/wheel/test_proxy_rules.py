@@ -166,6 +166,7 @@ def test_logs_no_secret_even_when_sarvex_fails(proxy):
     assert SECRET not in proxy.logs
 
 
+@pytest.mark.extended
 def test_nginx_limits_the_connections_of_one_ip(proxies):
     proxy = proxies["nginx"]
     with ExitStack() as stack:

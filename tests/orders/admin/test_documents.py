@@ -46,6 +46,7 @@ class TestDocument:
             html = support.see(f"/admin/docs/{page.name}")
             assert set(re.findall(r'<h\d id="([^"]+)"', html)) == anchors(page)
 
+    @pytest.mark.extended
     def test_links_only_to_pages_that_are_served(self, support: SignedInUser) -> None:
         urls = set()
         for page in DOCS.rglob("*.md"):

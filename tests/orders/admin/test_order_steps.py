@@ -12,6 +12,7 @@ from tests.support.shops.users import SignedInUser
 
 
 class TestOrderAction:
+    @pytest.mark.sample("void-manual-automatic-cancelled-voided")
     @pytest.mark.parametrize(
         ("action", "capture", "confirm", "status", "payment"),
         [

@@ -29,6 +29,7 @@ class TestARefundWithinTheLimit:
         assert "10.00 USD refunded." in page_text
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.sample("20.00-2000-0")
     @pytest.mark.parametrize(
         ("amount_text", "refunded", "requests"),
         [("20.00", 2000, 0), ("25", 2500, 0), ("25,01", 0, 1), ("1.000", 0, 0)],

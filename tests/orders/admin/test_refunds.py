@@ -140,6 +140,7 @@ class TestARefund:
         assert response.status_code == 409
         assert stripe.summary(acme.account).amount_refunded == 1000
 
+    @pytest.mark.sample("usd-1.2345-at most 2 decimals")
     @pytest.mark.parametrize(
         ("currency", "amount", "error"),
         [

@@ -34,6 +34,7 @@ def export(user, path):
 
 @pytest.mark.parametrize("kind", TYPES)
 class TestAnUnknownOperation:
+    @pytest.mark.sample("payout", "onboarding")
     def test_is_shown_everywhere_and_can_be_looked_up(self, acme, stripe, finance, kind):
         operation = unknown_operation(acme, stripe, kind)
         subject, key = operation.subject_id, operation.idempotency_key
@@ -57,6 +58,7 @@ class TestAnUnknownOperation:
         assert re.search(r"checked: the [a-z ]+ succeeded", finance.do(page(operation, "look-up")))
         assert "was made once" in what_happened(key, merchant_id=acme.id).headline
 
+    @pytest.mark.sample("succeeded-card_spend")
     @pytest.mark.parametrize("verdict", ["succeeded", "failed"])
     def test_can_be_resolved_manually(self, acme, stripe, finance, kind, verdict):
         operation = unknown_operation(acme, stripe, kind, "drop_before")
@@ -117,6 +119,7 @@ def paypal_payouts(payee):
 
 @pytest.mark.usefixtures("stripe")
 class TestRepeatingAPayout:
+    @pytest.mark.sample("drop_after")
     @pytest.mark.parametrize("fault", ["drop_before", "drop_after"])
     def test_pays_once_whether_or_not_the_first_request_arrived(self, finance, support, fault):
         payee, operation = lost_paypal_payout(fault)

@@ -30,6 +30,7 @@ def submitting(acme, stripe):
 
 
 class TestASubmittingOperation:
+    @pytest.mark.sample("look-up")
     @pytest.mark.parametrize("action", ["look-up", "settle"])
     def test_is_a_finding_after_minutes_until_resolved(
         self, acme, stripe, finance, submitting, action

@@ -186,6 +186,7 @@ class TestIncorrectResolution:
 
 
 class TestRefundWhoseIdWasAssignedToAnother:
+    @pytest.mark.sample("drop_before-1000")
     @pytest.mark.parametrize(("action", "refunded"), [("drop_before", 1000), ("drop_after", 2000)])
     def test_can_be_failed_and_the_refunded_total_stays_correct(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser, action: str, refunded: int

@@ -114,6 +114,7 @@ class TestUnapprovedCardSpending:
 
 
 class TestAnEarlierPeriod:
+    @pytest.mark.sample("max_per_week-days0-None")
     @pytest.mark.parametrize(
         ("limit", "days", "excess"),
         [

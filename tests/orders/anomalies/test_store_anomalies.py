@@ -43,6 +43,7 @@ def kinds(shop):
 
 
 class TestAnUnsyncedOrder:
+    @pytest.mark.sample("differs-store_order_differs-Order 1001 is different in the store.")
     @pytest.mark.parametrize(
         ("state", "kind", "message"),
         [

@@ -141,6 +141,7 @@ class TestAuthentication:
 
 
 class TestAWrongMethod:
+    @pytest.mark.sample("/checkout-POST")
     @pytest.mark.parametrize(
         ("path", "allowed"),
         [

@@ -221,6 +221,7 @@ class TestAParcel:
         assert (acme.orders(), tab.can_pay, "Full name" in tab.text) == ([], False, True)
         assert acme.complete(cart, new_key()).json()["order_id"]
 
+    @pytest.mark.sample("download")
     @pytest.mark.parametrize("kind", ["download", "pickup"])
     def test_is_not_a_download_or_a_pickup(self, acme, assistant, kind):
         buyer_orders(assistant, MOTHER, budget="100", default_address=False)
@@ -240,6 +241,7 @@ class TestAParcel:
         assert assistant.pay_saved(cart["id"])["order"]["shipping_address"] is None
 
 
+@pytest.mark.sample("history2-None-approved2")
 @pytest.mark.parametrize(
     ("history", "default", "approved"),
     [
@@ -266,6 +268,7 @@ def test_an_upgraded_account_gets_its_addresses_from_its_orders(
     assert [address for address in (ADDRESS, MOTHER) if is_approved(assistant, address)] == approved
 
 
+@pytest.mark.sample("address1-None")
 @pytest.mark.parametrize(("address", "default"), [(ADDRESS, ADDRESS), (MOTHER, None)])
 def test_an_upgraded_accounts_only_address_is_no_default_if_it_was_for_a_gift(
     acme, assistant, address, default

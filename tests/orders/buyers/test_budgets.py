@@ -144,6 +144,7 @@ class TestSpending:
 
         assert charges(assistant.shop) == [1500, 3000]
 
+    @pytest.mark.sample("arguments0-None")
     @pytest.mark.parametrize(
         ("arguments", "code"),
         [

@@ -76,6 +76,7 @@ def notices(shop):
 
 
 class TestResuming:
+    @pytest.mark.sample("buyer-merchant-True")
     @pytest.mark.parametrize("is_upgraded", [False, True])
     @pytest.mark.parametrize(("side", "other"), [(buyer, merchant), (merchant, buyer)])
     def test_is_for_the_side_that_paused(self, assistant, budget, side, other, is_upgraded):
@@ -101,6 +102,7 @@ class TestResuming:
             side("resume", assistant, budget)
             assert buy(assistant) == result
 
+    @pytest.mark.sample("add_again-fields3")
     @pytest.mark.parametrize(
         ("end", "fields"),
         [
@@ -173,6 +175,7 @@ class TestAFraudDispute:
 
         assert buy(assistant) == PAID
 
+    @pytest.mark.sample("sides0")
     @pytest.mark.parametrize("sides", [(buyer, merchant), (merchant, buyer)])
     def test_needs_both_sides_to_resume_once(self, assistant, budget, sides):
         shop = assistant.shop

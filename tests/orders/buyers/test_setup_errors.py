@@ -29,6 +29,7 @@ def assert_setup_error(shop, budget_id):
     assert notices.filter(payload__operation_id=charge.id).exists()
 
 
+@pytest.mark.sample("adyen-500-body3", "stripe-400-body5", "braintree-200-body6")
 @pytest.mark.parametrize(
     ("handler", "status", "body"),
     [

@@ -85,6 +85,7 @@ def chosen(page):
 
 
 class TestMonthlySpending:
+    @pytest.mark.sample("remove")
     @pytest.mark.parametrize(
         "end", [remove, revoke, reconnect, pytest.param(add_again, marks=pytest.mark.fast)]
     )
@@ -109,6 +110,7 @@ class TestMonthlySpending:
 
         assert read_mandate(acme, grant(first))["left"] == 1000
 
+    @pytest.mark.sample("succeed-1000")
     @pytest.mark.parametrize(("card", "left"), [("succeed", 1000), ("decline_later", 10_000)])
     def test_follows_a_payment_that_was_unknown(self, acme, first, card, left):
         old = grant(first, card)
@@ -202,6 +204,7 @@ class TestASecondAssistant:
             ("active", 1000),
         ]
 
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("is_new_client", [False, True])
     def test_both_are_kept_through_a_reconnection(self, acme, first, second, budget, is_new_client):
         other = grant(second, replaces="none")

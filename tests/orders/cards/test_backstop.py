@@ -61,6 +61,7 @@ def test_yesterdays_payment_leaves_todays_limit_whenever_it_is_captured(acme, mo
     assert stripe_approves(card, 5000, 1) == [True, False]
 
 
+@pytest.mark.sample("terms0-02T02:00-expected0")
 @pytest.mark.parametrize(
     ("terms", "paid_at", "expected"),
     [

@@ -87,6 +87,7 @@ class TestOrdinaryChanges:
 
 
 class TestStopWhileStripeIsDown:
+    @pytest.mark.sample("freeze-statuses0")
     @pytest.mark.parametrize(
         ("action", "statuses"),
         [("freeze", ("frozen", "inactive")), ("close", ("closed", "canceled"))],
@@ -131,6 +132,7 @@ class TestUnknownOutcome:
         assert status_of(card.post("freeze", key="freeze-1")) == (200, "frozen")
         assert len(card.issuing.requests(method="POST")) == 3
 
+    @pytest.mark.sample("succeeded-active")
     @pytest.mark.parametrize(("verdict", "status"), [("succeeded", "active"), ("failed", "frozen")])
     def test_is_resolved_by_staff_while_stripe_is_unreadable(self, frozen, verdict, status):
         frozen.issuing.fault("drop_after", **UPDATE)

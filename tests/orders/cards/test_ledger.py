@@ -63,6 +63,7 @@ class TestApproval:
         assert (synced(card), card.read()["status"]) == ((1000, 0), "active")
         assert run_periodic_sync(card.shop) == 1  # only the card is still read
 
+    @pytest.mark.sample("<lambda>-amounts0-closed")
     @pytest.mark.parametrize(
         ("action", "amounts", "status"),
         [
@@ -118,6 +119,7 @@ class TestApproval:
 
         assert (card.spent_and_held, payments(card)) == ((1000, 0), [("succeeded", 1000, False)])
 
+    @pytest.mark.sample("fault0")
     @pytest.mark.parametrize(
         "fault",
         [
@@ -229,6 +231,7 @@ class TestExpiredAuthorization:
 
         assert (synced(card), card.read()["status"]) == ((5000, 0), "active")
 
+    @pytest.mark.sample("1000-active")
     @pytest.mark.parametrize(("meanwhile", "status"), [(1000, "active"), (1001, "frozen")])
     def test_is_released_after_31_days_and_can_still_be_captured(self, card, meanwhile, status):
         hotel = expired(card, 4000)
@@ -245,6 +248,7 @@ class TestExpiredAuthorization:
 
 
 class TestOverCapture:
+    @pytest.mark.sample("terms1-captures1-active")
     @pytest.mark.parametrize(
         ("terms", "captures", "status"),
         [
@@ -302,6 +306,7 @@ class TestOverCapture:
 
 
 class TestUnapprovedSpending:
+    @pytest.mark.sample("approved_on_timeout-amounts0-4000")
     @pytest.mark.parametrize(
         ("spend", "amounts", "unapproved"),
         [

@@ -32,6 +32,7 @@ def test_a_lowered_limit_stays(card):
     assert stripe_approves(card, 2001, 2000) == [False, True]
 
 
+@pytest.mark.sample("per_authorization")
 @pytest.mark.parametrize("interval", ["per_authorization", "weekly", "all_time"])
 def test_an_added_limit_stays(card, interval):
     set_in_dashboard(card, **{interval: 2000})
@@ -47,6 +48,7 @@ def test_outlasts_every_change_of_the_mandate(card):
     assert daily == [1000, 2000, 2000, 2000]
 
 
+@pytest.mark.sample("edit0-3000")
 @pytest.mark.parametrize(
     ("edit", "expected"),
     [

@@ -75,6 +75,7 @@ def test_removes_the_method_of_a_pending_consent_and_grants_no_budget(acme, assi
     assert not Mandate.objects.filter(merchant=acme.id).exists()
 
 
+@pytest.mark.sample("--order")
 @pytest.mark.parametrize("option", ["--order", "--checkout", "--customer"])
 def test_finds_the_account_by_an_id(acme, assistant, option):
     consent = assistant.grant()

@@ -224,6 +224,7 @@ class TestPreconditions:
         erase(acme.id, "--email", email, "--yes", "--force")
         assert acme.order_action(authorised, "capture").json()["order"]["buyer"] == {}
 
+    @pytest.mark.sample("shipping0")
     @pytest.mark.parametrize("shipping", [{"shipping_address": ADDRESS}, {}])
     def test_needs_force_for_a_likely_duplicate_and_makes_its_verdict_unknown(
         self, acme, email, shipping

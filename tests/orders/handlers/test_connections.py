@@ -39,6 +39,7 @@ def send(method: str, url: str, body: bytes | None = None) -> None:
 
 
 class TestTimeout:
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("by_proxy", [False, True])
     def test_discards_undelivered_request_data(
         self, by_proxy: bool, monkeypatch: pytest.MonkeyPatch
@@ -92,6 +93,7 @@ class SlowServer:
 
 
 class TestSlowResponse:
+    @pytest.mark.sample("headers")
     @pytest.mark.parametrize(
         "prefix",
         [

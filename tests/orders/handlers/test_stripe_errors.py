@@ -150,6 +150,7 @@ class TestServerError:
         assert (outcome.result, outcome.may_complete_late) == (Result.UNKNOWN, False)
 
 
+@pytest.mark.sample("timeout-handshake", "eof-proxy", "reset-handshake", "http_error-proxy")
 @pytest.mark.parametrize("stage", ["handshake", "proxy"])
 @pytest.mark.parametrize("failure", ["timeout", "eof", "reset", "http_error"])
 def test_a_connection_that_fails_before_the_request_is_not_sent(

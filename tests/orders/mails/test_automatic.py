@@ -108,6 +108,7 @@ class TestManagers:
         assert f"https://sarvex.example.com/orders/{order_id}" in chargeback
         assert received(mails, viewer) == []
 
+    @pytest.mark.sample("pm_card_visa")
     @pytest.mark.parametrize("origin", ["pm_card_visa", "pm_card_pendingRefund", "dashboard"])
     def test_get_one_email_for_a_failed_refund(
         self, acme: Shop, stripe: SandboxControl, mails: MailServer, origin: str

@@ -197,6 +197,7 @@ def test_sends_only_the_emails_that_woocommerce_does_not(acme, mails, woo):
     assert woo.order(acme.order(ours)["number"])["customer_note"].endswith("\nTracking: AB1")
 
 
+@pytest.mark.sample("email_off")
 @pytest.mark.parametrize("obstacle", ["email_off", "custom_status", "outage"])
 def test_announces_the_last_parcel_if_woocommerce_does_not(acme, mails, woo, monkeypatch, obstacle):
     connect(acme, woo)

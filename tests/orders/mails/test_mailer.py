@@ -156,6 +156,7 @@ class TestMonitoring:
 
         assert (doctor()[0], QUEUES["retrying_mails"][0].count()) == ("OK", 0)
 
+    @pytest.mark.sample("550 5.4.5 Daily user sending quota exceeded.-WARNING-given_up_mails")
     @pytest.mark.parametrize(
         ("reply", "status", "name"),
         [

@@ -49,6 +49,7 @@ class TestARequestedRefund:
         assert f"https://sarvex.example.com/admin/orders/refundrequest/{request.id}/" in mail
         assert not received(mails, emails[0]) + received(mails, emails[2])
 
+    @pytest.mark.sample("approve-fields0-approved your request")
     @pytest.mark.parametrize(
         ("action", "fields", "expected"),
         [

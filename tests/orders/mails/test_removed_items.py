@@ -40,6 +40,7 @@ def order(request, acme, mails):
     return order_after(acme, *ROUTES[request.param])
 
 
+@pytest.mark.sample("capture by item")
 def test_one_email_lists_the_removed_items(acme, mails, order):
     [mail] = [mail for mail in new_mails(acme, mails) if "will not be sent" in mail]
 
@@ -47,12 +48,14 @@ def test_one_email_lists_the_removed_items(acme, mails, order):
     assert "mug" not in mail
 
 
+@pytest.mark.sample("capture by item")
 def test_the_buyers_page_lists_the_removed_items(acme, order):
     tab = Tab(acme, order.checkout_id)
 
     assert "Will not be sent: 1 × The tee" in tab.send("GET", tab.link).content.decode()
 
 
+@pytest.mark.sample("capture by item")
 def test_ucp_and_acp_list_the_removed_items(order):
     in_ucp, in_acp = render(order)
 
@@ -70,6 +73,7 @@ def test_goodwill_sends_no_such_email(acme, mails):
     assert not [mail for mail in new_mails(acme, mails) if "will not be sent" in mail]
 
 
+@pytest.mark.sample("capture by item")
 def test_mcp_lists_the_removed_items(acme, order):
     result = Mcp(acme).call("get_order", order_id=order.id)
 

@@ -8,6 +8,7 @@ from tests.orders.mails.test_buyer_updates import new_mails
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.sample("dashboard")
 @pytest.mark.parametrize("scenario", SCENARIOS)
 def test_only_a_refund_that_was_announced_is_corrected(acme, stripe, mails, scenario):
     fail_refund(acme, stripe, scenario, meanwhile=lambda: new_mails(acme, mails))

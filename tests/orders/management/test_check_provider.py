@@ -109,6 +109,7 @@ class TestEveryProvider:
         assert run.error == "Failed: charge."
         assert list(run.results.values()) == ["FAILED", *["not run"] * 3, "passed", "passed"]
 
+    @pytest.mark.sample("braintree", "shop_pay")
     def test_does_not_pass_or_resend_a_request_that_was_lost(self, provider):
         provider.simulator.fault("drop_before", kind="void")
 

@@ -109,6 +109,7 @@ class TestSeedOrders:
         assert declined
         assert {operation.checkout.status for operation in declined} == {"open"}
 
+    @pytest.mark.extended
     def test_leaves_nothing_for_a_worker_to_do(self, acme: Shop) -> None:
         seed(acme, 300)
 
@@ -124,6 +125,7 @@ class TestSeedOrders:
             attention.overdue.count,
         ] == [0, 0, 0]
 
+    @pytest.mark.extended
     def test_writes_consistent_timelines(self, acme: Shop) -> None:
         seed(acme, 300)
 
@@ -140,6 +142,7 @@ class TestSeedOrders:
         assert len(attempts(merchant_id=acme.id)) > 500
         assert MutationAttempt.objects.filter(order_id=order.id).count() == 5
 
+    @pytest.mark.extended
     def test_may_be_run_again(self, acme: Shop) -> None:
         for _ in range(2):
             seed(acme, 50)

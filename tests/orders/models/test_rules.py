@@ -60,6 +60,7 @@ class TestDatabaseRules:
     def test_reject_each_violation(self, violation: Violation) -> None:
         assert rejected_by(violation.violate) == (violation.reported_rule or violation.rule)
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
     def test_violation_succeeds_without_its_rule(self, violation: Violation) -> None:
         assert rejected_without(violation) == ""

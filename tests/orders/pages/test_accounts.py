@@ -360,6 +360,7 @@ class TestSigningInByEmail:
 
 
 class TestAPasswordReset:
+    @pytest.mark.sample("/admin/login/")
     @pytest.mark.parametrize("path", ["/orders/sign-in", "/admin/login/"])
     def test_ends_sessions_and_the_lockout(self, acme, mails, anonymous, path):  # noqa: F811
         user = staff_of("auditor") if "admin" in path else member_of(acme, "viewer")

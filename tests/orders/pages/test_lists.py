@@ -181,6 +181,7 @@ class TestFilters:
             assert "A filter is not valid" in page
             assert viewer.post(f"/orders/export?{query}").status_code == 400
 
+    @pytest.mark.sample("items")
     @pytest.mark.parametrize("name", ["items", "keys", "values", "get", "0"])
     def test_shows_metadata_keys_named_like_dict_methods(
         self, acme: Shop, viewer: Client, name: str

@@ -199,6 +199,7 @@ class TestEachChange:
 
 
 class TestSilencingAManager:
+    @pytest.mark.sample("remove")
     @pytest.mark.parametrize("action", ["remove", "role"])
     def test_notifies_them_and_keeps_their_queued_notices(self, team, mails, action):
         team.change("/orders/keys/new", "API key", role="agent")

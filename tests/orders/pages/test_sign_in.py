@@ -35,7 +35,6 @@ from orders.models import (
 from orders.pages import urls
 from orders.pages.agents.urls import AGENTS
 from orders.pages.store.urls import STORE
-from orders.sandbox.client import SandboxControl
 from orders.ui.sign_in.hashing import PRIORITY
 from orders.ui.spending.urls import SPENDING
 from tests.orders.models.webhooks import a_delivery, a_merchant_event, a_stream
@@ -273,29 +272,22 @@ class TestEveryPage:
             assert b"Lindqvist" not in content.replace(b"lindqvist", b"")
             assert b"pi_" not in content
 
-    def test_safe_methods_change_nothing(
-        self, acme: Shop, stripe: SandboxControl, manager: Client
-    ) -> None:
+    def test_safe_methods_change_nothing_and_return_no_cacheable_page_or_inline_code(
+        self, acme, stripe, manager
+    ):
         pages = page_paths(acme, acme.bought())
-        del pages["export"]  # a download adds an audit entry
+        responses = {"export": manager.get(pages.pop("export"))}  # a download adds an audit entry
         before = state_of(acme)
-        for url in pages.values():
-            for method in ("get", "head", "options"):
-                getattr(manager, method)(url)
+        for name, url in pages.items():
+            responses[name] = manager.get(url)
+            manager.head(url)
+            manager.options(url)
+
         assert state_of(acme) == before
         assert stripe.summary(acme.account).refunds == 0
-
-    def test_is_not_cached(self, acme: Shop, manager: Client) -> None:
-        for name, url in page_paths(acme, acme.bought()).items():
-            response = manager.get(url)
-            if response.status_code != 302 and response.status_code != 405:
+        for name, response in responses.items():
+            if response.status_code not in (302, 405):
                 assert "no-store" in response.headers["Cache-Control"], name
-
-    def test_has_no_inline_or_external_scripts_and_no_inline_styles(
-        self, acme: Shop, manager: Client
-    ) -> None:
-        for name, url in page_paths(acme, acme.bought()).items():
-            response = manager.get(url)
             if response.headers.get("Content-Type", "").startswith("text/html"):
                 page = response.content.decode()
                 assert "<script" not in page.replace('<script src="/static/', ""), name

@@ -28,6 +28,7 @@ def refund_in_dashboard(shop: Shop, stripe: SandboxControl, order_id: str) -> No
 
 
 class TestRefundInProgress:
+    @pytest.mark.sample("refund_with_lost_response-Being checked")
     @pytest.mark.parametrize(
         ("refund", "state"),
         [

@@ -55,6 +55,7 @@ class TestUnicode:
 
         assert [order["order_id"] for order in acme.orders(q=r"¯\_(ツ)_/¯")] == [order_id]
 
+    @pytest.mark.sample("0", "1", "2", "3", "4", "5", "6", "7")
     @pytest.mark.parametrize("seed", range(60))
     def test_any_accepted_request_ends_in_an_order(self, acme, stripe, seed):
         rng = random.Random(seed)

@@ -29,6 +29,7 @@ def test_a_failure_reason_is_a_sentence(reason: str, sentence: str) -> None:
     assert explain(reason) == sentence
 
 
+@pytest.mark.sample("fraudulent-")
 @pytest.mark.parametrize(("reason", "prefix"), [("fraudulent", ""), ("inquiry", "warning_")])
 def test_a_dispute_under_review_asks_for_no_response(
     acme: Shop, stripe: SandboxControl, reason: str, prefix: str

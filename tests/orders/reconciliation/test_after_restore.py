@@ -132,6 +132,7 @@ class TestOrderFromBeforeTheLostPeriod:
         assert acme.order(authorised)["payment"]["status"] == "captured"
         assert acme.order(disputed)["amount_disputed"] == 0
 
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("is_being_captured", [False, True])
     def test_does_not_reopen_its_checkout_if_a_void_may_be_lost(
         self, acme: Shop, stripe: SandboxControl, is_being_captured: bool

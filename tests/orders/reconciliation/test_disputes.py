@@ -13,6 +13,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestADispute:
+    @pytest.mark.sample("needs_response-0")
     @pytest.mark.parametrize(
         ("status", "refundable"),
         [("needs_response", 0), ("lost", 0), ("won", 3500)],

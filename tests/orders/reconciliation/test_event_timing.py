@@ -106,6 +106,7 @@ class TestAnEventBeforeTheResponse:
 
 
 class TestAnOutdatedEvent:
+    @pytest.mark.sample("True-automatic", "False-manual")
     @pytest.mark.parametrize("capture", ["manual", "automatic"])
     @pytest.mark.parametrize("readable", [True, False])
     def test_reports_no_double_charge_for_returned_money(self, acme, stripe, capture, readable):

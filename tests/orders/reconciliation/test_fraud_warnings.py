@@ -25,6 +25,7 @@ def shop(request, acme, stripe):
 
 
 class TestAReview:
+    @pytest.mark.sample("full key")
     def test_warns_until_it_is_approved(self, shop, stripe):
         order_id = shop.bought()
         review = stripe.open_review(payment_of(shop, order_id))

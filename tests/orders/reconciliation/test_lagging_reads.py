@@ -84,6 +84,7 @@ def anomalies_of(shop):
     return shop.call("GET", f"/merchants/{shop.id}/anomalies", role="merchant").json()["data"]
 
 
+@pytest.mark.sample("True")
 @pytest.mark.parametrize("is_closed", [False, True])
 @pytest.mark.usefixtures("alone")
 def test_an_unconfirmed_dispute_is_an_anomaly_and_holds_its_order(is_closed):

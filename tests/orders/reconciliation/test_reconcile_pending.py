@@ -25,6 +25,7 @@ def compare(request, acme):
 
 
 class TestReconciliation:
+    @pytest.mark.sample("nightly")
     def test_finds_nothing_and_keeps_the_hand_off(self, acme, stripe, compare):
         stripe.configure_account(acme.account, legacy_partial_capture=True)
         checkout = acme.checkout()
@@ -48,6 +49,7 @@ class TestReconciliation:
 
         assert "pi_" not in reconciled(acme)[0]
 
+    @pytest.mark.sample("nightly")
     def test_holds_the_checkout_of_a_lost_hand_off(self, acme, stripe, compare):
         checkout = acme.checkout()
         intent = hand_off(acme, checkout).json()["reference"]

@@ -253,6 +253,7 @@ class TestReconcilingWithTheProvider:
         assert f"LOOK second_charge {second}" in report
         assert len(acme.get("{m}/anomalies").json()["data"]) == 1
 
+    @pytest.mark.extended
     def test_continues_after_a_payment_that_cannot_be_reconciled(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

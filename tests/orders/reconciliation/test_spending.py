@@ -95,6 +95,7 @@ class TestReconciliation:
 
         assert spending_calls(acme, stripe) == ["/v1/transfers"]
 
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("is_nightly", [False, True])
     def test_records_changes_that_no_webhook_reported(self, acme, stripe, is_nightly):
         payee = new_payee(acme)
@@ -141,6 +142,7 @@ class TestReconciliation:
 
         assert kinds(shop) == []
 
+    @pytest.mark.sample("held")
     @pytest.mark.parametrize("column", ["held", "spent", "purchases"])
     def test_finds_sums_that_differ_from_the_reservations(self, acme, rival, column):
         mandate = new_mandate(acme)

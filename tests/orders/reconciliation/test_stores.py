@@ -103,6 +103,7 @@ class TestReconcileStore:
         assert "1 store orders read, 1 orders compared, 0 still being synced" in output
         assert Store.objects.get(id=store.id).reconciled_at is not None
 
+    @pytest.mark.sample("delete-store_order_missing")
     @pytest.mark.parametrize(
         ("action", "kind"),
         [
@@ -170,6 +171,7 @@ class TestReconcileStore:
 
         assert acme.order(row.pk)["status"] == "shipped"
 
+    @pytest.mark.sample("cancel")
     @pytest.mark.parametrize("action", ["cancel", "trash", "delete"])
     def test_reports_a_duplicate_until_it_is_removed(self, acme, woo, row, action):
         duplicate = add_copy(row)

@@ -152,6 +152,7 @@ class TestWithTheLog:
         successor = models.Mandate.objects.get(id=grant(assistant))
         assert (buy(assistant), successor.max_per_day) == (PAUSED, 2000)
 
+    @pytest.mark.sample("buyer-merchant")
     @pytest.mark.parametrize(("side", "other"), [(buyer, merchant), (merchant, buyer)])
     def test_only_the_party_that_paused_a_budget_can_resume_it(
         self, assistant, log_folder, side, other

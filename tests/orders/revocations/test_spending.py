@@ -173,6 +173,7 @@ def test_resuming_leaves_a_card_frozen_that_the_provider_has_frozen(acme, settin
     assert card.statuses == ("frozen", "inactive")
 
 
+@pytest.mark.sample("options0")
 @pytest.mark.parametrize("options", [(), ("--keep-mandates",)])
 def test_only_workers_write_to_the_provider(assistant, acme, stripe, options):
     budget, card, backup = grant(assistant), new_card(acme, max_total=5000), Backup()
@@ -227,6 +228,7 @@ class TestALostBudget:
 
         return recover
 
+    @pytest.mark.sample("log found later")
     def test_counts_towards_the_next_budget(self, assistant, recover_and_grant):
         remove(assistant, grant(assistant))
         backup = Backup()
@@ -239,6 +241,7 @@ class TestALostBudget:
         assert buy(assistant) == OVER_LIMIT
         assert check_mandates(Merchant.objects.get()) == []
 
+    @pytest.mark.sample("remove")
     @pytest.mark.parametrize("end", [remove, reconnect])
     def test_counts_if_its_predecessor_ended_after_the_backup(self, assistant, acme, end):
         budget, backup = grant(assistant), Backup()
@@ -252,6 +255,7 @@ class TestALostBudget:
         grant(assistant)
         assert buy(assistant) == OVER_LIMIT
 
+    @pytest.mark.sample("log at once")
     def test_passes_on_the_merchants_restrictions(self, assistant, acme, recover_and_grant):
         remove(assistant, grant(assistant))
         backup, lost = Backup(), grant(assistant)
@@ -297,6 +301,7 @@ class TestAnUnreadProvider:
         assert change_mandate(acme, mandate, "resume").status == 200
         assert purchase(acme, mandate).json()["code"] == OVER_LIMIT
 
+    @pytest.mark.sample("None")
     @pytest.mark.parametrize("end", [None, remove, reconnect])
     def test_keeps_a_budget_paused_despite_a_new_consent(self, assistant, stripe, skip, end):
         budget, backup = grant(assistant), Backup()

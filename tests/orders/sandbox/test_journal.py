@@ -61,6 +61,7 @@ class TestRestart:
             assert stripe_account.client.v1.payment_intents.capture(held.id).status == "succeeded"
             assert stripe_account.refund(paid).amount == 2500
 
+    @pytest.mark.extended
     def test_does_not_restore_a_reset_account(self, tmp_path: Path, key: str) -> None:
         other = new_key()
         with restarted(tmp_path, key) as (stripe_account, control):
@@ -71,6 +72,7 @@ class TestRestart:
             assert stripe_account.intents() == []
             assert len(StripeAccount(stripe_account.url, other).intents()) == 1
 
+    @pytest.mark.extended
     def test_keeps_its_clock_and_its_endpoints(self, tmp_path: Path, key: str) -> None:
         with receiver() as merchant:
             with restarted(tmp_path, key) as (stripe_account, control):
@@ -82,6 +84,7 @@ class TestRestart:
                 [endpoint] = control.webhooks()["endpoints"]
                 assert (endpoint["account"], endpoint["secret"]) == (key, "whsec_x")
 
+    @pytest.mark.extended
     def test_preserves_a_pending_refund(self, tmp_path: Path, key: str) -> None:
         with restarted(tmp_path, key) as (stripe_account, control):
             control.settings(refund_settles_after_ms=3_600_000)
@@ -108,6 +111,7 @@ class TestJournal:
         with restarted(tmp_path, key) as (_, control):
             assert control.summary(key).charges == 2
 
+    @pytest.mark.extended
     def test_of_an_earlier_version_is_read(self, tmp_path: Path, key: str) -> None:
         with restarted(tmp_path, key) as (stripe_account, _):
             paid = stripe_account.pay()
@@ -148,6 +152,7 @@ class TestJournal:
             assert stripe_account.pay(key="k").id == paid.id
             assert control.summary(key).charges == 2
 
+    @pytest.mark.extended
     def test_is_readable_only_by_its_owner(self, tmp_path: Path, key: str) -> None:
         with restarted(tmp_path, key) as (stripe_account, _):
             stripe_account.pay()

@@ -6,6 +6,8 @@ import shutil
 import time
 from pathlib import Path
 
+import pytest
+
 from orders.sandbox.client import SandboxControl
 from tests.orders.sandbox.server import (
     StripeAccount,
@@ -22,6 +24,7 @@ RELEASED_AT = 1_798_181_800
 FIRST_JOURNAL = Path(__file__).with_name("first_journal.jsonl")
 
 
+@pytest.mark.extended
 def test_keeps_methods_challenges_options_and_deferred_requests(tmp_path):
     key, state = new_key(), ("--state", str(tmp_path / "state"))
     with running_sandbox(tmp_path, *state) as url:
@@ -94,6 +97,7 @@ def test_loads_and_continues_a_journal_of_the_first_release(tmp_path):
         )
 
 
+@pytest.mark.extended
 def test_keeps_a_woocommerce_shop(tmp_path):
     state = ("--state", str(tmp_path / "state"))
     with running_sandbox(tmp_path, *state) as url:

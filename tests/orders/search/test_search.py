@@ -157,6 +157,7 @@ class TestAnId:
 
 
 class TestAnAmount:
+    @pytest.mark.sample("35")
     @pytest.mark.parametrize(
         "text", ["35", "35.00", "35,00", "35.0", "$35", "35 USD", "usd 35.00", "$35.00"]
     )
@@ -235,6 +236,7 @@ class TestABuyer:
         assert order.checkout_id in found(text, None)
         assert found(text, rival) == []
 
+    @pytest.mark.sample("oe.100")
     @pytest.mark.parametrize(
         "text",
         ["oe.100", "zoe 101", "ara", "%", "_", "\\", "'", "& |", "<", "z:*"],

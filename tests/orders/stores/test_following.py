@@ -109,6 +109,7 @@ class TestRefundsInWooCommerce:
 
 
 class TestAnAddressInWooCommerce:
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("is_written", [True, False])
     def test_is_corrected_once_and_keeps_the_tax(self, shop, woo, is_written):
         order_id = buy(shop)

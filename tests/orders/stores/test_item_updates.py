@@ -38,6 +38,7 @@ class TestWooCommerce:
 
         assert (woo.stock("MUG"), woo.stock("TEE"), notes(woo)) == (7, 10, [])
 
+    @pytest.mark.sample("True-refund")
     @BY_AMOUNT
     @pytest.mark.parametrize("is_recorded", [True, False])
     def test_restocks_an_assignment_and_later_refunds(self, acme, woo, action, is_recorded):
@@ -89,6 +90,7 @@ class TestHttpStore:
         http_store.connect(acme)
         return http_store
 
+    @pytest.mark.sample("refund")
     @BY_AMOUNT
     def test_restocks_assigned_units_once_and_gets_the_refund_by_item(self, acme, store, action):
         order_id = take_amount(acme, action, items(MUG=2, POSTER=1))

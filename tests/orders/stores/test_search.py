@@ -134,6 +134,7 @@ def skus(page):
 
 
 class TestFindProducts:
+    @pytest.mark.sample("in_woocommerce-by_rest", "in_http_store-by_rest")
     @pytest.mark.parametrize("find", [by_rest, by_mcp])
     def test_ranks_the_results_of_everyday_queries(self, shop, find, request):
         expected = dict(QUERIES)

@@ -111,6 +111,7 @@ class TestHttpStore:
 
         assert [codes(update) for update in updates(store)] == [["refund_pending"]]
 
+    @pytest.mark.sample("bounced")
     @pytest.mark.parametrize(
         "failure", [pytest.param("declined", marks=pytest.mark.fast), "pending", "bounced"]
     )
@@ -147,6 +148,7 @@ class TestHttpStore:
         assert (updates(store), parcels(acme, order_id)) == ([], [units(2, 2)])
         assert CHECK in member_of(acme, "manager").see(f"/orders/{order_id}")
 
+    @pytest.mark.sample("body0-held0")
     @pytest.mark.parametrize(("body", "held"), [(MUGS, []), ({}, [["refund_failed"]])])
     def test_without_the_action_ships_and_the_merchant_is_warned(
         self, acme, stripe, old_store, body, held

@@ -54,6 +54,7 @@ def test_a_pending_refund_does_not_hide_a_removal_of_refunded_items(sale):
     assert_nets(sale, "38.50")
 
 
+@pytest.mark.sample("cancelled")
 @pytest.mark.parametrize("status", ["cancelled", "refunded"])
 def test_staff_are_not_told_to_refund_a_chargeback(acme, stripe, sale, status):
     dispute = stripe.dispute(sale.in_sarvex()["payment"]["reference"], account=acme.account)
@@ -66,6 +67,7 @@ def test_staff_are_not_told_to_refund_a_chargeback(acme, stripe, sale, status):
     assert (sale.row.state, requested(sale.id)) == ("synced", None)
 
 
+@pytest.mark.sample("450-33.00")
 @pytest.mark.parametrize(("tax", "net"), [(450, "33.00"), (900, "36.00")])
 def test_a_removal_from_an_order_at_the_merchants_prices_is_deducted_once(
     merchant, staff, tax, net

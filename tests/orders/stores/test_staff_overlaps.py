@@ -34,6 +34,7 @@ def refund_amount(woo, sale, amount, line=None):
     sale.sync()
 
 
+@pytest.mark.sample("20.00-None-None")
 @pytest.mark.parametrize(
     ("amount", "line", "left"),
     [
@@ -53,6 +54,7 @@ def test_a_refund_by_item_replaces_only_the_same_refund(woo, sale, amount, line,
     assert requested(sale.id) == (left and (left, None))
 
 
+@pytest.mark.sample("15.00")
 @pytest.mark.parametrize("amount", ["15.00", "20.00"])
 def test_a_payment_made_another_way_explains_only_its_own_amount(woo, sale, manager, amount):
     Order.objects.filter(id=sale.id).update(amount_refunded_offline=2000)
@@ -113,6 +115,7 @@ def test_a_short_shipment_without_its_refund_differs(sale, manager):
     assert_nets(sale, "77.00")
 
 
+@pytest.mark.sample("True")
 @pytest.mark.parametrize("is_sent_first", [True, False])
 def test_a_refund_during_a_return_is_for_the_shipped_unit(acme, woo, sale, manager, is_sent_first):
     woo.fulfil(sale.row.stored_id, {0: 1}, tracking_number="A")
@@ -151,6 +154,7 @@ def test_a_removal_does_not_delete_a_refund_by_amount(sale):
     assert (len(sale.in_shop()["refunds"]), requested(sale.id)) == (1, (2200, {1: 1}))
 
 
+@pytest.mark.sample("2200-55.00")
 @pytest.mark.parametrize(("amount", "net"), [(2200, "55.00"), (2201, "54.99"), (2500, "52.00")])
 def test_a_removal_of_a_refunded_amount_is_deducted_once(sale, manager, amount, net):
     sale.act("refund", amount=amount)
@@ -213,6 +217,7 @@ def test_a_refund_by_amount_stays_with_the_entry_that_it_paid(sale, manager):
     assert requested(sale.id) == (2200, {1: 1})
 
 
+@pytest.mark.sample("failed0-left0")
 @pytest.mark.parametrize(("failed", "left"), [(TEE, (1650, {0: 1})), (MUG + TEE, None)])
 def test_a_failed_refund_that_is_paid_another_way_settles_only_its_items(
     merchant, staff, stripe, manager, failed, left
@@ -230,6 +235,7 @@ def test_a_failed_refund_that_is_paid_another_way_settles_only_its_items(
     assert requested(sale.id) == left
 
 
+@pytest.mark.sample("capture0")
 @pytest.mark.parametrize(
     "capture",
     [{"amount": 3850}, {"line_items": [{"index": 0, "quantity": 2}], "shipping_amount": 550}],

@@ -50,6 +50,7 @@ class TestReplacement:
         assert (after["line_items"], woo.emails()) == (before["line_items"], emails)
         assert not is_noted(woo, "Count")
 
+    @pytest.mark.sample("None")
     @COUNTED_BY
     def test_of_a_variation_changes_the_count_that_it_uses(self, acme, woo, owner):
         add_variation(woo, owner)
@@ -59,6 +60,9 @@ class TestReplacement:
         assert counts(woo) == ({owner: 6} if owner else {})
         assert not is_noted(woo, "Count")
 
+    @pytest.mark.sample(
+        "drop_after-settings0-4", "drop_before-settings1-7", "error_before-settings2-4"
+    )
     @pytest.mark.parametrize(
         ("fault", "settings", "stock"),
         [
@@ -81,6 +85,7 @@ class TestReplacement:
 
 
 class TestRemovedUnits:
+    @pytest.mark.sample("drop_before")
     @LOST
     def test_are_restocked_once_after_a_lost_request(self, acme, woo, fault):
         order_id = take_amount(acme, "refund")
@@ -92,6 +97,7 @@ class TestRemovedUnits:
 
         assert (woo.stock("TEE"), len(woo.refunds())) == (10, 2)
 
+    @pytest.mark.sample("SHIRT")
     @COUNTED_BY
     def test_leave_the_remaining_units_to_a_later_restock(self, acme, woo, owner):
         add_variation(woo, owner)
@@ -105,6 +111,7 @@ class TestRemovedUnits:
 
         assert counts(woo) == ({owner: 9} if owner else {})
 
+    @pytest.mark.sample("True")
     @pytest.mark.parametrize("is_cancelled_first", [True, False])
     def test_are_restocked_once_if_staff_cancel(self, acme, woo, is_cancelled_first):
         order_id = take_amount(acme, "refund")
@@ -179,6 +186,7 @@ class TestCoupon:
         assert (self.users(woo), woo.stock("MUG")) == ([BUYER["email"]], 7)
         assert woo.order(stored_id)["status"] == "cancelled"
 
+    @pytest.mark.sample("1-drop_before")
     @LOST
     @pytest.mark.parametrize("nth", [1, 2])
     def test_is_returned_after_a_lost_request(self, acme, woo, order_id, fault, nth):

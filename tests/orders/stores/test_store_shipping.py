@@ -30,6 +30,7 @@ def count_writes(woo):
     return sum(request["method"] != "GET" for request in woo.requests())
 
 
+@pytest.mark.sample("refund")
 @pytest.mark.parametrize("edit", ["refund", "remove"])
 def test_a_short_shipment_leaves_out_the_unit(acme, woo, row, edit):
     shirt = woo.order(row.stored_id)["line_items"][1]["id"]
@@ -92,6 +93,7 @@ class TestFulfilments:
 
         assert parcels(acme, row.order_id) == [([3, 1], "A"), ([], "B")]
 
+    @pytest.mark.sample("turn on-A")
     @pytest.mark.parametrize(("remedy", "number"), [("turn on", "A"), ("complete", None)])
     def test_are_reported_while_they_cannot_be_read(self, acme, woo, row, remedy, number):
         def reconcile():

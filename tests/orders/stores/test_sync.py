@@ -141,6 +141,7 @@ class TestAnOrder:
         assert sync(order_id).state == "synced"
         assert summary(woo) == [("processing", "30.00", ["-5.00"])]
 
+    @pytest.mark.sample("capture-body0-expected0")
     @pytest.mark.parametrize(
         ("action", "body", "expected"),
         [
@@ -195,6 +196,7 @@ class TestAnUnconfirmedWrite:
         acme.order_action(order_id, "refund", {"amount": 500})
         return order_id
 
+    @pytest.mark.sample("drop_after-create")
     @pytest.mark.parametrize("fault", ["drop_after", "error_after", "empty"])
     def test_is_found_and_not_repeated(self, woo, order_id, write, fault):
         woo.fault(fault, **WRITES[write])
@@ -204,6 +206,7 @@ class TestAnUnconfirmedWrite:
         assert (sync(order_id).state, summary(woo)) == ("synced", self.DONE)
         assert woo.stock("MUG") == 8
 
+    @pytest.mark.sample("create")
     def test_is_repeated_only_when_it_can_no_longer_be_running(self, woo, order_id, write):
         woo.fault("drop_before", **WRITES[write])
         sync(order_id)
@@ -213,6 +216,7 @@ class TestAnUnconfirmedWrite:
         assert (sync(order_id, after=30).state, sent(woo, write)) == ("pending", before)
         assert (sync(order_id, after=31).state, summary(woo)) == ("synced", self.DONE)
 
+    @pytest.mark.sample("create")
     def test_that_takes_effect_late_is_not_duplicated(self, woo, stripe, gate, order_id, write):
         woo.fault("drop_then_act", gate=gate, **WRITES[write])
         sync(order_id)
@@ -224,6 +228,7 @@ class TestAnUnconfirmedWrite:
 
         assert (sync(order_id).state, summary(woo)) == ("synced", self.DONE)
 
+    @pytest.mark.sample("refund")
     def test_of_a_stalled_process_is_not_duplicated_by_its_successor(
         self, woo, stripe, gate, order_id, write
     ):
@@ -338,6 +343,7 @@ class TestAChangeInTheStore:
         acme.order_action(cancelled, "refund")
         assert sync(cancelled).state == "synced"
 
+    @pytest.mark.sample("trash")
     @pytest.mark.parametrize("removal", ["trash", "delete"])
     def test_that_removes_the_order_is_undone_only_on_request(self, acme, woo, removal):
         order_id = buy(acme)

@@ -107,6 +107,7 @@ class TestExport:
             "2026-06-02T01:30:00+02:00",
         ]
 
+    @pytest.mark.sample("finance")
     def test_invalid_date_range_shows_an_error(self, acme, role):
         for days, error in [
             ({"since": "2026-06-02", "until": "2026-06-01"}, "before the start date"),

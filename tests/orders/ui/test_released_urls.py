@@ -104,6 +104,7 @@ class TestEarlierForms:
 
         assert acme.order(order_id)["amount_captured"] == captured
 
+    @pytest.mark.sample("pm_card_visa-shipped")
     @pytest.mark.parametrize(
         ("card", "status"), [("pm_card_visa", "shipped"), ("pm_card_createDispute", "confirmed")]
     )

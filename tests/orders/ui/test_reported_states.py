@@ -72,6 +72,7 @@ def test_unknown_payment_is_found_by_each_identifier(
         assert "No money was taken" not in page
 
 
+@pytest.mark.sample("under_review")
 @pytest.mark.parametrize("status", ["under_review", "lost"])
 def test_disputed_order_is_never_shown_as_ready_to_ship(
     acme: Shop, stripe: SandboxControl, merchant_view: MerchantView, status: str

@@ -52,6 +52,7 @@ def marked_pages(user, order_id):
     return {MARK in user.see(f"/orders/{path}") for path in paths}
 
 
+@pytest.mark.sample("goes live")
 @pytest.mark.parametrize("change", ["goes live", "has a real order", "loses the banner"])
 def test_the_badge_appears_once_the_banner_does_not_cover_every_order(acme, change):
     other, order_id = acme.bought(), acme.bought(**named("tess"))

@@ -57,6 +57,7 @@ class TestAnAcceptedOperation:
         [event] = events_of(acme, topic)
         assert (event["id"], event["status"]) == (operation["id"], "cancelled")
 
+    @pytest.mark.sample("charge-operation.updated")
     def test_reports_a_failure_after_an_unknown_outcome(self, acme, stripe, kind, topic):
         operation = accept(acme, kind, "key")
         acme.post_events(stripe)
@@ -127,6 +128,7 @@ class TestOrderEvents:
 
 
 class TestASecondPayment:
+    @pytest.mark.sample("event-succeeded")
     @pytest.mark.parametrize("name", ["succeeded", "failed", "lost"])
     @pytest.mark.parametrize("found_by", ["event", "reconciliation"])
     def test_sends_one_order_event(self, acme, stripe, name, found_by):

@@ -43,6 +43,7 @@ def test_changing_the_locale_keeps_the_version(shop):
         assert stored(cart) == (locale, 1)
 
 
+@pytest.mark.sample("de-fr-de-abgelehnt")
 @pytest.mark.parametrize(
     ("checkout", "browser", "locale", "declined"),
     [

@@ -98,6 +98,7 @@ def test_a_free_checkout_needs_no_card(shop):
 
 
 class TestDelivery:
+    @pytest.mark.sample("wrong0-your state")
     @pytest.mark.parametrize(
         ("wrong", "message"),
         [

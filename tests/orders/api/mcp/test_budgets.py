@@ -113,6 +113,7 @@ def test_reports_a_paused_or_revoked_budget(assistant, model):
             assert word in result["next_step"]
 
 
+@pytest.mark.sample("challenge_later")
 @pytest.mark.parametrize("behaviour", ["decline_later", "challenge_later"])
 def test_offers_the_buyer_link_after_a_decline_or_challenge(assistant, model, behaviour):
     consent = assistant.grant(behaviour=behaviour)

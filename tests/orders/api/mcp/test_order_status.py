@@ -10,6 +10,7 @@ from tests.protocols.mcp import Mcp
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.sample("manual-void-cancelled-canceled")
 @pytest.mark.parametrize(
     ("capture", "action", "state", "request_status"),
     [("manual", "void", "cancelled", "canceled"), ("automatic", "refund", "refunded", "completed")],

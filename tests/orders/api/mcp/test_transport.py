@@ -30,6 +30,7 @@ def bearer(key):
 
 
 class TestOfficialClient:
+    @pytest.mark.sample("auto-2026-07-28")
     @pytest.mark.parametrize(("mode", "version"), [("auto", VERSION), ("legacy", "2025-11-25")])
     def test_buys_and_explains_a_wrong_key(self, acme, web, stripe, mode, version):
         add_product(acme)

@@ -232,6 +232,7 @@ def test_pruning_keeps_the_client_of_a_connection(alone, flow):
     assert clients.get().client_id == flow.client_id
 
 
+@pytest.mark.sample("options1")
 @pytest.mark.parametrize("options", [(), ("--keep-sessions", "--sign-out-assistants")])
 def test_after_a_restore_assistants_are_signed_out_unless_kept(alone, flow, options):
     OAuthRefreshToken.objects.all().delete()  # those of the other case

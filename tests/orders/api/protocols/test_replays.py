@@ -11,6 +11,7 @@ from tests.support.shops.stores import add_product
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.sample("agent-ucp")
 @pytest.mark.parametrize("protocol", ["ucp", "acp"])
 @pytest.mark.parametrize("creator", ["agent", "merchant"])
 def test_settings_do_not_change_a_replay(acme, settings, protocol, creator):

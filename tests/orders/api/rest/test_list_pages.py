@@ -36,6 +36,7 @@ def pages(shop: Shop, path: str, limit: int) -> Iterator[list[dict[str, object]]
 
 
 class TestPaging:
+    @pytest.mark.sample("7")
     @pytest.mark.parametrize("limit", [7, 50, 60, 100])
     def test_lists_orders_with_equal_timestamps_once_during_inserts(
         self, acme: Shop, limit: int

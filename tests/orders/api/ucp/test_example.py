@@ -14,6 +14,7 @@ from tests.support.deployment.processes import web_process
 pytestmark = pytest.mark.system
 
 
+@pytest.mark.extended
 def test_the_example_buys_once(acme, stripe, database, tmp_path):
     stock_shop(acme)
     section = (

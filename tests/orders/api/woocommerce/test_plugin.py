@@ -190,6 +190,7 @@ def test_staff_confirm_goodwill_that_could_be_for_a_unit(sale, press, stripe):
     assert books(sale, stripe) == (4850, ["-10.00", "-16.50", "-22.00"], 7)
 
 
+@pytest.mark.sample("1 returned or lost-1 will not ship-1")
 @pytest.mark.parametrize(
     ("answer", "other", "to_ship"),
     [("1 returned or lost", "1 will not ship", 1), ("1 will not ship", "1 returned or lost", 0)],

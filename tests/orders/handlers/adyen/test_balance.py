@@ -46,6 +46,7 @@ def parse(text):
     return parse_batch(text.encode(), 4, merchant_account="Acme", merchant_id="acme", zone=zone)
 
 
+@pytest.mark.sample("None")
 @pytest.mark.parametrize("settlement_currency", [None, "EUR"])
 def test_matches_adyens_ledger_after_repeated_reads(stripe, shop, adyen, settlement_currency):
     adyen.configure(settlement_currency=settlement_currency)

@@ -130,6 +130,7 @@ class TestRestore:
         lose_purchase(cart)
         return cart, key, order_id
 
+    @pytest.mark.sample("without_keys")
     @pytest.mark.usefixtures("either_account")
     def test_a_retry_gets_the_lost_order(self, assistant, braintree):
         cart, key, order_id = self.lose(assistant)

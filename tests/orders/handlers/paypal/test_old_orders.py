@@ -29,6 +29,7 @@ def status_after_look_up(shop):
     return operations.latest("created_at").status
 
 
+@pytest.mark.sample("audit_log-automatic", "report-manual")
 @pytest.mark.parametrize("capture", ["automatic", "manual"])
 @pytest.mark.parametrize("source", ["audit_log", "webhook", "report"])
 def test_is_refunded_by_its_capture_id(shop, paypal, monkeypatch, source, capture):

@@ -92,6 +92,7 @@ class TestSaving:
 
 
 class TestCharging:
+    @pytest.mark.sample("challenge_later-payment_requires_action")
     @pytest.mark.parametrize(
         ("behaviour", "code"),
         [("challenge_later", "payment_requires_action"), ("decline_later", "payment_declined")],
@@ -153,6 +154,7 @@ class TestCharging:
         assert assistant.pay_saved(cart, key)["status"] == "completed"
         assert captured(paypal) == [1500, 3000]
 
+    @pytest.mark.sample("drop_after-succeeded-charges0")
     @pytest.mark.parametrize(
         ("fault", "status", "charges"),
         [("drop_after", "succeeded", [1500, 3000]), ("drop_before", "failed", [1500])],

@@ -65,6 +65,7 @@ def test_a_token_without_a_consent_id_is_not_assigned(shop, paypal):
     assert not token_of(consent)
 
 
+@pytest.mark.sample("tokens1-")
 @pytest.mark.parametrize(
     ("tokens", "expected"),
     [

@@ -133,6 +133,16 @@ def test_reads_a_settlement_report_from_a_file(shop, tmp_path):
     assert (report.error, report.row.transcript) == ("", {"settlement_report": []})
 
 
+@pytest.mark.sample(
+    "decline",
+    "automatic_capture",
+    "redirect",
+    "one_tap",
+    "removed_card",
+    "webhook",
+    "missing_report",
+    "settlement_report",
+)
 @pytest.mark.parametrize("reversal", REVERSALS, ids=str)
 def test_notices_a_reversed_assumption(shop, reversal):
     reversal.assert_noticed(shop, person=person, meanwhile=shop.catch_up)

@@ -118,6 +118,7 @@ def test_requiring_3d_secure_fails_no_probe(shop):
     assert set(report.unconfirmed) == {*KEYS, "fees"}, report.output
 
 
+@pytest.mark.sample("read_nonce1", "charge", "hosted_fields", "saved_card1", "fees0", "fees1")
 @pytest.mark.parametrize("reversal", REVERSALS, ids=str)
 def test_notices_a_reversed_assumption(shop, reversal):
     reversal.assert_noticed(shop, person=person)

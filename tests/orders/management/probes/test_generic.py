@@ -28,6 +28,7 @@ REVERSALS = [
 ]
 
 
+@pytest.mark.sample("charge", "look_up", "refund")
 @pytest.mark.parametrize("reversal", REVERSALS, ids=str)
 def test_notices_a_reversed_assumption(acme, reversal):
     assert reversal.probe in reversal.assert_noticed(acme).error

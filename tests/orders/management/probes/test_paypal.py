@@ -91,6 +91,15 @@ REVERSALS = [
 ]
 
 
+@pytest.mark.sample(
+    "intent_change",
+    "save_wallet",
+    "find_wallet",
+    "vault_id_at_capture",
+    "one_tap",
+    "deleted_wallet",
+    "payout0",
+)
 @pytest.mark.parametrize("reversal", REVERSALS, ids=str)
 def test_notices_a_reversed_assumption(shop, reversal):
     reversal.assert_noticed(shop, person=approve)

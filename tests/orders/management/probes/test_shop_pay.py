@@ -44,6 +44,7 @@ def test_a_live_shop_is_noticed_and_keeps_no_money(shop):
     assert all(paid.captured == paid.refunded for paid in shop.provider().payments())
 
 
+@pytest.mark.sample("automatic-all")
 @pytest.mark.parametrize("only", [[], ["--only=charge"]], ids=["all", "charge"])
 @pytest.mark.parametrize("is_manual", [False, True], ids=["automatic", "manual"])
 def test_a_real_payment_is_the_last_one_and_is_returned(shop, is_manual, only):
@@ -86,6 +87,7 @@ REVERSALS = [
 ]
 
 
+@pytest.mark.sample("scopes", "dispute_list")
 @pytest.mark.parametrize("reversal", REVERSALS, ids=str)
 def test_notices_a_reversed_assumption(shop, reversal):
     reversal.assert_noticed(shop)

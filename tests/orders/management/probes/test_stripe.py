@@ -161,6 +161,7 @@ def test_passes_without_optional_features(acme):
     assert ({report.verdicts[name] for name in names}, report.error) == ({"not enabled"}, "")
 
 
+@pytest.mark.sample("capture_after_void", "passed_challenge", "card_cancelled", "unknown_recipient")
 @pytest.mark.parametrize("reversal", REVERSALS, ids=str)
 def test_notices_a_reversed_assumption(shop, person, reversal):
     reversal.assert_noticed(shop, person=person, meanwhile=shop.catch_up)

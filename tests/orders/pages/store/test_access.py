@@ -74,6 +74,7 @@ def test_text_is_escaped_and_no_secret_is_shown(acme, manager, stripe):
         assert SECRET not in page
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("url", [BASE, f"{BASE}/products", "/admin/orders/storeorder/"])
 def test_lists_cost_the_same_queries_with_more_rows(acme, manager, stripe, url):
     order_ids, store = [acme.bought() for _ in range(3)], connect_store(acme)

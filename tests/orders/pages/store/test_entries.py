@@ -107,6 +107,7 @@ class TestCreate:
 
         assert stored(Product, acme).unit_amount == 1_250_000
 
+    @pytest.mark.sample("products-fields1-Enter a whole number.")
     @pytest.mark.parametrize(
         ("tab", "fields", "error"),
         [

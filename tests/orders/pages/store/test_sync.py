@@ -86,6 +86,7 @@ class TestPurchasePage:
         assert f"WooCommerce {STORE_URL} Store order #1047 Last synced 1 Jan 2030, 00:00" in card
         assert "retry" not in card.lower()
 
+    @pytest.mark.sample("viewer")
     @pytest.mark.parametrize("role", ["manager", "viewer", "support", "finance", "auditor"])
     def test_shows_a_rejection_and_lets_some_roles_retry(self, acme, order_id, role):
         rejection = {"state": "rejected", "detail": "Invalid email.", "due_at": SOON}

@@ -167,6 +167,7 @@ TOO_LARGE = {
 }
 
 
+@pytest.mark.sample("blank rows", "one row of delimiters")
 @pytest.mark.slow
 @pytest.mark.parametrize("form", TOO_LARGE)
 def test_rejects_a_48_mb_file(form):

@@ -212,6 +212,7 @@ def error(code, **details):
     return {"code": code, "message": "No.", "data": details}
 
 
+@pytest.mark.sample("302--WriteUnconfirmed", "200-body12-WriteUnconfirmed")
 @pytest.mark.parametrize(
     ("status", "body", "expected"),
     [

@@ -69,6 +69,7 @@ def refunded_rates(order):
     return list(map(by_name, tax_by_rate(order.checkout, read_account(order)).refunds.values()))
 
 
+@pytest.mark.sample("fees4-False")
 @pytest.mark.parametrize("is_inclusive", [False, True])
 @pytest.mark.parametrize(
     "fees",

@@ -128,6 +128,7 @@ class TestNote:
         woo.refund(row.stored_id, "2.00")
         assert "refund 2.00 USD" in notes(woo, sync(row))[0]["note"]
 
+    @pytest.mark.sample("drop_before-0")
     @pytest.mark.parametrize(("fault", "written"), [("drop_after", 1), ("drop_before", 0)])
     def test_arrives_once_if_the_response_is_lost(self, acme, woo, fault, written):
         row = sync(buy(acme))

@@ -60,6 +60,7 @@ def test_an_interrupted_payment_does_not_stay_pending(woo, store, proxy, proxied
     assert (woo.order(stored.id)["status"], woo.stock("PEN"), woo.stock("MUG")) == (status, 10, 9)
 
 
+@pytest.mark.sample("skus0-lift-withheld", "skus2-override-note")
 @pytest.mark.parametrize(
     ("skus", "end", "outcome"),
     [

@@ -34,6 +34,7 @@ def pay_both(shop, *checkouts):
     return sorted(order["amount_total"] for order in shop.orders())
 
 
+@pytest.mark.sample("limit0-bo@buyer.example-1")
 @pytest.mark.parametrize(
     ("limit", "other_email", "discounted"),
     [

@@ -56,6 +56,7 @@ def sync(order_id):
     pytest.fail(rows.get().detail)
 
 
+@pytest.mark.sample("None")
 @pytest.mark.slow
 @pytest.mark.parametrize("fault", [None, "drop_after", "drop_before"])
 def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):

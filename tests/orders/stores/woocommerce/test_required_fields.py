@@ -152,6 +152,7 @@ def test_a_brief_block_neither_is_cached_nor_replaces_the_rules(woo, proxy, prox
     assert needs_phone(is_blocked=True)
 
 
+@pytest.mark.sample("True")
 @pytest.mark.parametrize("is_down", [False, True])
 def test_a_completion_supplies_the_details(shop, woo, is_down):
     enforce_all_holds(shop)

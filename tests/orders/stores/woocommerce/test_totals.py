@@ -37,6 +37,7 @@ def inclusive(woo, store):
 
 
 class TestStorePriced:
+    @pytest.mark.sample("rates0-True-True", "rates1-False-False")
     @pytest.mark.parametrize("prices_include_tax", [False, True])
     @pytest.mark.parametrize("round_at_subtotal", [False, True])
     @pytest.mark.parametrize("rates", [["20"], ["5", "9.975"]])

@@ -86,6 +86,7 @@ class TestDashboard:
         }
         assert totals(manager.see("/orders/dashboard?currency=eur"))["gross"] == "35.00 EUR"
 
+    @pytest.mark.sample("0")
     @pytest.mark.parametrize("max_events", [0, 100])
     def test_uses_the_merchants_days_also_for_staff(self, stripe, monkeypatch, max_events):
         monkeypatch.setattr(purchase_dates, "MAX_EVENTS", max_events)

@@ -25,6 +25,7 @@ def link(page, text):
     return re.search(rf'href="([^"]+)"[^>]*>{text}<', page)[1]
 
 
+@pytest.mark.sample("False")
 @pytest.mark.parametrize("is_staff", [False, True])
 def test_a_user_ships_two_parcels_and_marks_a_parcel_delivered(acme, is_staff):
     order_id = buy_items(acme)

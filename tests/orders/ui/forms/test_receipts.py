@@ -28,6 +28,7 @@ def pages(user: SignedInUser, order_id: str) -> tuple[str, str]:
 
 @pytest.mark.parametrize("site", SITES, ids=lambda site: site.name)
 class TestAReceipt:
+    @pytest.mark.sample("back office")
     def test_is_sent_to_the_buyer_once(self, acme: Shop, mails: MailServer, site: Site) -> None:
         user, order_id = site.actor_at(acme), acme.bought(buyer={"email": BUYER})
         order, receipt = pages(user, order_id)

@@ -16,6 +16,7 @@ ADDRESS = {"line1": "1 Wrongway Street", "city": "Leeds", "country": "GB"}
 
 
 class TestEditShipping:
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("is_staff", [False, True])
     def test_corrects_once_and_keeps_the_history(self, acme: Shop, is_staff: bool) -> None:
         order_id = acme.bought(shipping_address=ADDRESS)

@@ -46,6 +46,7 @@ class TestARefund:
         assert "<dt>Refunded</dt><dd>1.00 USD</dd>" in page.text
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.sample("pages")
     @in_both_uis
     def test_rejects_another_users_intent(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
@@ -108,6 +109,7 @@ class TestARefund:
         assert "The refund of 35.00 USD is on its way; banks take 5 to 10 days." in page
         assert "gave no answer" not in page
 
+    @pytest.mark.sample("drop_before")
     @pytest.mark.parametrize("fault", ["drop_before", "drop_after", "empty"])
     def test_unknown_outcome_is_not_shown_as_failed(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser, fault: str
@@ -138,6 +140,7 @@ class TestARefund:
         assert "The payment provider declined it:" in page
         assert acme.order(order_id)["amount_refund_pending"] == 0
 
+    @pytest.mark.sample("pages")
     @in_both_uis
     def test_records_the_actor_and_reason(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
@@ -210,6 +213,7 @@ class TestShipping:
 
 
 class TestAvailableActions:
+    @pytest.mark.sample("pages-manager-authorised0-paid0")
     @pytest.mark.parametrize(
         ("ui_name", "role", "authorised", "paid"),
         [

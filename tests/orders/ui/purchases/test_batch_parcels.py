@@ -39,6 +39,7 @@ def parcels(order_id):
     return [(parcel["tracking_number"], parcel["line_items"]) for parcel in stored]
 
 
+@pytest.mark.sample("1", "3", "4")
 @pytest.mark.parametrize(
     ("text", "expected"),
     [

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from orders.sandbox.client import SandboxControl
 from tests.orders.ui.conftest import Reader, in_both_uis
 from tests.support.shops.shop import Shop, new_key
@@ -12,6 +14,7 @@ BUYER = {"email": "zoe@example.com", "name": "Zoe O'Hara"}
 
 
 class TestCustomerPage:
+    @pytest.mark.sample("pages")
     @in_both_uis
     def test_lists_purchases_declines_and_refunds(
         self, acme: Shop, rival: Shop, reader: Reader

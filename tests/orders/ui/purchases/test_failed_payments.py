@@ -1,5 +1,7 @@
 """Pages give the real cause of a failed payment, and keep confidential ones from the buyer."""
 
+import pytest
+
 from orders.purchases.request_status import what_happened
 from tests.orders.ui.conftest import in_both_uis
 from tests.orders.ui.purchases.test_purchase_page import headline
@@ -11,6 +13,7 @@ from tests.orders.ui.states import (
 from tests.support.shops.shop import new_key
 
 
+@pytest.mark.sample("pages")
 @in_both_uis
 def test_an_account_that_cannot_charge_is_reported_until_a_retry_succeeds(acme, stripe, reader):
     checkout, key = acme.checkout(), new_key()
@@ -49,6 +52,7 @@ def test_a_used_payment_method_is_not_a_decline(acme, stripe, reader):
     assert "refused" not in (page + reader.see(checkout, "/customer")).lower()
 
 
+@pytest.mark.sample("pages")
 @in_both_uis
 def test_a_confidential_decline_code_is_for_merchants_and_staff_only(acme, reader):
     checkout, key = acme.checkout(), new_key()

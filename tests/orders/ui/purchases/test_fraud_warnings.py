@@ -19,6 +19,7 @@ def warn(shop, stripe, order_id, kind="review"):
 
 
 class TestAFraudWarning:
+    @pytest.mark.sample("review")
     @pytest.mark.parametrize("kind", ["review", "early_fraud_warning"])
     def test_replaces_the_advice_to_ship(self, acme, stripe, reader, kind):
         order_id = acme.bought()

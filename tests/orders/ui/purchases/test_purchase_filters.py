@@ -76,6 +76,7 @@ def test_filters_combine_and_the_export_has_the_same_purchases(
     assert len(csv_rows(viewer.client.get("/orders/export"))) == len(ORDERS.split())
 
 
+@pytest.mark.sample("0")
 @pytest.mark.parametrize("max_events", [0, 10])
 def test_the_refund_filter_uses_the_refund_date(
     stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch, max_events: int

@@ -130,6 +130,7 @@ class TestAWorkQueue:
 
 
 class TestTheList:
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("is_declined_first", [False, True])
     def test_includes_a_charge_recorded_only_at_the_provider(
         self, acme: Shop, stripe: SandboxControl, manager: SignedInUser, is_declined_first: bool
@@ -196,6 +197,7 @@ class TestTheList:
         assert len(names(first) + names(second)) == len(created)
         assert names(manager.see(f"/orders/?{back[1]}")) == names(first)
 
+    @pytest.mark.sample("3-more than 3")
     @pytest.mark.parametrize(("counted", "count"), [(3, "more than 3"), (12, "12")])
     def test_merges_orders_and_declines_by_time_and_counts_them_on_every_page(
         self, acme, manager, monkeypatch, counted, count

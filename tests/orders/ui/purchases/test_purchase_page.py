@@ -65,6 +65,7 @@ class TestAPurchase:
         assert f"<p>T{sentence[1:]}</p>" in page
         assert charge_verdict(page)[:2] == ("good", "No. No money was taken.")
 
+    @pytest.mark.sample("pages")
     @in_both_uis
     def test_is_found_by_the_order_id_of_a_declined_attempt(
         self, acme: Shop, reader: Reader

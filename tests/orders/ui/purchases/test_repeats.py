@@ -38,6 +38,7 @@ def dismiss_path(user: SignedInUser, *orders: Order) -> str:
 
 
 class TestALikelyDuplicate:
+    @pytest.mark.sample("manager")
     @pytest.mark.parametrize("role", ["manager", "finance"])
     def test_stays_dismissed(self, acme: Shop, role: str) -> None:
         first, second = buy(acme), buy(acme)

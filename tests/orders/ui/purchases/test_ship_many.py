@@ -233,6 +233,7 @@ class TestImport:
         assert "Skipped" not in manager.do(preview.url)
         assert acme.order(order_id)["shipping"] == {"carrier": "Correos", "tracking_number": NUMBER}
 
+    @pytest.mark.sample("/orders/ship")
     @pytest.mark.parametrize("path", ["/orders/ship", "/admin/purchases/ship/"])
     def test_names_damaged_rows_and_keeps_the_text(
         self, acme: Shop, manager: SignedInUser, path: str

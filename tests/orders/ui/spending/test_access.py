@@ -133,6 +133,7 @@ class TestStaff:
 
 
 class TestLists:
+    @pytest.mark.extended
     def test_cost_the_same_queries_with_more_rows(self, acme, manager):
         ids = populate(acme)
         pages = {name: url for name, url in urls(ids).items() if name not in ACTIONS}

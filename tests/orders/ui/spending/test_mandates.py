@@ -115,6 +115,7 @@ class TestPage:
 
 @pytest.mark.parametrize(("action", "status"), [("suspend", "suspended"), ("revoke", "revoked")])
 class TestStop:
+    @pytest.mark.sample("suspend-suspended")
     def test_reports_cancelled_submitted_and_spent_amounts(
         self, acme, stripe, manager, action, status
     ):

@@ -42,6 +42,7 @@ def error_of(result):
     return result.get("error", {}).get("code")
 
 
+@pytest.mark.sample("True")
 @pytest.mark.parametrize("livemode", [False, True, None])
 def test_the_page_the_advice_and_the_charge_agree_on_a_saved_methods_mode(assistant, livemode):
     Consent.objects.filter(id=assistant.grant().id).update(livemode=livemode)
