@@ -36,7 +36,7 @@ test-slow: ## Run the other tests that need only Python: further cases, races, c
 test-system: ## Run the tests that need other programs: browser, proxies, packaging, upgrades (ARGS, JOBS)
 	@$(MAKE) test-all TIERS=system
 
-test-extended: ## Run the cases that CI leaves out, because other tests reach their branches (ARGS, JOBS)
+test-extended: ## Run the further combinations and repeats that .ci/run leaves out (ARGS, JOBS)
 	@$(MAKE) test-all TIERS=extended
 
 test-all: system-packages $(SCRIPTS)/node_modules/.package-lock.json ## Run the fast, slow and system tests (ARGS, JOBS, TIERS="slow system")

@@ -47,7 +47,7 @@ def test_rejects_a_shard_that_does_not_exist(text):
         parse_shard(text)
 
 
-@pytest.mark.parametrize("command", [TARGETS[tier] for tier in TARGETS if tier != "extended"])
+@pytest.mark.parametrize("command", TARGETS.values())
 def test_the_workflow_runs_every_shard_of_the_tier(command):
     workflow = yaml.safe_load((CHECKOUT / ".github/workflows/ci.yml").read_text("utf-8"))
     jobs = workflow["jobs"]["check"]["strategy"]["matrix"]["include"]

@@ -37,6 +37,8 @@ jobs:
           - { target: test-system, shard: 1/3 }
           - { target: test-system, shard: 2/3 }
           - { target: test-system, shard: 3/3 }
+          - { target: test-extended, shard: 1/2 }
+          - { target: test-extended, shard: 2/2 }
     steps:
       - uses: actions/checkout@v5
         with:

@@ -21,7 +21,7 @@ TIERS = {
     "fast": "rules, the payment flow and one journey for each feature",
     "slow": "further cases, pages, races, crashes and restores",
     "system": "tests that need a browser, a proxy, git or other programs",
-    "extended": "cases whose branches other tests also reach",
+    "extended": "further combinations, and browser or process repeats of other tests",
 }
 TARGETS = {
     "fast": "make test",
