@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 import os
 import sys
+from contextlib import nullcontext
 from datetime import timedelta
 from io import StringIO
 from pathlib import Path
@@ -33,6 +34,7 @@ from sarvex.dev.demo import (
     WooDemo,
 )
 from sarvex.dev.errand_burst import SKUS
+from sarvex.dev.quick_migrations import quick_migrations
 from sarvex.dev.servers import default_home
 from sarvex.management.execute import execute
 
@@ -44,7 +46,9 @@ CONTACT_DETAILS = {
 
 def main() -> None:
     """Create the merchants and users. On an error, print one line and exit with status 1."""
-    execute(demo.MIGRATE)
+    earlier = demo.read(default_home())
+    with nullcontext() if earlier and earlier.complete else quick_migrations():
+        execute(demo.MIGRATE)
     # A full hash takes half a second for each user. These passwords are random, and Django
     # strengthens a hash at the first sign-in.
     PBKDF2PasswordHasher.iterations = 10_000

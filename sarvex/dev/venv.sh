@@ -17,10 +17,10 @@ is_installed() { [ -f "$1" ] && [ "$(expected_stamp)" = "$(cat "$1")" ]; }
 
 # Install only the pinned, hash-checked wheels, and build nothing from source. Compiling would take
 # longer than installing, and most modules are never imported.
+options="--disable-pip-version-check --no-input --require-hashes --no-deps --only-binary=:all: --no-compile"
 install_lock() {
     {
-        PYTHONUNBUFFERED=1 .venv/bin/python -m pip install --disable-pip-version-check --no-input \
-            --require-hashes --no-deps --only-binary=:all: --no-compile -r "$1" 2>&1 && echo succeeded
+        PYTHONUNBUFFERED=1 .venv/bin/python -m pip install $options -r "$1" 2>&1 && echo succeeded
     } | show_progress || fail "installing $1 failed: see pip's lines above; try again with the same command"
 }
 
@@ -75,7 +75,10 @@ if [ ! -f .venv/created ] || ! .venv/bin/python -c '' 2>/dev/null; then
         fail "$python has no venv module: install it (Debian, Ubuntu: apt install python3-venv)"
     say "creating .venv with Python $version"
     rm -rf .venv
-    "$python" -m venv .venv || fail "$python -m venv .venv failed"
+    "$python" -m venv --without-pip .venv || fail "$python -m venv .venv failed"
+    # A recent pip outside .venv installs the locked one much faster than ensurepip and an upgrade.
+    "$python" -m pip --python .venv/bin/python install $options --retries=0 -r requirements/pip.txt >/dev/null 2>&1 || :
+    [ -f .venv/bin/pip ] || .venv/bin/python -m ensurepip --default-pip >/dev/null || fail "installing pip failed"
     # The checkout is importable from every program of the environment.
     pwd >"$(.venv/bin/python -c 'import sysconfig; print(sysconfig.get_path("purelib"))')/sarvex-checkout.pth"
     : >.venv/created
@@ -86,7 +89,9 @@ rm -f .venv/installed-*
 rm .venv/created # an interrupted upgrade can leave no pip
 install_lock requirements/pip.txt
 : >.venv/created
+.venv/bin/python -m compileall -qq audit idempotency orders sarvex & # while pip uses one core
 install_lock "$lock"
+wait
 expected_stamp >"$stamp.draft"
 mv "$stamp.draft" "$stamp"
 # The test requirements include the runtime ones.
