@@ -132,6 +132,7 @@ class TestFiftyWaiters:
 
 @pytest.mark.parametrize("redis", ["redis://127.0.0.1:1/0", "hung"])
 class TestWithoutRedis:
+    @pytest.mark.sample("hung")
     def test_fifty_duplicates_still_make_one_charge(
         self,
         redis: str,

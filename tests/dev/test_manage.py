@@ -95,6 +95,7 @@ class TestManage:
         assert "Connection refused" in result.stderr
         assert "hidden" not in result.stderr
 
+    @pytest.mark.sample("SARVEX_STALE_AFTER-20", "DATABASE_URL-sqlite:///shop.db")
     @pytest.mark.parametrize(
         ("name", "value"),
         [

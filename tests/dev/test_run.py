@@ -94,6 +94,7 @@ class TestRun:
         assert (query(serving.home, "select 1"), ping(serving.home)) == (1, True)
         assert "sarvex: checking the settings" in set(stack.lines) - set(serving.lines)
 
+    @pytest.mark.extended
     def test_exits_with_0_on_ctrl_c_even_during_startup(self, start: Start) -> None:
         stack = start()
         stack.await_line("starting PostgreSQL")

@@ -159,6 +159,7 @@ class TestSupport:
 
 
 class TestAuditor:
+    @pytest.mark.extended
     def test_can_export_but_cannot_act(
         self, acme: Shop, order: SampleOrder, stripe: SandboxControl, visitor: Visitor
     ) -> None:

@@ -37,6 +37,7 @@ def test_the_buyer_cancels_the_payment_and_changes_card(buyer, handler):
     assert charges(shop) == [3000]
 
 
+@pytest.mark.extended
 def test_the_page_follows_a_failure_elsewhere_and_the_buyer_gives_up(buyer, stripe):
     shop, _ = back_from_the_bank(buyer, "stripe")
 

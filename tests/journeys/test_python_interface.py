@@ -47,6 +47,7 @@ def python(extensions, stripe, tmp_path):
     return run
 
 
+@pytest.mark.extended
 def test_the_script_charges_once_through_the_handler(python, acme, stripe):
     checkout = acme.checkout()
 

@@ -57,6 +57,7 @@ def walk_through(acme, stripe, web, database, tmp_path):
             os.killpg(shell.pid, signal.SIGKILL)  # the shell's own group, with its example store
 
 
+@pytest.mark.extended
 def test_the_example_store_receives_and_ships_an_order(walk_through, acme, stripe):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]

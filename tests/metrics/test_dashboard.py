@@ -114,6 +114,7 @@ class TestTheDashboard:
 
 
 class TestTheAlerts:
+    @pytest.mark.extended
     def test_evaluate_without_firing(self, prometheus: Prometheus) -> None:
         rules = requests.get(f"{prometheus.url}/api/v1/rules", timeout=TEST_TIMEOUT).json()
         alerts = [rule for group in rules["data"]["groups"] for rule in group["rules"]]

@@ -129,6 +129,7 @@ class TestATrace:
         assert span.parent_span_id.hex() == agent
         assert received.headers["traceparent"] == f"00-{trace_id}-{span.span_id.hex()}-01"
 
+    @pytest.mark.extended
     def test_starts_in_sarvex_without_a_traceparent(self, shop: Shop, collector: Collector) -> None:
         shop.complete(shop.checkout(), new_key(), headers={"Prefer": "respond-async"})
         (traceparent,) = {entry["traceparent"] for entry in shop.mutations(mutation_type="create")}

@@ -5,10 +5,10 @@ from django.core.management import call_command
 from django.db import connection
 
 from orders.models import TaxRate
+from sarvex.dev.quick_migrations import quick_migrations
 from tests.support.buyers.order_requests import ask_for_address, current, decide, requested
 from tests.support.shops.german_shop import buy, open_roastery
 from tests.support.shops.vat_shop import units
-from tests.upgrades.quick_migrations import quick_migrations
 
 
 @pytest.mark.extended

@@ -102,6 +102,7 @@ class TestReadiness:
             "checks": {"database": "ok", "redis": "ok", "keys": "ok"},
         }
 
+    @pytest.mark.extended
     def test_does_not_need_redis(
         self,
         database: str,

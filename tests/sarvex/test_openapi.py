@@ -245,7 +245,7 @@ def fuzz(operation: Any, shop: Shop, known: dict[str, str]) -> int:
     count = 0
 
     @fuzzing(
-        max_examples=proof.times(quick=8, full=40),
+        max_examples=proof.times(quick=4, full=40),
         deadline=None,
         database=None,
         derandomize=True,

@@ -125,6 +125,7 @@ def test_cache_and_broker_reject_an_untrusted_certificate(clients, url, reason):
             broker.ensure_connection(max_retries=0)
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("alone")
 @pytest.mark.parametrize("url", [UNIX, VERIFIED])
 def test_a_worker_runs_what_beat_schedules(redis_server, settings, tmp_path, url):

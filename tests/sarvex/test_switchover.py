@@ -153,6 +153,7 @@ class TestAReadOnlyDatabase:
         assert (response.status, response.replayed) == (200, False)
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.extended
     def test_readiness_and_metrics_report_the_outage(
         self, acme: Shop, database: str, monkeypatch: pytest.MonkeyPatch
     ) -> None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import gc
 import io
+import runpy
 import sys
 import time
 import traceback
@@ -14,6 +15,7 @@ from contextlib import ExitStack, nullcontext
 from functools import cache
 from importlib import import_module
 from multiprocessing.connection import Connection
+from pathlib import Path
 
 import django
 import interface
@@ -26,7 +28,10 @@ from django.core.management import CommandError, call_command
 from django.db import connection
 from django.db.models.signals import class_prepared
 from django.test import Client
-from quick_migrations import quick_migrations
+
+# By its path, because `sarvex` may be a release that lacks it.
+_QUICK_MIGRATIONS = Path(__file__).parents[2] / "sarvex/dev/quick_migrations.py"
+quick_migrations = runpy.run_path(str(_QUICK_MIGRATIONS))["quick_migrations"]
 
 _time_travel = ExitStack()
 

@@ -17,6 +17,7 @@ ORDERS = "SELECT order_id, amount_total FROM orders_order"
 ACTIVE_MANDATES = "SELECT id FROM orders_mandate WHERE status = 'active'"
 
 
+@pytest.mark.extended
 @only_releases(lambda release: release.is_live and release.has_buyer_features)
 def test_keeps_the_orders_and_suspends_the_mandates(
     release, installed, installation_of, stripe, stripe_url, tmp_path

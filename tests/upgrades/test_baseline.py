@@ -77,6 +77,14 @@ def test_both_routes_give_the_same_schema_functions_triggers_and_privileges(base
         assert any(line.startswith(statement) for line in schema)
 
 
+def test_a_new_demos_quick_migrations_give_the_same_database(baseline, current_version, grant):
+    with new_database() as database:
+        current_version.migrate(database, grant, quick=True)
+
+        assert_same(read_schema(baseline), read_schema(database))
+        assert initial_rows(baseline) == initial_rows(database)
+
+
 def test_both_routes_give_the_same_rows(baseline, stepwise):
     rows = initial_rows(baseline)
 

@@ -220,7 +220,7 @@ def proxy(request, server):
 
 @pytest.mark.usefixtures("proxy")
 class TestEachProxy:
-    @pytest.mark.sample("nginx")
+    @pytest.mark.extended
     def test_takes_the_largest_product_file(self, client, proxy):
         row = f"{proxy.name}-{{:04}},Mug,9.50,{'x' * (MAX_FILE_SIZE // 1000 - 30)}\n"
         content = "sku,name,price,remarks\n" + "".join(map(row.format, range(1000)))
@@ -313,6 +313,7 @@ def buyers(server, client, mails, stripe_url):
         yield buyers
 
 
+@pytest.mark.extended
 def test_a_restore_repeats_no_charge_and_keeps_revocations(
     server, client, buyers, mails, stripe_url
 ):

@@ -59,6 +59,7 @@ class TestWithoutExtras:
 
         assert 'install the "tracing" extra' in host.error_of("web")
 
+    @pytest.mark.extended
     def test_the_settings_of_compose_pass_the_deployment_checks(self, host):
         host.configure(**environment_of("web") | {"SARVEX_HOME": "home", "SARVEX_PROXIES": 1})
 

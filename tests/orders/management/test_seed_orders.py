@@ -89,6 +89,7 @@ class TestSeedOrders:
         age = timezone.now() - min(checkouts.values_list("created_at", flat=True))
         assert 9 <= age.days <= 10
 
+    @pytest.mark.extended
     def test_writes_the_same_rows_as_real_operations(self, acme: Shop) -> None:
         seed(acme, 600)
         orders = Order.objects.filter(merchant_id=acme.id)

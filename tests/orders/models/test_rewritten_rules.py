@@ -142,6 +142,7 @@ TRIGGER_CASES = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("rule", TRIGGER_CASES)
 def test_trigger_rejects_the_same_writes_with_the_same_errors(rule):
     factory, *cases = TRIGGER_CASES[rule]

@@ -7,12 +7,13 @@ from django.core.management import call_command
 from django.db import connection
 
 from orders.models import Operation, ProviderCredential
+from sarvex.dev.quick_migrations import quick_migrations
 from tests.support.shops.shop import new_key
-from tests.upgrades.quick_migrations import quick_migrations
 
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.extended
 @pytest.mark.timeout(300)
 @pytest.mark.usefixtures("alone")
 def test_open_operations_and_credentials_survive_migrating_back_and_forth(acme, stripe):

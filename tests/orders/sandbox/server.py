@@ -25,10 +25,17 @@ Params = Any  # tests also send parameters that the SDK's types forbid
 
 @contextmanager
 def running_sandbox(folder: Path, *options: str) -> Iterator[str]:
-    """Run `manage.py stripe_sandbox` on a free port and yield its URL."""
+    """Run `stripe_sandbox` as `make run` does, on a free port and yield its URL."""
     port = free_port()
     url = f"http://127.0.0.1:{port}"
-    command = [sys.executable, "manage.py", "stripe_sandbox", "--port", str(port), *options]
+    command = [
+        sys.executable,
+        "-m",
+        "orders.management.commands.stripe_sandbox",
+        "--port",
+        str(port),
+        *options,
+    ]
     with running(command, url=f"{url}/healthz", log=folder / "sandbox.log"):
         yield url
 

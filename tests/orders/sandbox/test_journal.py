@@ -36,6 +36,7 @@ def journal(folder: Path) -> Path:
 
 
 class TestRestart:
+    @pytest.mark.extended
     def test_preserves_objects_events_and_idempotency_keys(self, tmp_path: Path, key: str) -> None:
         with restarted(tmp_path, key) as (stripe_account, control):
             paid = stripe_account.pay(key="k", metadata={"sarvex_order": "o1"})
