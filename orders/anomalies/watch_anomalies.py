@@ -64,14 +64,15 @@ def _watch(kind: str) -> None:
         if not cursor.fetchone()[0]:
             return
     now = database_now()
-    for page in _pages(kind, now):
+    for page in filter(None, _pages(kind, now)):
         see({anomaly.id: _finding(anomaly) for anomaly in page}.values(), now=now)
     unseen = Finding.present().filter(kind=kind).exclude(last_seen_at=now)
     if kind in LAPSING:
         too_old = unseen.filter(occurred_at__lte=now - LOOKED_BACK)
         too_old.update(ended_at=now, ended_as=Finding.End.LAPSED)
     unseen.update(ended_at=now, ended_as=Finding.End.GONE)
-    AnomalyRun.objects.update_or_create(kind=kind, defaults={"began_at": now})
+    if not AnomalyRun.objects.filter(kind=kind).update(began_at=now):
+        AnomalyRun.objects.create(kind=kind, began_at=now)
 
 
 def _pages(kind: str, now: datetime) -> Iterator[list[Anomaly]]:
