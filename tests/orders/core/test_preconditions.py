@@ -6,7 +6,6 @@ import pytest
 from django.db import transaction
 from django.utils import timezone
 
-from idempotency.responses import Claim
 from orders.buyers.consents import VaultUnavailable, vault_of
 from orders.checkouts.quoter import MAX_QUOTES, CheckoutInProgress, Quoter
 from orders.errors import Invalid, NotFound
@@ -19,24 +18,20 @@ from orders.refunds.refund_from_store import _check_limit
 from orders.refunds.refuse_refund import refuse_refund
 from orders.refunds.set_refund_limit import set_refund_limit
 from orders.refunds.store_questions import AnswersNeeded, Question, require_answers
+from tests.idempotency.rows import a_claim
 from tests.orders.admin.conftest import refund_request_by
+from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.models.rows import a_merchant, an_operation, an_order
 from tests.orders.stores.test_sync import connect
 from tests.orders.stores.woocommerce.samples import cart
-from tests.support.shops.shop import new_key, open_shop
+from tests.support.shops.shop import open_shop
 from tests.support.shops.stores import stop_calling
 from tests.support.shops.users import staff_of
 
 
 def claim_of(merchant_id, subject=""):
-    return Claim(
-        merchant=merchant_id,
-        key=new_key(),
-        actor="staff:finance",
-        fingerprint="0" * 64,
-        route="refund_order",
-        subject=subject,
-        request_id="req_test",
+    return a_claim(
+        merchant=merchant_id, subject=subject, actor="staff:finance", route="refund_order"
     )
 
 
@@ -117,15 +112,8 @@ class TestAStoresRefund:
 
 class TestAReleasedCharge:
     @pytest.fixture
-    def orphan(self, acme):
-        orphan = OrphanCharge.objects.create(
-            merchant_id=acme.id,
-            handler="stripe",
-            reference=new_key(),
-            amount=100,
-            currency="usd",
-            made_at=timezone.now(),
-        )
+    def orphan(self):
+        orphan = an_orphan_charge()
         OrphanCharge.objects.filter(id=orphan.id).update(released_at=timezone.now())
         return orphan
 

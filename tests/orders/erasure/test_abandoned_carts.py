@@ -9,8 +9,9 @@ from django.db import IntegrityError, connection, transaction
 from django.utils import timezone
 
 from orders.core import locks
-from orders.models import CheckoutSession, Merchant, NameWord, Operation, OrphanCharge, UnreadPeriod
+from orders.models import CheckoutSession, Merchant, NameWord, Operation, UnreadPeriod
 from orders.search.index_orders import index_orders
+from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.platforms.commands import run
 from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.protocols.models import code_of
@@ -111,15 +112,7 @@ def test_keeps_a_cart_whose_payment_a_restore_may_have_lost(acme, guest):
     merchant.update(restored_since=timezone.now())
     run("prune")
     merchant.update(restored_since=None)
-    orphan = OrphanCharge.objects.create(
-        merchant_id=acme.id,
-        handler="stripe",
-        reference=new_key(),
-        amount=100,
-        currency="usd",
-        checkout_session_id=rows.get().id,
-        made_at=timezone.now(),
-    )
+    orphan = an_orphan_charge(merchant=merchant.get(), checkout_session_id=rows.get().id)
 
     run("prune")
 
