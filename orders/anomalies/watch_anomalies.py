@@ -71,6 +71,7 @@ def _watch(kind: str) -> None:
         too_old = unseen.filter(occurred_at__lte=now - LOOKED_BACK)
         too_old.update(ended_at=now, ended_as=Finding.End.LAPSED)
     unseen.update(ended_at=now, ended_as=Finding.End.GONE)
+    # Under the advisory lock, this needs one query where `update_or_create` runs four.
     if not AnomalyRun.objects.filter(kind=kind).update(began_at=now):
         AnomalyRun.objects.create(kind=kind, began_at=now)
 
