@@ -58,3 +58,8 @@ def spellings(address: str) -> list[str]:
     except ValidationError:
         return [address]
     return list(dict.fromkeys([parsed.ascii_email or address, parsed.normalized, address]))
+
+
+def is_same_email(email: object, other: str) -> bool:
+    """Whether two addresses differ only in case or in the encoding of their domain."""
+    return isinstance(email, str) and spellings(email)[0].lower() == spellings(other)[0].lower()

@@ -9,13 +9,13 @@ from datetime import datetime, timedelta
 from django.db.models import Q
 
 from orders.base.actor_names import connection_id_of
-from orders.base.emails import spellings
+from orders.base.emails import is_same_email, spellings
 from orders.buyers.connections import disconnect
 from orders.checkouts.create_checkout import MAX_LIFETIME
 from orders.core.access import orders_of_buyer
 from orders.core.wording import provider_name
 from orders.erasure.purchases import Purchases, locked, rewrite
-from orders.erasure.redaction import is_same_email, without_digits
+from orders.erasure.redaction import without_digits
 from orders.erasure.selection import Selection
 from orders.models import Buyer, CheckoutSession, Connection, Consent, Mandate, Order, SignInCode
 from orders.models.buyer_accounts import new_session_key

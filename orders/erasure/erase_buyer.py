@@ -12,6 +12,7 @@ from django.db import connection, transaction
 from audit.record import line_at_once, record
 from idempotency import replay_cache
 from idempotency.responses import Claim
+from orders.base.emails import is_same_email
 from orders.erasure import obstacles
 from orders.erasure.accounts import (
     Accounts,
@@ -28,7 +29,7 @@ from orders.erasure.notes import erase_mentions, erase_notes
 from orders.erasure.obstacles import Obstacle
 from orders.erasure.originals import documents_of, erase_originals
 from orders.erasure.purchases import Purchases, lock_purchases
-from orders.erasure.redaction import Redactor, identifying_values, is_same_email
+from orders.erasure.redaction import Redactor, identifying_values
 from orders.erasure.remains import remaining_mentions
 from orders.erasure.search_terms import delete_unused_names, rebuild_search_vectors
 from orders.erasure.selection import Selection, by_email, by_id

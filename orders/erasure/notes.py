@@ -10,9 +10,10 @@ from urllib.parse import parse_qsl
 from django.db.models import Model, Q, QuerySet
 
 from orders.base.actor_names import PEOPLE
+from orders.base.emails import is_same_email
 from orders.base.erased import ERASED
 from orders.erasure.purchases import Purchases, locked, rewrite
-from orders.erasure.redaction import Redactor, is_same_email
+from orders.erasure.redaction import Redactor
 from orders.models import (
     Comment,
     Finding,

@@ -7,8 +7,9 @@ from typing import Any
 
 from django.db.models import Q
 
+from orders.base.emails import is_same_email
 from orders.erasure.purchases import Purchases, locked, rewrite
-from orders.erasure.redaction import Redactor, is_same_email, without_digits
+from orders.erasure.redaction import Redactor, without_digits
 from orders.models import (
     CheckoutSession,
     Operation,

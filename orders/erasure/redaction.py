@@ -13,7 +13,7 @@ from urllib.parse import unquote_plus, urlsplit
 
 import orjson
 
-from orders.base.emails import spellings
+from orders.base.emails import is_same_email, spellings
 from orders.base.erased import ERASED
 
 # Field names are those of the native API, UCP and ACP.
@@ -28,11 +28,6 @@ REASON_CODES = ("duplicate", "fraudulent", "requested_by_customer")
 # Values that identify a person when they are quoted elsewhere; a city or a first name does not.
 IDENTIFYING = ("email", "name", "full_name", "phone", "phone_number", *STREETS)
 MIN_IDENTIFYING_LENGTH = 4
-
-
-def is_same_email(email: object, other: str) -> bool:
-    """Whether two addresses differ only in case or in the encoding of their domain."""
-    return isinstance(email, str) and spellings(email)[0].lower() == spellings(other)[0].lower()
 
 
 def identifying_values(document: Any, *, is_personal: bool = False) -> Iterator[str]:
