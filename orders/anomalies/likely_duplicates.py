@@ -1,8 +1,11 @@
-"""Orders that look like one purchase made twice: same buyer, goods and price within a day."""
+"""Apply the repeat rule to orders, for the shipping hold.
+
+Their buyer is only inferred from contact details, so the prices must be equal too.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from functools import cache
 
@@ -27,7 +30,9 @@ from orders.anomalies.matching_orders import (
 from orders.anomalies.same_buyer import same_buyer
 from orders.base.erased import is_known_address
 from orders.base.inline import Inline, sql_of
+from orders.core.compared_purchases import read_compared
 from orders.core.mode_filters import IS_COUNTED
+from orders.core.rules.repeat_rules import are_duplicates, why_intended
 from orders.models import (
     ExternalMovement,
     Finding,
@@ -92,7 +97,11 @@ def _matching_ids(order_ids: list[str], *, standing: bool) -> dict[str, set[str]
     if standing and len(order_ids) > 1:
         return matches_of(order_ids, limit=MAX_MATCHES)
     rows = fetch_all(_matching_statement(standing=standing), [order_ids])
-    return {order_id: set().union(*ids) for order_id, *ids in rows if any(ids)}
+    matches = {order_id: set().union(*ids) for order_id, *ids in rows if any(ids)}
+    crowded = [order_id for order_id, *ids in rows if MAX_MATCHES in map(len, ids)]
+    for order_id, ids in (matches_of(crowded, limit=MAX_MATCHES) if crowded else {}).items():
+        matches[order_id] |= ids  # it also looks past orders to other streets
+    return matches
 
 
 @cache
@@ -108,7 +117,7 @@ def _matching_statement(*, standing: bool) -> str:
 
 
 def unresolved_duplicates(orders: Iterable[Order]) -> dict[str, list[Order]]:
-    """Return each order's likely duplicates, oldest first, in at most three queries.
+    """Return each order's likely duplicates, oldest first, in a few queries.
 
     A pair is resolved when either order is voided, fully refunded (even if pending), or a user has
     marked it as not a duplicate. Orders without an unresolved pair are left out.
@@ -124,12 +133,13 @@ def unresolved_duplicates(orders: Iterable[Order]) -> dict[str, list[Order]]:
         is_among("first", checkouts) | is_among("second", checkouts)
     )
     intended = {frozenset(pair) for pair in repeats.values_list("first_id", "second_id")}
-    duplicates = {}
+    duplicates, purchases = {}, read_compared({*ids, *others})
     for order_id, other_ids in ids.items():
         matches = [
             others[other_id]
             for other_id in other_ids
             if {by_id[order_id].checkout_id, others[other_id].checkout_id} not in intended
+            and are_duplicates(purchases[order_id], purchases[other_id])
         ]
         if matches:
             duplicates[order_id] = sorted(matches, key=lambda match: (match.created_at, match.id))
@@ -203,6 +213,13 @@ def looking_like(order: Order) -> QuerySet[Order]:
     """Return the other orders that look like the same purchase, a day before or after it."""
     ids = _matching_ids([order.id], standing=False)
     return Order.objects.filter(id__in=ids.get(order.id, ())).order_by("created_at", "id")
+
+
+def separate_purchases(order: Order, ids: Sequence[str]) -> dict[str, str]:
+    """Return why some of these similar purchases are not the order's duplicates, by their ids."""
+    purchases = read_compared([order.id, *ids] if ids else [])
+    reasons = {key: why_intended(purchases[order.id], purchases[key]) for key in ids}
+    return {key: reason for key, reason in reasons.items() if reason}
 
 
 def refunded_for_same_order(order: Order) -> list[Order]:

@@ -2,14 +2,14 @@
 
 No index holds the cart. A look-up for each order would read its buyer's whole day each time, and a
 purchasing agent places tens of thousands of orders under one email. So PostgreSQL reads a buyer's
-orders once, and they are grouped here by cart, price and buyer.
+orders once, and they are grouped here by cart, price and buyer. The repeat rule decides each pair.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
 from datetime import datetime, timedelta
 from functools import cache
 from typing import Any, NamedTuple
@@ -20,11 +20,13 @@ from psycopg.types.json import Jsonb
 
 from orders.anomalies.same_buyer import INDEXED_KEYS, RULES, Identity, PaymentMethod
 from orders.base.inline import sql_of
+from orders.core.compared_purchases import read_compared
 from orders.core.mode_filters import IS_COUNTED
+from orders.core.rules.repeat_rules import WINDOW, are_duplicates
 from orders.models import Order
 from orders.models.compiled import fetch
 
-DAY = timedelta(days=1)
+DAY = WINDOW
 MONEY_IS_BACK = (Order.Status.CANCELLED, Order.Status.REFUNDED)
 # Orders whose money is, or may be, with the merchant, and is not being refunded in full.
 STANDING = (
@@ -32,7 +34,9 @@ STANDING = (
     .exclude(status__in=MONEY_IS_BACK)
     .exclude(
         amount_captured__gt=0,
-        amount_captured__lte=F("amount_refunded") + F("amount_refund_pending"),
+        amount_captured__lte=F("amount_refunded")
+        + F("amount_refund_pending")
+        + F("amount_refunded_offline"),
     )
     .exclude(amount_total=0)
 )
@@ -42,6 +46,8 @@ NUMBERED_BY_MERCHANT = Q(metadata__has_key="merchant_order_id") & ~Q(metadata__m
 # With this many candidates, most new orders have a match within the last few minutes.
 CROWD = 1_000
 MINUTES = timedelta(minutes=10)
+# How far back a group is searched. One gift can go to thousands of addresses.
+NEAREST = 10
 _DETAILS = tuple(dict.fromkeys(name for rule in RULES for name in rule.details))
 
 
@@ -115,22 +121,28 @@ class _Orders:
                 details = tuple(buyer[name] for name in rule.details)
                 if None in details:
                     continue
-                group = groups[goods, rule, details]
-                group.append(position)
-                if not rule.allows_other_email:
-                    without_email = groups[goods, rule, details, None]
-                    if buyer["email"] is None:
-                        without_email.append(position)
-                    else:  # the first rule finds those with the same email
-                        group = without_email
-                match_groups.append(group)
+                # The second group finds a repeat behind many orders to other streets.
+                for street in {None, buyer["street_beside_name"] or buyer["name"]}:
+                    group = groups[goods, rule, details, street]
+                    group.append(position)
+                    if not rule.allows_other_email:
+                        without_email = groups[goods, rule, details, street, None]
+                        if buyer["email"] is None:
+                            without_email.append(position)
+                        else:  # the first rule finds those with the same email
+                            group = without_email
+                    match_groups.append(group)
             self.rows.append(_Row(position, order_id, checkout_id, at, key, purchase, match_groups))
 
     def repeats(self, since: datetime, span: timedelta) -> dict[str, Earlier]:
-        repeats = {}
-        for row in self.rows:
-            if row.created_at > since and (earlier := self._latest_before(row, span)):
-                repeats[row.id] = Earlier(earlier.id, earlier.checkout_id)
+        candidates = [(row, self._before(row, span)) for row in self.rows if row.created_at > since]
+        ids = {each.id for row, others in candidates if others for each in (row, *others)}
+        purchases, repeats = read_compared(ids), {}
+        for row, others in candidates:
+            for other in others:
+                if are_duplicates(purchases[row.id], purchases[other.id]):
+                    repeats[row.id] = Earlier(other.id, other.checkout_id)
+                    break
         return repeats
 
     def around(self, row: _Row, limit: int) -> set[str]:
@@ -144,18 +156,19 @@ class _Orders:
             each.id for each in others if each.key != row.key and first < each.created_at < last
         }
 
-    def _latest_before(self, row: _Row, span: timedelta) -> _Row | None:
-        nearest = (next(self._before(row, group, span), None) for group in row.groups)
-        return max(filter(None, nearest), default=None, key=lambda other: other.position)
-
-    def _before(self, row: _Row, group: list[int], span: timedelta) -> Iterator[_Row]:
-        for index in reversed(range(bisect_left(group, row.position))):
-            other = self.rows[group[index]]
-            if other.created_at <= row.created_at - span:
-                return
-            # Two payments for one merchant order are an anomaly of their own.
-            if other.key != row.key and other.purchase != row.purchase:
-                yield other
+    def _before(self, row: _Row, span: timedelta) -> list[_Row]:
+        """Return the orders that the row may repeat, latest first."""
+        positions: set[int] = set()
+        for group in row.groups:
+            end = bisect_left(group, row.position)
+            positions.update(group[max(end - NEAREST, 0) : end])
+        first = row.created_at - span
+        # Two payments for one merchant order are an anomaly of their own.
+        return [
+            other
+            for other in (self.rows[position] for position in sorted(positions, reverse=True))
+            if other.created_at > first and other.key != row.key and other.purchase != row.purchase
+        ]
 
 
 class _Cart(Func):

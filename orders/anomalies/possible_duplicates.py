@@ -13,7 +13,7 @@ from django.db.models.lookups import Exact, IsNull
 
 from audit.models import MutationAttempt
 from orders.anomalies.double_charge_rules import STILL_COMPARED
-from orders.anomalies.likely_duplicates import buyer_name, can_be_compared
+from orders.anomalies.likely_duplicates import buyer_name, can_be_compared, separate_purchases
 from orders.anomalies.matching_orders import DAY
 from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
 from orders.base.erased import ERASED
@@ -61,8 +61,9 @@ def unsettled_like(order: Order) -> list[Operation]:
         id__in=by_id,
         checkout__line_items__contains=order.line_items,
         checkout__line_items__contained_by=order.line_items,
-    )
-    return list(similar.order_by("id"))
+    ).order_by("id")
+    separate = separate_purchases(order, [str(charge.checkout_id) for charge in similar])
+    return [charge for charge in similar if charge.checkout_id not in separate]
 
 
 def _has_buyer_of(order: Order, identity: Identity) -> Q:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from orders.base.addresses import place_of
 
@@ -13,23 +14,48 @@ COMMON_WORDS = re.compile(
     "street|road|ave(nue|nida)?|lane|drive|way|str(asse)?|rue|via|calle"
     "|apt|apartment|flat|suite|unit"
 )
+ABBREVIATIONS = {
+    "street": "st", "road": "rd", "avenue": "ave", "av": "ave", "lane": "ln", "drive": "dr",
+    "boulevard": "blvd", "bd": "blvd", "court": "ct", "place": "pl", "square": "sq",
+    "terrace": "ter", "circle": "cir", "highway": "hwy", "parkway": "pkwy", "avenida": "avda",
+    "north": "n", "south": "s", "east": "e", "west": "w", "apartment": "apt", "suite": "ste",
+}  # fmt: skip
 
 
-def may_be_same_place(first: Mapping[str, str] | None, second: Mapping[str, str] | None) -> bool:
-    """Whether two orders may share an address. It has false positives, so never approve with it.
+class Street(NamedTuple):
+    """An address, parsed once to be compared with many."""
 
-    An order without a street, such as a pickup or a download, matches any address.
-    """
-    left, right = place_of(first), place_of(second)
-    if not (left.get("line1") and right.get("line1")):
-        return True
-    is_same_town = any(left.get(name) == right.get(name) for name in ("postal_code", "city"))
-    if left.get("country") != right.get("country") or not is_same_town:
-        return False
-    streets = [" ".join([*parts["line1"], *parts.get("line2", ())]) for parts in (left, right)]
-    ours, theirs = (Counter(re.findall(r"\d+", street)) for street in streets)
-    names = [re.findall(r"[^\d ]+", street) for street in streets]
-    return (ours <= theirs or theirs <= ours) and _may_be_same_name(*names)
+    place: dict[str, list[str]]
+    numbers: Counter[str]
+    words: list[str]
+
+    @classmethod
+    def of(cls, address: Mapping[str, str] | None) -> Street:
+        place = place_of(address)
+        text = " ".join([*place.get("line1", ()), *place.get("line2", ())])
+        return cls(place, Counter(re.findall(r"\d+", text)), re.findall(r"[^\d ]+", text))
+
+    def may_be(self, other: Street) -> bool:
+        """Whether two orders may share an address. It has false positives: never approve with it.
+
+        An order without a street, such as a pickup or a download, matches any address.
+        """
+        left, right = self.place, other.place
+        if not (left.get("line1") and right.get("line1")):
+            return True
+        is_same_town = any(left.get(name) == right.get(name) for name in ("postal_code", "city"))
+        if left.get("country") != right.get("country") or not is_same_town:
+            return False
+        has_numbers = self.numbers <= other.numbers or other.numbers <= self.numbers
+        return has_numbers and _may_be_same_name(self.words, other.words)
+
+
+def abbreviated(address: Mapping[str, str]) -> dict[str, list[str]]:
+    """Return a value that is equal for addresses that differ only in standard abbreviations."""
+    place = place_of(address)
+    words = [*place.pop("line1", ()), *place.pop("line2", ())]
+    street = [ABBREVIATIONS.get(word) or re.sub("str(asse|aat)$", "str", word) for word in words]
+    return place | {"line1": street}
 
 
 def is_reformatted(address: Mapping[str, str], changes: Mapping[str, str]) -> bool:

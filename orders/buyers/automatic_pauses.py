@@ -29,7 +29,8 @@ MAX_DECLINES = 3
 @transaction.atomic(durable=True)
 def pause_after_decline(event: OutboxEvent) -> None:
     consent, owned = _lock(event)
-    if not consent.is_active:
+    raised = consent.connection.consents.filter(saved_by=consent.saved_by or consent.id)
+    if not (consent.is_active or raised.filter(ended_at=None).exists()):
         return
     budget = next(budget for budget in owned if budget.id == consent.mandate_id)
     pause = FINAL_DECLINE if event.payload["is_final"] else DECLINES

@@ -47,7 +47,7 @@ def lock_owned(buyer: Buyer) -> list[Mandate]:
 @transaction.atomic
 def lower_budget(connection_id: str, mandate_id: str, *, limit: int, now: datetime) -> None:
     """Raises `NotFound`, and `Invalid` for a higher limit, which needs a new consent."""
-    mandate, claim = _lock_budget(connection_id, mandate_id, now=now)
+    mandate, claim = lock_own_budget(connection_id, mandate_id, now=now)
     if limit < 1 or is_wider(limit, than=mandate.max_per_month):
         raise Invalid(_("Enter an amount above zero and below the current limit."))
     if limit != mandate.max_per_month:
@@ -57,14 +57,14 @@ def lower_budget(connection_id: str, mandate_id: str, *, limit: int, now: dateti
 @transaction.atomic
 def pause_budget(connection_id: str, mandate_id: str, *, now: datetime) -> None:
     """Raises `NotFound`."""
-    mandate, claim = _lock_budget(connection_id, mandate_id, now=now)
+    mandate, claim = lock_own_budget(connection_id, mandate_id, now=now)
     apply_change(mandate, SUSPEND, claim, now=now)
 
 
 @transaction.atomic
 def resume_budget(connection_id: str, mandate_id: str, *, now: datetime) -> None:
     """Lift the buyer's pauses. Raises `NotFound`, and `Invalid` if it has only other ones."""
-    mandate, claim = _lock_budget(connection_id, mandate_id, now=now)
+    mandate, claim = lock_own_budget(connection_id, mandate_id, now=now)
     if pauses_of(mandate) and not can_lift(mandate, LIFTED_BY_BUYER):
         raise Invalid(explain_pauses(mandate))
     apply_change(mandate, RESUME, claim, pauses=LIFTED_BY_BUYER, now=now)
@@ -73,7 +73,7 @@ def resume_budget(connection_id: str, mandate_id: str, *, now: datetime) -> None
 @transaction.atomic
 def remove_saved_method(connection_id: str, mandate_id: str, *, now: datetime) -> None:
     """Revoke the budget now, and remove its method at the provider later. Raises `NotFound`."""
-    mandate, claim = _lock_budget(connection_id, mandate_id, now=now)
+    mandate, claim = lock_own_budget(connection_id, mandate_id, now=now)
     apply_change(mandate, REVOKE, claim, now=now)
 
 
@@ -108,7 +108,7 @@ def claim_of(merchant_id: str, actor: str) -> Claim:
     )
 
 
-def _lock_budget(connection_id: str, mandate_id: str, *, now: datetime) -> tuple[Mandate, Claim]:
+def lock_own_budget(connection_id: str, mandate_id: str, *, now: datetime) -> tuple[Mandate, Claim]:
     """Also end the pending consents: one that became active later would undo this change."""
     connection = lock_connection(connection_id)
     buyer = connection.buyer

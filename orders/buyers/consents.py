@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 from hashlib import sha256
+from secrets import token_hex
 from typing import Any
 
 from django.db import connection as database
@@ -11,11 +12,12 @@ from django.db import transaction
 from django.utils.translation import gettext, gettext_noop
 
 from audit.record import record
+from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.base.actor_names import connection_id_of
 from orders.base.mandate_terms import Terms
 from orders.buyers.automatic_pauses import ACTOR
-from orders.buyers.budgets import MONTHLY, claim_of, lock_connection, lock_owned
+from orders.buyers.budgets import MONTHLY, claim_of, lock_connection, lock_own_budget, lock_owned
 from orders.buyers.inherited_limits import inherited_limits, used_up_limits
 from orders.buyers.succession import KEEP_OTHERS, Succession
 from orders.core import mail_events
@@ -31,12 +33,13 @@ from orders.core.budget_pauses import (
 from orders.core.mandate_usage import read_usage
 from orders.core.revocation_log import Kind, log_revocation, muted
 from orders.currencies import format_amount
+from orders.errors import Invalid
 from orders.handlers.modes import livemode_of
 from orders.handlers.payment_forms import Browser
 from orders.handlers.registry import handler_for
 from orders.handlers.vaults import SavedMethod, Vault, VaultUnavailable
 from orders.mails import pause_notices
-from orders.mandates.change_limits import apply_limits
+from orders.mandates.change_limits import apply_limits, is_wider
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, apply_change
 from orders.mandates.create_mandate import write_mandate
 from orders.models import CheckoutSession, Connection, Consent, Mandate, Merchant
@@ -47,10 +50,21 @@ WORDING = gettext_noop(
     " asking me, up to {limit} each calendar month. I can lower, pause or cancel this at any time"
     " on my account page."
 )
+RAISE_WORDING = gettext_noop(
+    "Let {assistant} charge my saved payment method for orders from {merchant} without asking me,"
+    " up to {limit} each calendar month. I can lower, pause or cancel this at any time on my"
+    " account page."
+)
+REPEAT_WORDING = gettext_noop("The assistant may repeat an undelivered item only once a day.")
+KEPT_BY_RAISE = (
+    *("connection_id", "checkout_id", "mandate_id", "currency"),
+    *("handler", "livemode", "customer", "token", "reported", "payment_method"),
+)
 
 
-def wording_of(connection: Connection, merchant: Merchant, limit: str) -> str:
-    return gettext(WORDING).format(assistant=connection.label, merchant=merchant.name, limit=limit)
+def wording_of(connection: Connection, merchant: Merchant, limit: str, text: str = WORDING) -> str:
+    terms = gettext(text).format(assistant=connection.label, merchant=merchant.name, limit=limit)
+    return f"{terms} {gettext(REPEAT_WORDING)}"
 
 
 def vault_of(handler: str, merchant: Merchant) -> Vault:
@@ -134,7 +148,8 @@ def activate(consent: Consent, method: SavedMethod, *, now: datetime) -> None:
         consent.save()
         return
     active = others.filter(mandate__isnull=False, ended_at=None)
-    for old in active:
+    # A restore can also bring back the consent that a raise replaced.
+    for old in others.filter(mandate__isnull=False, token__in=active.values("token")):
         merchant_id = connection.buyer.merchant_id
         log_revocation(Kind.END_CONSENT, merchant_id, consent=old.id, mandate=old.mandate_id)
     active.update(ended_at=now, next_sync_at=now)
@@ -196,9 +211,54 @@ def _grant(
         with muted():  # it belongs to this restore only
             apply_change(mandate, SUSPEND, system, pauses={UNCOUNTED}, now=now)
     _inherit_pauses(consent, mandate, paused, now=now)
-    facts = {"mandate_id": mandate.id, "consent_id": consent.id, MONTHLY: limit}
+    _announce(consent, claim, now=now)
+
+
+@transaction.atomic
+def raise_budget(
+    connection_id: str,
+    mandate_id: str,
+    *,
+    limit: int,
+    wording: str,
+    browser: Browser,
+    now: datetime,
+) -> None:
+    """Replace a budget's consent with one for a higher limit. Its method and its pauses stay.
+
+    Raises:
+        NotFound, Invalid
+    """
+    mandate, claim = lock_own_budget(connection_id, mandate_id, now=now)
+    if limit == mandate.max_per_month:  # the form was sent twice
+        return
+    if not is_wider(limit, than=mandate.max_per_month):
+        raise Invalid(gettext("Enter an amount above the current limit."))
+    active = mandate.consents.filter(ended_at=None)
+    old = active.get()
+    active.update(ended_at=now, removed_at=now)  # the new consent removes the method when it ends
+    consent = Consent.objects.create(
+        id=f"cns_{token_hex(16)}",
+        saved_by=old.saved_by or old.id,
+        max_per_month=limit,
+        wording=wording,
+        ip_address=browser.ip_address,
+        user_agent=browser.user_agent,
+        given_at=now,
+        **{name: getattr(old, name) for name in KEPT_BY_RAISE},
+    )
+    apply_limits(mandate, {MONTHLY: limit}, read_usage(mandate.id, now=now), claim, now=now)
+    _announce(consent, claim, now=now)
+
+
+def _announce(consent: Consent, claim: Claim, *, now: datetime) -> None:
+    facts = {
+        "mandate_id": consent.mandate_id,
+        "consent_id": consent.id,
+        MONTHLY: consent.max_per_month,
+    }
     entry = noted(
-        "grant_budget", actor=buyer.actor, now=now, facts=facts, merchant_id=claim.merchant
+        "grant_budget", actor=claim.actor, now=now, facts=facts, merchant_id=claim.merchant
     )
     record([entry])
     write(mail_events.budget_granted(consent))

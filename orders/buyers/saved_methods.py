@@ -109,7 +109,8 @@ def _remove(consent: Consent) -> None:
 
 
 def _unfinished_charges(consent: Consent) -> QuerySet[Operation]:
-    charges = Operation.objects.filter(handler_request__consent=consent.id)
+    same_method = Consent.objects.filter(mandate=consent.mandate_id, token=consent.token)
+    charges = Operation.objects.filter(handler_request__consent__in=[row.id for row in same_method])
     unfinished = charges.exclude(status__in=Operation.FINAL)
     by_buyer = Exact(PayingAccount("handler_request"), consent.connection.buyer_id)
     return unfinished.filter(reservation__mandate=consent.mandate_id).union(

@@ -16,7 +16,7 @@ from orders.checkouts.completions import Completion
 from orders.checkouts.guest_holds import with_guest_limit
 from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter
-from orders.checkouts.repeats import RepeatedPurchase, keep_email, refuse_repeat
+from orders.checkouts.repeats import RepeatedPurchase, check_repeat, keep_email
 from orders.checkouts.saved_payment import BuyerRequired, why_unapproved
 from orders.checkouts.seen_totals import Seen, mark_seen
 from orders.checkouts.terms import refuse_other_total
@@ -224,7 +224,7 @@ class Charge(Completion):
             # The buyer is locked after the stock, but this error wins: the earlier purchase may be
             # what took the last unit. A late charge has moved its money already.
             if not (seen.earlier and seen.earlier.contradicted_by):
-                refuse_repeat(
+                checkout.repeat_of = check_repeat(
                     checkout, self.purchaser, actor=seen.actor, buyer=self.buyer, now=self.now
                 )
         if not self.payment.browser:  # the agent has not seen the buyer's page

@@ -11,7 +11,7 @@ from idempotency.rows import write
 from orders.base.constraints import violated_rule
 from orders.checkouts.completions import Completion
 from orders.checkouts.offers import new_quoter, read_offer, take_offer, withdraw_quote
-from orders.checkouts.repeats import refuse_repeat
+from orders.checkouts.repeats import check_repeat
 from orders.checkouts.terms import refuse_other_total
 from orders.core import access, audit_lines, locks
 from orders.core.api_objects.order_documents import order_document
@@ -77,7 +77,9 @@ def place_free_order(request: Completion, claim: Claim) -> Answer:
             refuse_out_of_scope(mandate, spend, currency=checkout.currency, handler="")
         refuse_after_restore(checkout.merchant)
         offer = read_offer(checkout, quoter, buyer=buyer, now=now)
-        refuse_repeat(checkout, request.purchaser, actor=claim.actor, buyer=buyer, now=now)
+        checkout.repeat_of = check_repeat(
+            checkout, request.purchaser, actor=claim.actor, buyer=buyer, now=now
+        )
         holds = take_offer(checkout, offer) if offer else []
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id

@@ -14,6 +14,7 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import later, run_write
 from idempotency.statements import fetch_row
 from orders.base.locales import supported_locale
+from orders.checkouts.repeats import with_repeat_warning
 from orders.core import audit_lines
 from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import with_buyer_url
@@ -145,6 +146,7 @@ def open_checkout(
         response = respond(checkout)
     else:
         document = checkout_document(checkout, now=now, for_merchant=True)
+        document = with_repeat_warning(document, checkout, actor=claim.actor, now=now)
         document = with_buyer_url(document, actor=claim.actor, base_url=base_url)
         response = created(document, location=f"/checkout/{checkout.id}")
     return Change(rows=[checkout, entry], answer=response, result_id=checkout.id)

@@ -72,6 +72,15 @@ def delivery_method(quote: Quote) -> str:
     return "pickup" if quote.is_pickup else "shipping"
 
 
+def cheaper_delivery(cart: Cart, quote: Quote) -> str:
+    """Return the cheapest delivery's id if nobody chose one and the store's choice costs more."""
+    amounts = {rate.id: rate.amount for rate in quote.shipping_options if not rate.is_pickup}
+    if cart.shipping_option or quote.shipping_option not in amounts:
+        return ""
+    cheapest = min(amounts, key=amounts.__getitem__)
+    return cheapest if amounts[cheapest] < amounts[quote.shipping_option] else ""
+
+
 def named_field(text: str) -> str:
     """Return the first address field that a message names; empty if it names none."""
     match = _NAMED_FIELD.search(text)

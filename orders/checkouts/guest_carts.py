@@ -9,7 +9,7 @@ from django.db import transaction
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.base.actor_names import is_guest
-from orders.base.emails import spellings
+from orders.base.emails import is_same_email
 from orders.checkouts.seen_totals import mark_seen, seen_by
 from orders.core import audit_lines, locks
 from orders.core.buyer_links import BuyerLink
@@ -17,17 +17,17 @@ from orders.models import CheckoutSession
 
 
 @transaction.atomic(durable=True)
-def join_account(claim: Claim, *, only_for: str = "", now: datetime) -> None:
+def join_account(claim: Claim, *, only_for: str, now: datetime) -> None:
     """Make the claim's actor the cart's owner, if it is still a guest's and unpaid.
 
-    With `only_for`, a cart that has another email stays as it is: its link may have been shared.
+    A cart with another email than `only_for` stays as it is: its link may have been shared.
     """
     checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
     if not (checkout and checkout.pricing and is_guest(guest := checkout.pricing["agent"])):
         return
     if checkout.status_at(now) != CheckoutSession.Status.OPEN or checkout.orders.exists():
         return
-    if only_for and checkout.buyer.get("email", only_for).lower() not in spellings(only_for):
+    if not is_same_email(checkout.buyer.get("email", only_for), only_for):
         return
     checkout.pricing = checkout.pricing | {"agent": claim.actor, "guest": guest}
     mark_seen(checkout, actor=claim.actor, seen=seen_by(checkout, guest))

@@ -1,33 +1,45 @@
-"""Prevent accidental repeats: buying the same items within a day must name the earlier purchase.
+"""Apply the repeat rule to a cart: warn about a repeat, and refuse one that is not confirmed.
 
-A buyer is an account, proved by a connected assistant or a session. If the merchant refuses
-repeats, a buyer is also an email that one API client gives. A typed email proves nothing.
+A buyer is an account, proved by a connected assistant or a session; a browser on the payment page;
+or an email that one API client gives. A typed email proves nothing.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from datetime import datetime, timedelta
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass, replace
+from datetime import UTC, datetime, timedelta
 from hashlib import sha256
 from typing import Any, NamedTuple
 
 from django.db import transaction
-from django.db.models import Q, QuerySet
 
 from idempotency.responses import Claim
 from idempotency.rows import write
-from orders.base.actor_names import CONNECTIONS, GUESTS, PEOPLE
-from orders.base.places import may_be_same_place
-from orders.checkouts.equal_charges import EqualCharge, EqualCharges
+from orders.base.actor_names import CONNECTIONS, GUESTS, PEOPLE, connection_id_of
+from orders.base.places import Street
+from orders.checkouts.repeat_search import Candidate, Search
+from orders.checkouts.saved_payment import REPEAT_LIMIT, BuyerRequired
 from orders.core import access
+from orders.core.compared_purchases import read_compared
 from orders.core.connection_buyers import buyer_id_of
+from orders.core.line_items import line_name
+from orders.core.rules.repeat_rules import (
+    WINDOW,
+    ComparedPurchase,
+    item_id,
+    items_of,
+    repeated_items,
+)
 from orders.errors import Refusal
-from orders.models import CheckoutSession, Operation
+from orders.models import CheckoutSession, Consent
+from orders.stores.quotes import Message
 
-Status = Operation.Status
-
-WINDOW = timedelta(hours=24)
-RECENT = timedelta(minutes=15)  # for API keys that only get a warning
+RECENT = timedelta(minutes=15)  # for a cart without an email, which may be any buyer's
+ORDERED = "These items were already ordered on {time}: {names}."
+PENDING = "A payment for these items began on {time}, and may succeed: {names}."
+ANY_BUYER = "That may have been for another buyer, because this checkout has no email."
+OTHER_ITEMS = "Unless the buyer wants those again, remove them and buy only the other items."
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,29 +48,57 @@ class Purchaser:
 
     repeat_of: str = ""
     is_on_page: bool = False
-    account_id: str = ""  # of the buyer who is signed in on that page
+    account_id: str = ""  # of the signed-in buyer, if the order will be theirs
+    signed_in_id: str = ""  # the same, whoever the order is for
+    checkout_ids: Sequence[str] = ()  # the page's browser has opened these, or its buyer can
+    has_budget: bool = False  # any shared item is then a repeat
+    limits_repeats: bool = False
+
+    def with_budget(self, consent: Consent) -> Purchaser:
+        return replace(self, has_budget=True, limits_repeats=consent.limits_repeats)
 
 
 AGENT = Purchaser()
 
 
 class Repeat(NamedTuple):
-    """The buyer's latest matching purchase. `is_own` means that the caller may know its ids."""
+    """The names of a cart's repeated items, by the last purchase of each. The latest is first."""
 
-    charge: EqualCharge
-    is_own: bool
+    names: dict[Candidate, list[str]]
+    note: str
+    is_own: bool  # the caller may know the latest purchase's ids
+    is_over_limit: bool  # a budget has repeated one of the items already
+
+    @property
+    def earlier(self) -> Candidate:
+        return next(iter(self.names))
 
     @property
     def reference(self) -> str:
         """The value for `repeat_of`."""
-        return self.charge.checkout_id if self.is_own else self._alias
+        return self.earlier.checkout_id if self.is_own else self._alias
 
     @property
     def _alias(self) -> str:
-        return f"rep_{sha256(self.charge.checkout_id.encode()).hexdigest()[:24]}"
+        return f"rep_{sha256(self.earlier.checkout_id.encode()).hexdigest()[:24]}"
+
+    @property
+    def description(self) -> str:
+        sentences = [
+            (ORDERED if earlier.order_id else PENDING).format(
+                time=f"{earlier.placed_at.astimezone(UTC):%Y-%m-%d at %H:%M} UTC",
+                names=", ".join(names),
+            )
+            for earlier, names in self.names.items()
+        ]
+        return " ".join([*sentences, self.note]).rstrip()
+
+    def warning(self, advice: str) -> Message:
+        text = f"{self.description} {advice.format(repeat_of=self.reference)}"
+        return Message(type="warning", code=RepeatedPurchase.code, field="line_items", message=text)
 
     def is_named_by(self, repeat_of: str) -> bool:
-        names = self._alias, self.charge.checkout_id, self.charge.order_id
+        names = self._alias, self.earlier.checkout_id, self.earlier.order_id
         return bool(repeat_of) and repeat_of in names
 
 
@@ -69,8 +109,7 @@ class RepeatedPurchase(Refusal):
 
     def __init__(self, repeat: Repeat) -> None:
         super().__init__(
-            "The buyer has ordered the same items in the last 24 hours, or a payment for them is in"
-            " progress. This request charged nothing.",
+            f"{repeat.description} This request charged nothing.",
             repeat_of=repeat.reference,
             earlier_checkout_id=repeat.reference,  # released clients send this as `repeat_of`
         )
@@ -79,29 +118,53 @@ class RepeatedPurchase(Refusal):
 def find_repeat(
     checkout: CheckoutSession, purchaser: Purchaser, *, actor: str, now: datetime
 ) -> Repeat | None:
-    """Predict `refuse_repeat`, without its lock."""
+    """Return what an open cart would repeat, without a lock."""
     search = _search(checkout, purchaser, actor=actor, buyer=None, now=now)
-    return _latest(search, purchaser, lock=False) if search else None
+    return _repeat(search, purchaser, lock=False) if search else None
 
 
-def refuse_repeat(
+def with_repeat_warning(
+    document: dict[str, Any], checkout: CheckoutSession, *, actor: str, now: datetime
+) -> dict[str, Any]:
+    """Add `repeat_of` and a message to the API object of an open checkout that is a repeat."""
+    is_open = document["status"] == CheckoutSession.Status.OPEN
+    if not (repeat := is_open and find_repeat(checkout, AGENT, actor=actor, now=now)):
+        return document
+    warning = repeat.warning("Only if the buyer wants them again, complete with `repeat_of`.")
+    messages = [*document.get("messages", ()), asdict(warning)]
+    return document | {"repeat_of": repeat.reference, "messages": messages}
+
+
+def check_repeat(
     checkout: CheckoutSession,
     purchaser: Purchaser,
     *,
     actor: str,
     buyer: dict[str, Any] | None,
     now: datetime,
-) -> None:
-    """Lock the buyer, and raise `RepeatedPurchase` unless any matching purchase is named.
+) -> str:
+    """Lock the buyer, and return the id of the checkout that this payment repeats on purpose.
 
-    Only the latest one counts as named, so a reorder that is replayed in a new cart pays once.
+    Only the latest match can be named, so a reorder that is replayed in a new cart pays once.
+
+    Raises:
+        RepeatedPurchase, BuyerRequired
     """
-    search = _search(checkout, purchaser, actor=actor, buyer=buyer, now=now)
-    if search is None or search.require_none():
-        return
-    repeat = _latest(search, purchaser, lock=True)
-    if repeat and not repeat.is_named_by(purchaser.repeat_of):
+    search = _search(checkout, purchaser, actor=actor, buyer=buyer or {}, now=now)
+    if search is None:
+        return ""
+    must_confirm = search.is_refused or search.account_id or purchaser.is_on_page
+    if not (must_confirm or purchaser.repeat_of) or search.require_none():
+        return ""
+    repeat = _repeat(search, purchaser, lock=True)
+    if repeat and repeat.is_named_by(purchaser.repeat_of):
+        if repeat.is_over_limit and purchaser.limits_repeats:
+            raise BuyerRequired(REPEAT_LIMIT)
+        # An older budget's terms allow a further repeat, but its parcel is held.
+        return "" if repeat.is_over_limit else repeat.earlier.checkout_id
+    if repeat and must_confirm:
         raise RepeatedPurchase(repeat)
+    return ""
 
 
 @transaction.atomic(durable=True)
@@ -114,12 +177,22 @@ def keep_email(claim: Claim, email: str) -> None:
         write([checkout])
 
 
-def note_email_source(checkout: CheckoutSession, *, previous: str, is_typed: bool) -> None:
-    """Mark a cart whose email was last changed on the buyer's page."""
-    assert checkout.pricing is not None
-    if checkout.buyer.get("email", "").lower() != previous.lower():
-        checkout.pricing.pop("typed_email", None)
-        checkout.pricing |= {"typed_email": True} if is_typed else {}
+def note_page_changes(
+    checkout: CheckoutSession, *, email: str, address: dict[str, str] | None, is_typed: bool
+) -> None:
+    """Compare a changed cart with its previous email and address.
+
+    Mark an email from the page, and keep the agent's address, which a repeated call sends again.
+    """
+    pricing = checkout.pricing
+    assert pricing is not None
+    if is_new_email := checkout.buyer.get("email", "").lower() != email.lower():
+        pricing.pop("typed_email", None)
+        pricing |= {"typed_email": True} if is_typed else {}
+    if is_typed and checkout.shipping_address != address:
+        pricing.setdefault("before_page", {"shipping_address": address})
+    if email and is_new_email and not connection_id_of(pricing["agent"]):
+        pricing.pop("before_page", None)  # an erasure for the old email no longer finds this cart
 
 
 def _search(
@@ -129,38 +202,65 @@ def _search(
     actor: str,
     buyer: dict[str, Any] | None,
     now: datetime,
-) -> EqualCharges | None:
-    account_id, email = buyer_id_of(actor) or purchaser.account_id, ""
-    if _counts_by_email(checkout, actor):
-        if not purchaser.is_on_page:
-            email = (checkout.buyer | (buyer or {})).get("email", "")
-        elif "typed_email" not in (checkout.pricing or {}):
-            email = checkout.buyer.get("email", "")
-    if not (account_id or email):
-        return None
-    return EqualCharges(checkout, account_id, actor, email, since=now - WINDOW)
-
-
-def _counts_by_email(checkout: CheckoutSession, actor: str) -> bool:
-    if actor.endswith((CONNECTIONS, GUESTS, PEOPLE)) or not checkout.merchant.refuses_repeats:
-        return False
+) -> Search | None:
+    """Identify the buyer. `buyer` has a completion's details, and is None for a warning."""
+    account_id = buyer_id_of(actor) or purchaser.account_id or purchaser.signed_in_id
+    is_typed, is_api = "typed_email" in (checkout.pricing or {}), not purchaser.is_on_page
     # A merchant's server tells its own orders apart by their numbers.
-    return actor.startswith("agent:") or not checkout.merchant_order_id
-
-
-def _latest(search: EqualCharges, purchaser: Purchaser, *, lock: bool) -> Repeat | None:
-    for charge in search.read(lock=lock):
-        addresses = charge.address, charge.address_at_checkout
-        if any(may_be_same_place(search.checkout.shipping_address, other) for other in addresses):
-            return Repeat(charge, is_own=charge.actor == search.agent and not purchaser.is_on_page)
-    return None
-
-
-def unfinished_charges(merchant_id: str, actor: str) -> QuerySet[Operation]:
-    """Return the caller's charges that have no outcome yet. Each condition has a partial index."""
-    return Operation.objects.filter(
-        Q(status=Status.INDETERMINATE) | Q(status__in=[Status.ACCEPTED, Status.SUBMITTING]),
-        merchant_id=merchant_id,
+    is_numbered = not actor.startswith("agent:") and checkout.merchant_order_id
+    is_named = is_api and bool(purchaser.repeat_of)
+    email, is_anonymous, is_refused = "", False, False
+    if not actor.endswith((CONNECTIONS, GUESTS, PEOPLE)) and (is_named or not is_numbered):
+        email = "" if is_typed else checkout.buyer.get("email", "")
+        if is_api:
+            email = (buyer or {}).get("email", email)
+            is_anonymous = not (email or is_typed) and (checkout.pricing is not None or is_named)
+        if email and not is_numbered and (buyer is not None or purchaser.is_on_page):
+            is_refused = checkout.merchant.refuses_repeats
+    if not (account_id or email or is_anonymous or purchaser.checkout_ids):
+        return None
+    return Search(
+        checkout=checkout,
         actor=actor,
-        type=Operation.Type.CHARGE,
+        since=now - (RECENT if is_anonymous and not is_named else WINDOW),
+        account_id=account_id,
+        checkout_ids=purchaser.checkout_ids,
+        email=email,
+        is_anonymous=is_anonymous,
+        any_item=purchaser.has_budget,
+        is_refused=is_refused,
+    )
+
+
+def _repeat(search: Search, purchaser: Purchaser, *, lock: bool) -> Repeat | None:
+    checkout, found = search.checkout, search.read(lock=lock)
+    if not found:
+        return None
+    cart = ComparedPurchase(
+        checkout_id=checkout.id,
+        items=items_of(checkout.line_items),
+        streets=[Street.of(checkout.shipping_address)],
+        opened_at=checkout.created_at,
+    )
+    candidates = {each.order_id or each.checkout_id: each for each in reversed(found)}
+    purchases, is_over_limit = read_compared(candidates), False
+    last: dict[str, Candidate] = {}  # by item
+    for key, candidate in candidates.items():
+        items = repeated_items(cart, purchases[key], any_item=search.any_item)
+        if candidate.is_from_budget and purchases[key].repeat_of and items & last.keys():
+            is_over_limit = purchaser.has_budget and not purchaser.is_on_page
+        last |= dict.fromkeys(items, candidate)
+    labels = {item_id(line): line_name(line) for line in checkout.line_items}
+    names = {
+        candidate: [label for item, label in labels.items() if last.get(item) == candidate]
+        for candidate in found
+        if candidate in last.values()
+    }
+    if not names:
+        return None
+    return Repeat(
+        names,
+        note=ANY_BUYER if search.is_anonymous else OTHER_ITEMS if len(last) < len(labels) else "",
+        is_own=next(iter(names)).actor == search.actor and not purchaser.is_on_page,
+        is_over_limit=is_over_limit,
     )

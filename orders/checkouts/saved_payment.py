@@ -27,6 +27,7 @@ CHANGED = "The buyer's saved payment method has changed or is no longer availabl
 NEW_ADDRESS = "The buyer has not approved this delivery address."
 NO_ADDRESS = "This order is shipped, and has no delivery address."
 NO_RECIPIENT = "The delivery address needs the recipient's name and street."
+REPEAT_LIMIT = "The budget allows one repeat of an item a day, and that has been used."
 OTHER_EMAIL = "The saved method pays only for the buyer's own email. Leave out `buyer.email`."
 
 

@@ -10,6 +10,7 @@ from django.db import transaction
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import write
+from orders.checkouts.repeats import with_repeat_warning
 from orders.core import access, locks
 from orders.core.access import Principal
 from orders.core.checkouts import checkout_for_reader, read_checkout
@@ -86,7 +87,7 @@ def show_checkout(principal: Principal, checkout_id: str, *, now: datetime) -> d
     checkout = access.checkout(principal, checkout_id)
     document = checkout_for_reader(principal, checkout, now=now)
     record_seen(checkout, principal, now=now)
-    return document
+    return with_repeat_warning(document, checkout, actor=principal.actor, now=now)
 
 
 def show_new_total(*, claim: Claim, respond: CheckoutResponder, now: datetime) -> Answer:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -14,7 +14,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from idempotency.statements import fetch_row
-from orders.base.actor_names import is_guest
+from orders.base.actor_names import CONNECTIONS, GUESTS, is_guest
 from orders.base.locales import supported_locale
 from orders.checkouts import pricing
 from orders.checkouts.chargeable_totals import total_message
@@ -26,10 +26,10 @@ from orders.checkouts.create_checkout import (
     open_checkout,
     refuse_unchargeable,
 )
-from orders.checkouts.delivery import store_cart
+from orders.checkouts.delivery import cheaper_delivery, store_cart
 from orders.checkouts.limited_codes import quote_cart
 from orders.checkouts.quoter import Quoter
-from orders.checkouts.repeats import note_email_source
+from orders.checkouts.repeats import note_page_changes, with_repeat_warning
 from orders.checkouts.seen_totals import mark_seen, seen_totals
 from orders.core import access, audit_lines
 from orders.core.checkouts import checkout_as_it_stands, read_checkout, with_buyer_url
@@ -154,14 +154,16 @@ def update_checkout(
         changes = with_full_skus(
             claim.merchant, requested(checkout) if callable(requested) else requested
         )
-        before, email = _terms(checkout), checkout.buyer.get("email", "")
-        cart = pricing.changed_cart(pricing.cart_of(checkout), changes)
+        before, previous = _terms(checkout), pricing.cart_of(checkout)
+        cart = pricing.changed_cart(previous, changes)
         _price(checkout, cart, changes, actor=claim.actor, quoter=quoter)
         assert checkout.pricing is not None
         checkout.pricing["updated_by"] = "" if by_buyer else claim.actor  # read by 0.3.0
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
             checkout.pricing["is_shared"] = True
-        note_email_source(checkout, previous=email, is_typed=by_buyer)
+        note_page_changes(
+            checkout, email=previous.email, address=previous.address, is_typed=by_buyer
+        )
         checkout.locale = supported_locale(changes.get("locale", checkout.locale) or "")
         if by_buyer:
             _forget_replaced_contacts(checkout, changes)
@@ -189,6 +191,7 @@ def update_checkout(
             response = respond(checkout)
         else:
             document = checkout_as_it_stands(checkout, actor=claim.actor, now=now)
+            document = with_repeat_warning(document, checkout, actor=claim.actor, now=now)
             response = done(with_buyer_url(document, actor=claim.actor, base_url=base_url))
         return Change(rows=rows, answer=response, result_id=checkout.id)
 
@@ -249,9 +252,17 @@ def _price(
     checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, actor: str, quoter: Quoter
 ) -> None:
     """Set the checkout's cart and amounts from the store's quote for the changed `cart`."""
-    merchant = checkout.merchant
+    merchant, previous = checkout.merchant, dict(checkout.pricing or {})
+    if previous.pop("is_cheapest_option", False) and "shipping_option" not in changes:
+        cart = replace(cart, shipping_option="")
     try:
         dated = quote_cart(quoter, merchant, cart, lock=False)
+        # A store's default can be any option, and a budget may pay for these carts unseen.
+        if actor.endswith((CONNECTIONS, GUESTS)) and (
+            option := cheaper_delivery(cart, dated.quote)
+        ):
+            cart, previous["is_cheapest_option"] = replace(cart, shipping_option=option), True
+            dated = quote_cart(quoter, merchant, cart, lock=False)
     except UnknownProducts as error:
         raise _unknown_products(error, changes.get("line_items") or checkout.line_items) from error
     quote = dated.quote
@@ -265,7 +276,6 @@ def _price(
         setattr(checkout, name, value)
     checkout.currency, checkout.shipping_address = quote.currency, cart.address
     checkout.buyer = changes.get("buyer", checkout.buyer)
-    previous = checkout.pricing or {}
     agent = previous.get("agent", "")
     dated = check_contact(dated, checkout, buyer=checkout.buyer, agent=agent or actor)
     current = pricing.pricing_of(

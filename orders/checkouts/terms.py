@@ -76,6 +76,8 @@ def _with_saved_method(request: Completion, checkout: CheckoutSession, *, actor:
     buyer = request.buyer or checkout.buyer
     if saved.email and not buyer.get("email"):
         request = replace(request, buyer=buyer | {"email": saved.email})
+    if saved.approval:
+        request = replace(request, purchaser=request.purchaser.with_budget(saved.approval.consent))
     return replace(request, payment=saved.payment, mandate_id=saved.mandate_id)
 
 

@@ -102,7 +102,6 @@ def _add_charge(book: AddressBook, charge: Operation) -> None:
         is_gift = name and fold(name) not in fold(address.get("name") or name)
         book.approve(
             ({"name": name} if name else {}) | address,
-            (checkout.pricing or {}).get("shipping_option", ""),
             is_default=request.get("default_address", False if is_gift else None),
             at=charge.created_at,
         )

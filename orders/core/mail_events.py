@@ -49,6 +49,9 @@ def order_placed(order: Order, charge: Operation | None, *, traceparent: str) ->
         rows = payment_captured(order, traceparent=traceparent)
     elif merchant.sends_receipts:
         rows = _update(Mail.Kind.ORDER_PLACED, order, {}, traceparent=traceparent)
+    if charge and charge.uses_saved_method and not charge.is_budget_purchase:
+        tap = {"consent_id": charge.handler_request["consent"], "tap_has_receipt": bool(rows)}
+        rows += _due(Mail.Kind.BUDGET_PURCHASE, order, tap, traceparent=traceparent)
     if merchant.notifies_new_orders:
         rows += _due(Mail.Kind.NEW_ORDER, order, {}, traceparent=traceparent)
     return rows

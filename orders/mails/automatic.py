@@ -12,13 +12,14 @@ from django.db import transaction
 
 from idempotency.models import URGENT, OutboxEvent
 from idempotency.rows import Rows, write
+from orders.base.emails import is_same_email
 from orders.base.locales import use_locale
 from orders.core import locks, mail_events
 from orders.core.address_confirmations import confirmation_email
 from orders.mails import budget_notices, card_notices, order_notices, payment_notices
 from orders.mails.approval_notices import approval_requested
 from orders.mails.batches import can_lead_batch, write_batch
-from orders.mails.buyer_mails import awaits_store, buyer_mail
+from orders.mails.buyer_mails import awaits_store, buyer_mail, store_emails_buyer
 from orders.mails.credential_notices import credentials_failed
 from orders.mails.held_payments import held_payment
 from orders.mails.notices import manager_emails
@@ -104,8 +105,14 @@ def _write_budget_notice(event: OutboxEvent) -> None:
     consent = Consent.objects.get(id=consent_id)
     if event.payload["kind"] == Mail.Kind.BUDGET_PURCHASE:
         order = locks.order(event.payload["order_id"])
+        has_receipt = event.payload.get("tap_has_receipt") and not store_emails_buyer(order)
+        if has_receipt and is_same_email(order.buyer.get("email"), buyer.email):
+            return
+        is_tap = "tap_has_receipt" in event.payload
         with buyer_language(order):
-            content = with_order_links(budget_notices.purchase(order, consent), order)
+            content = with_order_links(
+                budget_notices.purchase(order, consent, is_tap=is_tap), order
+            )
         checkout_id, cause = order.checkout_id, order.id
     else:
         with use_locale(consent.checkout.locale, buyer.locale, buyer.merchant.locale):

@@ -36,6 +36,7 @@ def granted(consent: Consent) -> Letter:
             "given_at": local_time(given_at),
             "method": saved_method_name(consent.payment_method),
             "is_replacement": earlier.exists() or bool(consent.mandate.predecessors),
+            "is_raise": bool(consent.saved_by),
             "replaced_assistant": replaced and replaced.connection.label,
             "budget": _budget_state(consent.mandate),
             "has_ended": consent.ended_at is not None,
@@ -44,18 +45,21 @@ def granted(consent: Consent) -> Letter:
     )
 
 
-def purchase(order: Order, consent: Consent) -> Letter:
+def purchase(order: Order, consent: Consent, *, is_tap: bool = False) -> Letter:
     """Return the order's receipt with the assistant and the state of the budget."""
     assert consent.mandate is not None, "only a consent with a budget can pay"
     content, merchant = receipt(order), order.merchant
+    subject = _("Your assistant placed an order of %(total)s at %(shop)s")
+    if is_tap:
+        subject = _("Your saved payment method was used for %(total)s at %(shop)s")
     return replace(
         content,
         kind=Mail.Kind.BUDGET_PURCHASE,
-        subject=_("Your assistant placed an order of %(total)s at %(shop)s")
-        % {"total": content.context["total"], "shop": merchant.name},
+        subject=subject % {"total": content.context["total"], "shop": merchant.name},
         template="budget_purchase",
         context={
             **content.context,
+            "is_tap": is_tap,
             "assistant": consent.connection.label,
             "is_only_authorised": order.payment_status == Order.Payment.AUTHORIZED,
             "method": saved_method_name(consent.payment_method),

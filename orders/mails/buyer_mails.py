@@ -76,7 +76,7 @@ def _due(payload: dict[str, Any], order: Order) -> Due | None:
         return _shipment(order, payload["parcel_id"])
     if payload.get("is_reversed"):
         return _reversal(payload, order)
-    if _store_emails_buyer(order):
+    if store_emails_buyer(order):
         return _withdrawal_link(order) if kind == Kind.RECEIPT else None
     if kind == Kind.RECEIPT:
         return receipt(order), f"receipt:{order.id}"
@@ -102,7 +102,7 @@ def _request(order: Order, payload: dict[str, Any]) -> Due | None:
     return request_updates.decided(request), f"{stage}:{request.id}"
 
 
-def _store_emails_buyer(order: Order) -> bool:
+def store_emails_buyer(order: Order) -> bool:
     """Whether the order's store sends its own emails about payments, refunds and its shipments."""
     return _connector_flag(order, "emails_buyers")
 
@@ -117,7 +117,7 @@ def _shipment(order: Order, parcel_id: str) -> Due | None:
     parcel = next((parcel for parcel in parcels if parcel["id"] == parcel_id), None)
     if parcel is None:
         return None
-    if _store_emails_buyer(order) and _is_announced(order, parcel):
+    if store_emails_buyer(order) and _is_announced(order, parcel):
         return None
     return order_updates.shipped(order, parcel), f"parcel:{parcel_id}"
 
@@ -172,7 +172,7 @@ def _reversal(payload: dict[str, Any], order: Order) -> Due | None:
     else:
         refund = order.external_movements.get(id=payload["movement_id"])
         cause = _refund_cause(order, refund.reference)
-    if not (was_written(cause, order.buyer["email"]) or _store_emails_buyer(order)):
+    if not (was_written(cause, order.buyer["email"]) or store_emails_buyer(order)):
         return None
     return order_updates.refund_reversed(order, refund.amount, refund.currency), f"reversed:{cause}"
 

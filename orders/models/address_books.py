@@ -41,7 +41,7 @@ class AddressBook(models.Model):
     buyer = models.OneToOneField(
         Buyer, on_delete=models.PROTECT, primary_key=True, related_name="address_book"
     )
-    # Each `address` with its `shipping_option`, by `address_id_of`.
+    # Each `address` by `address_id_of`. Only 0.5.0 reads `shipping_option`, and needs the key.
     entries = models.JSONField(default=dict)
     default_id = models.CharField(max_length=32, blank=True, default="")
     # Null until the buyer chooses a default.
@@ -57,9 +57,7 @@ class AddressBook(models.Model):
     def id_of(self, address: Mapping[str, str] | None) -> str:
         return entry_id(self.entries, address)
 
-    def approve(
-        self, address: dict[str, str], option: str, *, is_default: bool | None, at: datetime
-    ) -> None:
+    def approve(self, address: dict[str, str], *, is_default: bool | None, at: datetime) -> None:
         """Add the address of a payment that began `at`.
 
         `is_default` is None if the page did not ask, as in 0.4.0. The address then serves as the
@@ -76,7 +74,7 @@ class AddressBook(models.Model):
         elif self.chosen_at is None:
             is_only = is_default is None and not (self.entries or self.removed)
             self.default_id = address_id if is_only else ""
-        self.entries[address_id] = {"address": address, "shipping_option": option}
+        self.entries[address_id] = {"address": address, "shipping_option": ""}
 
     def choose(self, address_id: str, *, at: datetime) -> None:
         self.default_id, self.chosen_at = address_id, at

@@ -141,6 +141,10 @@ class Consent(models.Model):
     max_per_month = models.BigIntegerField()
     # Another assistant's budget that ends with this grant: its id, `none`, or empty by default.
     replaces = models.CharField(max_length=40, blank=True, default="", db_default="")
+    # False if an earlier release recorded it, whose wording allowed any number of repeats.
+    limits_repeats = models.BooleanField(default=True, db_default=False)
+    # If it only raised the limit: the id of the consent whose payment saved the method.
+    saved_by = models.CharField(max_length=40, blank=True, default="", db_default="")
     # The fraud disputes of its charges that have paused the buyer's budgets.
     disputes = models.JSONField(default=list, db_default=[])
     # The consent text and its origin. An erasure empties the IP address and the user agent.
@@ -158,7 +162,7 @@ class Consent(models.Model):
     payment_method = models.JSONField(default=dict)
     given_at = models.DateTimeField()
     ended_at = models.DateTimeField(null=True)
-    # When the provider confirmed that it no longer has the method.
+    # When the provider confirmed that it no longer has the method, or another consent kept it.
     removed_at = models.DateTimeField(null=True)
     # When to look for the saved method or to remove it. Null if there is nothing to do.
     next_sync_at = models.DateTimeField(null=True)
@@ -186,7 +190,7 @@ class Consent(models.Model):
     def charges(self) -> QuerySet[Operation]:
         """Return the attempts to pay that were to save the method, except those without effect."""
         charges = Operation.objects.filter(
-            checkout=self.checkout_id, handler_request__consent=self.id
+            checkout=self.checkout_id, handler_request__consent=self.saved_by or self.id
         )
         return charges.exclude(status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED])
 

@@ -96,6 +96,8 @@ class CheckoutSession(QuickTransitions, QuickInit):
     declined_at = models.DateTimeField(null=True)
     # The mandate of each actor's last attempt to pay, or "" if unclear (`orders.checkouts.terms`).
     last_mandates = models.JSONField(null=True)
+    # The checkout that its last payment was confirmed to repeat (`orders.checkouts.repeats`).
+    repeat_of = models.CharField(max_length=40, blank=True, default="", db_default="")
     # The search vector (`orders.search.searchable_fields`), kept until there is an order.
     # It is empty while the checkout awaits indexing.
     search = SearchVectorField(null=True)

@@ -34,6 +34,6 @@ def first_payment(consent: Consent) -> Operation | None:
 def notices_of(charge: Operation, consent: Consent) -> list[Mail]:
     """Return the buyer's emails about the budget and this charge, oldest first."""
     mails = Mail.objects.filter(checkout=consent.checkout_id, kind=Mail.Kind.BUDGET_GRANTED)
-    if charge.is_budget_purchase:
+    if charge.uses_saved_method:
         mails |= Mail.objects.filter(checkout=charge.checkout_id, kind=Mail.Kind.BUDGET_PURCHASE)
     return list(mails.order_by("created_at", "id"))

@@ -28,6 +28,7 @@ from orders.anomalies.likely_duplicates import (
     looking_like,
     paying_for,
     refunded_for_same_order,
+    separate_purchases,
 )
 from orders.anomalies.possible_duplicates import doubt_about, erased_like, unsettled_like
 from orders.anomalies.spending_verdicts import spending_verdict
@@ -208,7 +209,9 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
         )
     # An earlier order of the same checkout was released before it could be paid again.
     matches = looking_like(order).exclude(checkout=order.checkout_id)
-    similar = list(matches.select_related("checkout")[:MOST])
+    alike = list(matches.select_related("checkout"))
+    separate = separate_purchases(order, [other.id for other in alike])
+    similar = [other for other in alike if other.id not in separate][:MOST]
     similar += [other for other in same_number if other not in similar]
     intended = intended_repeats_of(order.checkout_id) if similar else {}
     duplicates = [other for other in similar if other.checkout_id not in intended]
@@ -230,6 +233,9 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
             f" same items for {money} within 24 hours, but its customer details were erased."
         )
         return BuyerVerdict(verdict=CANNOT_TELL, sentence=sentence)
+    if not similar and alike:
+        sentence = f"The matching {order_names(alike[:1])} counts as a separate purchase."
+        return BuyerVerdict(verdict=ALONE, sentence=f"{sentence} {separate[alike[0].id]}")
     if not similar:
         sentence = f"No other order by {buyer} has the same items for {money} within 24 hours."
         return BuyerVerdict(verdict=ALONE, sentence=sentence)

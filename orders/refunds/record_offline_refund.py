@@ -23,6 +23,7 @@ from orders.errors import Invalid, Refusal
 from orders.models import OfflineRefund, Order, RefundRequest
 from orders.payments.effects import balance, refunded_items
 from orders.payments.effects.code_uses import return_code_uses
+from orders.payments.effects.reservations import follow_order
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
@@ -111,6 +112,8 @@ def _record(
             claim, "offline_refund", order=order, facts=facts, reason=note, now=now
         )
         shipping_rows = balance.complete_shipping(order, origin=keys.origin(claim, key, now=now))
+        if order.mandate_id:
+            follow_order(order)
         event = events.update_event(order, traceparent=claim.traceparent)
         rows += [refund, order, entry, *shipping_rows, event]
         return Change(rows=rows, answer=done(facts), result_id=order.id)

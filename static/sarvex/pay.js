@@ -111,7 +111,7 @@ async function pay(form, fields, billing) {
     byId("submit-payment").hidden = isStuck;
     return !isStuck;
   }
-  const repeat_of = input("repeat-of")?.value;
+  const repeat_of = new FormData(form).get("repeat_of") ?? undefined;
   const card_offer = input("card-offer")?.value || undefined;
   const saved = { consent: input("consent")?.value, approve_address: input("approve-address")?.checked };
   const next = await post(form, { ...token, ...saved, card_offer, repeat_of, email, budget, default_address, replaces, form_token: input("form-token")?.value });

@@ -1,9 +1,13 @@
 import pytest
 
-from orders.base.places import is_reformatted, may_be_same_place
+from orders.base.places import Street, abbreviated, is_reformatted
 from tests.support.buyers.buyer import ADDRESS
 
 HOME = ADDRESS | {"line2": "Apartment 2"}
+
+
+def may_be_same_place(first, second):
+    return Street.of(first).may_be(Street.of(second))
 
 
 @pytest.mark.parametrize(
@@ -48,3 +52,18 @@ def test_recognises_a_street_without_a_common_word(streets):
 )
 def test_a_reformatted_address_is_not_a_corrected_one(change, expected):
     assert is_reformatted(HOME, change) is expected
+
+
+@pytest.mark.parametrize(
+    ("stored", "sent", "is_same"),
+    [
+        ({"line1": "1 North Main Street"}, {"line1": "1 N. Main St"}, True),
+        ({"line1": "1 Elm Rd", "line2": "Apt 4"}, {"line1": "1 Elm Road, Apartment 4"}, True),
+        ({"line1": "Hauptstraße 5"}, {"line1": "Hauptstr. 5"}, True),
+        ({"line1": "1 Main Street"}, {"line1": "1 Main Ave"}, False),
+        ({"line1": "1 Main Street", "line2": "Apt 4"}, {"line1": "1 Main St"}, False),
+        ({"line1": "1 Main Street"}, {"line1": "1 Main St", "postal_code": "02139"}, False),
+    ],
+)
+def test_only_standard_abbreviations_spell_an_approved_address(stored, sent, is_same):
+    assert (abbreviated(ADDRESS | stored) == abbreviated(ADDRESS | sent)) == is_same

@@ -177,7 +177,7 @@ def test_a_provider_gets_the_code_for_an_abbreviation():
 def test_an_approval_and_its_removal_cover_both_spellings():
     book, now = AddressBook(), timezone.now()
     as_state, as_country = address("US|PR|00901"), address("PR||00901")
-    book.approve(as_state, "", is_default=True, at=now)
+    book.approve(as_state, is_default=True, at=now)
 
     assert book.id_of(as_country) == book.default_id == address_id_of(as_state)
     assert book.id_of(as_country | {"line1": "2 Calle Luna"}) not in book.entries

@@ -67,7 +67,7 @@ def render_messages(
         path = f"$.discounts.codes[{index}]"
         messages.append(_message("warning", code["message"], code=code["reason"], param=path))
     for message in session.messages:
-        if message.code == "item_backordered":
+        if message.code in ("item_backordered", "repeated_purchase"):
             messages.append(_message("info", message.message, param="$.line_items"))
         elif (message.type, message.code) == ("warning", NOT_CHARGEABLE):
             messages.append(_message("info", message.message, param="$.totals"))

@@ -16,8 +16,9 @@ from rest_framework import serializers
 
 from idempotency.claims import read_key
 from idempotency.responses import Answer, Claim
+from orders.api.buyer.account.browsers import browser_of
 from orders.api.buyer.budget_box import SIGN_IN_AGAIN, BudgetInvalid, is_signed_in, read_consent
-from orders.api.buyer.buy_again import confirm_repeat
+from orders.api.buyer.buy_again import confirm_repeat, purchaser_of
 from orders.api.buyer.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.page_locale import keep_locale
@@ -30,7 +31,6 @@ from orders.api.validation.card_data import has_card_data
 from orders.api.validation.checkout_inputs import CompleteInput
 from orders.api.validation.inputs import Amount, Email, Integer, Members, Text, Truth, validated
 from orders.base.client_address import client_address
-from orders.base.text import single_line
 from orders.buyers.consents import record_consent
 from orders.checkouts.saved_payment import BuyerRequired
 from orders.checkouts.seen_totals import Seen
@@ -47,7 +47,6 @@ from orders.models import Consent
 from orders.payments.retries import keys
 
 MAX_RISK_BYTES = 32 * 1024
-MAX_USER_AGENT_LENGTH = 500
 # Not a field of `AttemptInput`, so a browser cannot send it.
 APPROVAL = "approval"
 
@@ -63,7 +62,7 @@ class AttemptInput(Members):
     token = Text(required=False, max_length=8192)
     card_offer = Text(required=False, max_length=64)  # from the page that showed the fields
     risk = serializers.DictField(required=False)
-    repeat_of = Text(required=False, max_length=100)  # from a page whose button said "Buy again"
+    repeat_of = Text(required=False, max_length=100)  # if the buyer ticked the box to buy again
     form_token = Text(required=False, max_length=8192)
     default_address = Truth(required=False)
     budget = Text(required=False, max_length=30, allow_blank=True)  # a monthly limit, as typed
@@ -88,12 +87,16 @@ def complete_attempt(
     """
     checkout, handler, token = purchase.checkout, attempt.get("handler", ""), attempt.get("token")
     key = sha256(orjson.dumps([attempt["key"], handler, token])).hexdigest()[:32]
-    page = FromPage(seen=_confirm_total(purchase, attempt), browser=_browser(request, purchase))
+    seen, stored = _confirm_total(purchase, attempt), attempt.get(APPROVAL) or {}
+    purchaser = purchaser_of(purchase, attempt.get("repeat_of", ""))
+    purchaser = replace(
+        purchaser,
+        account_id=stored.get("account") or purchase.account_id,
+        checkout_ids=[*purchaser.checkout_ids, *stored.get("carts", ())],
+    )
+    confirm_repeat(purchase, purchaser)
+    page = FromPage(seen=seen, browser=_browser(request, purchase), purchaser=purchaser)
     fields: dict[str, Any] = {"buyer": {"email": purchase.fixed_email or attempt["email"]}}
-    confirm_repeat(purchase, attempt)
-    fields["repeat_of"] = attempt.get("repeat_of", "")
-    account_id = (attempt.get(APPROVAL) or {}).get("account") or purchase.account_id
-    page = replace(page, account_id=account_id)
     if handler == SAVED:
         fields["payment"], page = _saved_payment(purchase, attempt, page)
     elif checkout.amount_total:
@@ -151,13 +154,14 @@ def start_redirect(
 ) -> str:
     """Create a payment for the buyer to approve, store its token, and return the provider's URL."""
     _confirm_total(purchase, attempt)
-    confirm_repeat(purchase, attempt)
+    purchaser = purchaser_of(purchase, attempt.get("repeat_of", ""))
+    confirm_repeat(purchase, purchaser)
     refuse_declined_address(purchase.checkout.merchant_id, client_address(request) or "")
     ticket = new_ticket(ticket.link, now=timezone.now())
     url, email = public_url(request) + ticket.path, attempt["email"]
     # Decided now, because the provider's app can send the buyer back in another browser.
     approval = _approval(request, purchase, attempt, key=ticket.id)
-    approval["account"] = purchase.account_id
+    approval |= {"account": purchase.account_id, "carts": purchaser.checkout_ids}
     visit = purchase.visit(ticket, email=email, saves_method=bool(approval["consent"]))
     if visit.saves_method:
         visit = replace(visit, customer=Consent.objects.get(id=approval["consent"]).customer)
@@ -268,9 +272,4 @@ def _confirm_total(purchase: OpenPurchase, attempt: dict[str, Any]) -> Seen:
 
 
 def _browser(request: HttpRequest, purchase: OpenPurchase) -> Browser:
-    return Browser(
-        origin=public_url(request),
-        ip_address=client_address(request) or "",
-        user_agent=single_line(request.headers.get("User-Agent"))[:MAX_USER_AGENT_LENGTH],
-        wants_challenge=purchase.principal.requires_mandate,
-    )
+    return replace(browser_of(request), wants_challenge=purchase.principal.requires_mandate)

@@ -13,13 +13,17 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from orders.api.buyer.account import sessions
-from orders.api.buyer.budget_limits import agreed_limit, limit_text, read_monthly_limit
+from orders.api.buyer.budget_limits import (
+    limit_text,
+    read_terms,
+    shown_terms,
+    sign_terms,
+)
 from orders.api.buyer.budget_summaries import summaries_of
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.tickets import Ticket
-from orders.base.locales import active_locale, use_locale
 from orders.buyers.budgets import owned_by
-from orders.buyers.consents import wording_of
+from orders.buyers.consents import WORDING
 from orders.buyers.inherited_limits import inherited_limits, used_up_limits
 from orders.buyers.succession import KEEP_OTHERS, Succession
 from orders.clock import database_now
@@ -28,7 +32,6 @@ from orders.currencies import AmountUnreadable, local_amount
 from orders.handlers.registry import handler_for, label_of
 from orders.models import CheckoutSession, Connection, Consent, Operation
 
-MAX_LIMIT = 10**12
 SIGN_IN_AGAIN = gettext_noop(
     "You are no longer signed in. Reload the page. Your payment was not sent."
 )
@@ -40,7 +43,7 @@ class BudgetInvalid(Exception):
 
 def budget_context(purchase: OpenPurchase, ticket: Ticket, handler: str) -> dict[str, Any]:
     connection, checkout = purchase.connection, purchase.checkout
-    if connection is None:
+    if connection is None or purchase.other_account:
         return {}
     context = {"assistant": connection.label, "can_save": _can_save(purchase, handler)}
     if connection.buyer != purchase.buyer:
@@ -48,13 +51,11 @@ def budget_context(purchase: OpenPurchase, ticket: Ticket, handler: str) -> dict
         return context | {"sign_in_url": url}
     # On a guest's link, the token also names the assistant: the buyer may connect another.
     token_suffix = connection.id if purchase.offered else ""
-    # NUL marks the position of the limit's field, because no name can contain it.
-    wording = wording_of(connection, checkout.merchant, "\0")
-    shown = _signer(connection).sign_object([active_locale(), wording], compress=True)
+    wording, shown = shown_terms(connection, checkout.merchant, WORDING)
     return context | {
         "account_email": connection.buyer.email,
         "form_token": f"{sessions.form_token(connection.buyer)}{token_suffix}:{shown}",
-        "wording": wording.split("\0"),
+        "wording": wording,
         **_choices(connection, checkout),
     }
 
@@ -66,7 +67,7 @@ def is_signed_in(purchase: OpenPurchase, attempt: dict[str, Any]) -> bool:
         BudgetInvalid: the attempt needs a session that it does not have.
     """
     connection, token = purchase.connection, attempt.get("form_token", "").partition(":")[0]
-    if not (token or "budget" in attempt):
+    if "budget" not in attempt and (purchase.other_account or not token):
         return False
     if not (
         connection
@@ -77,47 +78,24 @@ def is_signed_in(purchase: OpenPurchase, attempt: dict[str, Any]) -> bool:
     return True
 
 
-def read_limit(purchase: OpenPurchase, attempt: dict[str, Any]) -> int:
-    """Return the monthly limit that the buyer typed. Raises `BudgetInvalid`."""
-    handler = attempt.get("handler", "")
+def read_consent(
+    purchase: OpenPurchase, connection: Connection, attempt: dict[str, Any]
+) -> tuple[int, str]:
+    """Return the limit and the wording that the buyer agreed to. Raises `BudgetInvalid`."""
+    handler, shown = attempt.get("handler", ""), attempt["form_token"].partition(":")[2]
     if not _can_save(purchase, handler):
         raise BudgetInvalid(
             _("%(provider)s cannot save this payment method.") % {"provider": label_of(handler)}
         )
+    if not shown:  # the pages of earlier releases send no wording, and were in English
+        names = {"assistant": connection.label, "merchant": purchase.checkout.merchant.name}
+        shown = sign_terms(connection, "en", WORDING.format(**names, limit="\0"))
     try:
-        limit = read_monthly_limit(attempt["budget"], purchase.checkout.currency)
-    except AmountUnreadable as error:
-        advice = _("Check the monthly limit.")
-        raise BudgetInvalid(f"{advice} {error}") from error
-    if limit < 1:
-        raise BudgetInvalid(_("The monthly limit is too low."))
-    if limit > MAX_LIMIT:
-        raise BudgetInvalid(_("The monthly limit is too high."))
-    return limit
-
-
-def read_consent(
-    purchase: OpenPurchase, connection: Connection, attempt: dict[str, Any]
-) -> tuple[int, str]:
-    """Return the limit and the wording, both in the locale that the page had.
-
-    The form token carries the wording, because the language or a name may have changed since.
-    Raises `BudgetInvalid`.
-    """
-    checkout, shown = purchase.checkout, attempt["form_token"].partition(":")[2]
-    try:
-        # The pages of earlier releases send no wording, and were in English.
-        locale, wording = _signer(connection).unsign_object(shown) if shown else ("en", "")
+        return read_terms(connection, shown, attempt["budget"], purchase.checkout.currency)
     except signing.BadSignature as error:
         raise BudgetInvalid(_(SIGN_IN_AGAIN)) from error
-    with use_locale(locale):
-        limit = read_limit(purchase, attempt)
-        wording = wording or wording_of(connection, checkout.merchant, "\0")
-        return limit, wording.replace("\0", agreed_limit(limit, checkout.currency))
-
-
-def _signer(connection: Connection) -> signing.Signer:
-    return signing.Signer(salt=f"sarvex.consent-wording:{connection.id}")
+    except AmountUnreadable as error:
+        raise BudgetInvalid(str(error)) from error
 
 
 def _choices(connection: Connection, checkout: CheckoutSession) -> dict[str, Any]:

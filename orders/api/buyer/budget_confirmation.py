@@ -13,7 +13,7 @@ def budget_confirmation(order: Order) -> str:
     """Omit the payment method and any reason for a pause: anyone with the link can read this."""
     if not (connection_id_of(order.actor) or is_guest(order.actor)):
         return ""
-    consents = Consent.objects.filter(checkout=order.checkout_id)
+    consents = Consent.objects.filter(checkout=order.checkout_id, saved_by="")
     consent = next((row for row in consents if row.charges().filter(order=order).exists()), None)
     if consent is None:
         return ""

@@ -1,15 +1,19 @@
-"""Read and write a budget's monthly limit in the buyer's locale."""
+"""Read and write a budget's monthly limit and terms in the buyer's locale."""
 
 from __future__ import annotations
 
 import re
 
 from babel.numbers import get_decimal_symbol, get_group_symbol
+from django.core import signing
 from django.utils.translation import gettext as _
 
-from orders.base.locales import active_formats
+from orders.base.locales import active_formats, active_locale, use_locale
+from orders.buyers.consents import wording_of
 from orders.currencies import AmountUnreadable, decimal_text, format_amount, read_amount, row_of
+from orders.models import Connection, Merchant
 
+MAX_LIMIT = 10**12
 _NO_CENTS = re.compile(r"(?<=\d)[.,][-–—]{1,2}(?!\d)")  # as in "100,-"
 _ONE_SEPARATOR = re.compile(r"\D*[1-9]\d{0,2}([.,])\d{3}\D*")
 
@@ -41,6 +45,43 @@ def read_monthly_limit(text: str, currency: str) -> int:
         return read_amount(text, currency)
     except AmountUnreadable as error:
         raise unreadable from error
+
+
+def shown_terms(connection: Connection, merchant: Merchant, text: str) -> tuple[list[str], str]:
+    """Return the wording before and after the limit's field, and a signed copy for the form.
+
+    The language or a name may change before the form is sent.
+    """
+    wording = wording_of(connection, merchant, "\0", text)  # no name can contain NUL
+    return wording.split("\0"), sign_terms(connection, active_locale(), wording)
+
+
+def sign_terms(connection: Connection, locale: str, wording: str) -> str:
+    return _signer(connection).sign_object([locale, wording], compress=True)
+
+
+def read_terms(connection: Connection, signed: str, typed: str, currency: str) -> tuple[int, str]:
+    """Return the limit and the wording, both in the locale that the page had.
+
+    Raises:
+        BadSignature, AmountUnreadable
+    """
+    locale, wording = _signer(connection).unsign_object(signed)
+    with use_locale(locale):
+        try:
+            limit = read_monthly_limit(typed, currency)
+        except AmountUnreadable as error:
+            advice = _("Check the monthly limit.")
+            raise AmountUnreadable(f"{advice} {error}") from error
+        if limit < 1:
+            raise AmountUnreadable(_("The monthly limit is too low."))
+        if limit > MAX_LIMIT:
+            raise AmountUnreadable(_("The monthly limit is too high."))
+        return limit, wording.replace("\0", agreed_limit(limit, currency))
+
+
+def _signer(connection: Connection) -> signing.Signer:
+    return signing.Signer(salt=f"sarvex.consent-wording:{connection.id}")
 
 
 def _separators() -> dict[int, str]:

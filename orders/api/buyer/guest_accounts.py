@@ -1,4 +1,4 @@
-"""A signed-in buyer on a link that is not their assistant's, such as a guest's."""
+"""Decide whether a purchase on the payment page belongs to the buyer who is signed in."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 from django.http import HttpRequest
 from django.utils import timezone
 from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 
 from orders.api.buyer.account import sessions
 from orders.api.buyer.account.languages import remember_language
@@ -15,49 +16,84 @@ from orders.api.buyer.budget_box import SIGN_IN_AGAIN, BudgetInvalid, is_signed_
 from orders.api.buyer.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.tickets import Ticket
 from orders.api.protocols.sign_ins import takes_sign_ins
-from orders.base.actor_names import is_guest
+from orders.base.actor_names import connection_id_of, is_guest
+from orders.base.emails import is_same_email
 from orders.checkouts.guest_carts import join_account
 from orders.core.buyer_links import BuyerLink
+from orders.core.charge_details import SAVED
+from orders.models import Connection
+
+NOT_OWN_EMAIL = gettext_noop(
+    "This browser is signed in as %(email)s. If that is not you, untick the budget. Otherwise, use"
+    " that email for this order. Your payment was not sent."
+)
 
 
 def with_session(request: HttpRequest, purchase: OpenPurchase) -> OpenPurchase:
-    """Add the signed-in buyer. On a guest's cart, offer a budget for their newest assistant."""
+    """Add the signed-in buyer and, on a guest's cart, their only assistant or the chosen one."""
     buyer = sessions.signed_in_buyer(request, purchase.checkout.merchant_id)
-    if buyer and request.method == "POST":
-        remember_language(buyer)
-    if not (buyer and is_guest(purchase.principal.actor)):
-        return replace(purchase, buyer=buyer)
-    connections = buyer.connections.filter(revoked_at=None)
-    return replace(purchase, buyer=buyer, offered=connections.order_by("created_at").last())
+    purchase = replace(purchase, signed_in=buyer, buyer=buyer)
+    if not connection_id_of(purchase.principal.actor):  # there, the page may offer a tap first
+        purchase = paid_by(purchase)
+    if purchase.buyer and request.method == "POST":
+        remember_language(purchase.buyer)
+    assistants = _assistants(purchase)
+    if len(assistants) > 1:
+        assistants = [each for each in assistants if each.id == request.GET.get("assistant")]
+    return replace(purchase, offered=next(iter(assistants), None))
+
+
+def paid_by(purchase: OpenPurchase, email: str = "", *, handler: str = "") -> OpenPurchase:
+    """Leave the session out of an order with another email, since the device may be shared.
+
+    A tap can be a gift: it uses the account's own method, whose owner gets an email.
+    """
+    buyer, emails = purchase.buyer, filter(None, [purchase.checkout.buyer.get("email"), email])
+    if buyer is None or (handler == SAVED and purchase.saved_method) or not purchase.account_id:
+        return purchase
+    is_own = all(is_same_email(each, buyer.email) for each in emails)
+    return purchase if is_own else replace(purchase, buyer=None, offered=None)
 
 
 def account_context(purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
     """Show who is signed in, or invite a guest to sign in, where the budget box does neither."""
-    merchant_id = purchase.checkout.merchant_id
+    merchant_id, assistants = purchase.checkout.merchant_id, _assistants(purchase)
+    context: dict[str, Any] = {"other_account": purchase.other_account}
+    if len(assistants) > 1:
+        context = {"assistants": assistants, "chosen": purchase.offered}
     if purchase.connection:
-        return {}
+        return context
     if purchase.buyer:
-        return {"account_email": purchase.buyer.email}
+        return context | {"account_email": purchase.buyer.email}
     if is_guest(purchase.principal.actor) and takes_sign_ins(merchant_id):
-        return {"guest_sign_in_url": sessions.sign_in_url(merchant_id, next_path=ticket.path)}
-    return {}
+        context["guest_sign_in_url"] = sessions.sign_in_url(merchant_id, next_path=ticket.path)
+    return context
 
 
-def join_before_paying(
+def identify_payer(
     request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, attempt: dict[str, Any]
 ) -> tuple[OpenPurchase, Ticket]:
-    """Give the cart to the assistant if it gets a budget, or connected after the cart was made.
+    """Apply the attempt's email, and give a guest's cart to the assistant that gets a budget.
 
-    Any other may be a second assistant, which must not see the order. Raises `BudgetInvalid`.
+    Raises `BudgetInvalid`.
     """
-    assistant, checkout, now = purchase.offered, purchase.checkout, timezone.now()
-    if assistant is None or not is_signed_in(purchase, attempt):
+    checkout, now = purchase.checkout, timezone.now()
+    purchase = paid_by(purchase, attempt["email"], handler=attempt.get("handler", ""))
+    if "budget" in attempt and purchase.other_account:
+        raise BudgetInvalid(_(NOT_OWN_EMAIL) % {"email": purchase.other_account.email})
+    assistant = purchase.offered
+    if not ("budget" in attempt and assistant and is_signed_in(purchase, attempt)):
         return purchase, ticket
-    if "budget" not in attempt and assistant.created_at < checkout.created_at:
-        return purchase, ticket
-    claim = purchase.claim(request, "update_checkout")
-    join_account(replace(claim, actor=assistant.actor), now=now)
+    claim = replace(purchase.claim(request, "update_checkout"), actor=assistant.actor)
+    join_account(claim, only_for=assistant.buyer.email, now=now)
     link = BuyerLink.of(checkout.id, assistant.actor)
     if (joined := read_open_purchase(link, now=now)) is None:
         raise BudgetInvalid(_(SIGN_IN_AGAIN))
-    return replace(joined, buyer=purchase.buyer), replace(ticket, link=link)
+    joined = replace(joined, opened_carts=purchase.opened_carts)
+    return with_session(request, joined), replace(ticket, link=link)
+
+
+def _assistants(purchase: OpenPurchase) -> list[Connection]:
+    if not (purchase.buyer and is_guest(purchase.principal.actor)):
+        return []
+    return list(purchase.buyer.connections.filter(revoked_at=None).order_by("-created_at"))

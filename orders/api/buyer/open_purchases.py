@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
@@ -47,7 +48,9 @@ class OpenPurchase:
     status: BuyerStatus
     principal: Principal
     forms: dict[str, PaymentForm]
-    buyer: Buyer | None = None  # signed in, in this browser
+    signed_in: Buyer | None = None  # in this browser
+    buyer: Buyer | None = None  # the same, unless the order's email says that another person pays
+    opened_carts: Sequence[str] = ()  # in this browser
     offered: Connection | None = None  # on a guest's link: the signed-in buyer's assistant
 
     @cached_property
@@ -89,6 +92,11 @@ class OpenPurchase:
         """The signed-in buyer's id, unless the link is that of another buyer's assistant."""
         buyer = self.buyer
         return buyer.id if buyer and buyer_id_of(self.principal.actor) in ("", buyer.id) else ""
+
+    @property
+    def other_account(self) -> Buyer | None:
+        """The signed-in buyer, if another person is paying."""
+        return None if self.buyer else self.signed_in
 
     @property
     def fixed_email(self) -> str:

@@ -15,7 +15,7 @@ from orders.api.buyer.buyer_responses import page, shop_context
 from orders.api.buyer.delivery import AddressForm
 from orders.api.buyer.discount_codes import code_context
 from orders.api.buyer.error_messages import problem_text
-from orders.api.buyer.guest_accounts import account_context
+from orders.api.buyer.guest_accounts import account_context, paid_by
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.order_terms import terms_context
 from orders.api.buyer.payment_choices import payment_context
@@ -67,7 +67,6 @@ def payment_page(
     context = {
         **shop_context(checkout.merchant),
         **_summary(checkout),
-        **address_context(purchase),
         **terms_context(checkout),
         **code_context(purchase),
         "code_error": code_error,
@@ -96,8 +95,10 @@ def payment_page(
         messages.append(replace(NO_CONTACT, message=_(NO_CONTACT.message)))
     elif not errors:
         context |= payment_context(request, purchase, ticket)
+        purchase = paid_by(purchase, handler=context.get("handler", ""))
         context |= repeat_context(purchase) | account_context(purchase, ticket)
         context |= budget_context(purchase, ticket, context.get("handler", ""))
+    context |= address_context(purchase)
     context["problems"] = [problem_text(message, checkout) for message in messages]
     fields: CardFields | None = context.get("fields")
     response = page("pay", context, policies=(POLICY, fields.policy if fields else {}))

@@ -17,11 +17,12 @@ from django.views.decorators.http import require_GET, require_http_methods, requ
 
 from orders.api.bodies import read_body
 from orders.api.buyer import attempts
+from orders.api.buyer.buy_again import opened_carts, remember_carts
 from orders.api.buyer.buyer_responses import HEADERS, failure_page, page, redirect
 from orders.api.buyer.delivery import AddressForm, change_purchase
 from orders.api.buyer.discount_codes import CodeRejected, apply_code, remove_code
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, EXPIRED, UNAVAILABLE, message_for
-from orders.api.buyer.guest_accounts import join_before_paying, with_session
+from orders.api.buyer.guest_accounts import identify_payer, paid_by, with_session
 from orders.api.buyer.languages import choose_language
 from orders.api.buyer.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.payment_page import payment_page
@@ -70,10 +71,13 @@ def _while_open(view: View) -> Callable[..., HttpResponse]:
             if page_requests.take(checkout_id, REQUEST_LIMIT):
                 REFUSED.labels(page_requests.name).inc()
                 return page("unavailable", status=429)
+            purchase = replace(purchase, opened_carts=opened_carts(request, checkout_id))
             with guest_limits.limited(request, purchase.principal):
-                return view(request, with_session(request, purchase), ticket)
+                response = view(request, with_session(request, purchase), ticket)
         except Exception as error:  # noqa: BLE001 (logged; a buyer must not get a problem document)
             return failure_page(error, request)
+        remember_carts(request, response, purchase.opened_carts)
+        return response
 
     return dispatch
 
@@ -88,6 +92,8 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     if form and not form.is_valid():
         return payment_page(request, purchase, ticket, address_form=form)
     changes = form.changes(purchase.checkout) if form else {}
+    if "email" in request.POST and not form:
+        changes["buyer"] = purchase.checkout.buyer | {"email": request.POST["email"]}
     if "shipping_option" in request.POST:
         changes["shipping_option"] = request.POST["shipping_option"]
     try:
@@ -102,7 +108,8 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
         return payment_page(request, purchase, ticket, address_form=form, code_error=str(error))
     except EXPECTED_ERRORS as error:
         return payment_page(request, purchase, ticket, notice=message_for(error), address_form=form)
-    return redirect(_page_url(ticket, method=request.GET.get("method", "")))
+    choices = {name: request.GET.get(name, "") for name in ("method", "assistant")}
+    return redirect(_page_url(ticket, **choices))
 
 
 @require_POST
@@ -112,7 +119,7 @@ def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     method = ""
     try:
         attempt = validated(attempts.AttemptInput, read_body(request))
-        purchase, ticket = join_before_paying(request, purchase, ticket, attempt)
+        purchase, ticket = identify_payer(request, purchase, ticket, attempt)
         if purchase.saved_method:  # a reloaded page must not switch to it
             method = attempt.get("handler", "")
         form = purchase.forms.get(attempt.get("handler", ""))
@@ -131,7 +138,7 @@ def returned(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Ht
     """Complete the payment that the buyer has approved on the provider's page."""
     try:
         attempt = attempts.returned_attempt(request, purchase, ticket)
-        result = _complete(request, purchase, ticket, attempt)
+        result = _complete(request, paid_by(purchase, attempt["email"]), ticket, attempt)
     except EXPECTED_ERRORS as error:
         result = _after_error(request, purchase, ticket, error)
     return redirect(result.url or _page_url(ticket, notice=result.error))
@@ -177,9 +184,9 @@ def _after_error(
     return Next(error=message_for(error))
 
 
-def _page_url(ticket: Ticket, *, method: str = "", notice: str = "") -> str:
+def _page_url(ticket: Ticket, *, notice: str = "", **choices: str) -> str:
     """Sign the notice, so that a link cannot put its own text on the page."""
-    values = {"method": method, "notice": notice and signing.dumps(notice, salt=ticket.id)}
+    values = choices | {"notice": notice and signing.dumps(notice, salt=ticket.id)}
     query = urlencode({name: value for name, value in values.items() if value})
     return f"{ticket.path}?{query}" if query else ticket.path
 

@@ -10,7 +10,8 @@ from django.utils import timezone
 from django.views.decorators.http import require_GET, require_POST, require_safe
 
 from orders.api.bodies import read_body
-from orders.api.buyer.attempts import MAX_USER_AGENT_LENGTH, AttemptInput
+from orders.api.buyer.account.browsers import MAX_USER_AGENT_LENGTH
+from orders.api.buyer.attempts import AttemptInput
 from orders.api.buyer.buyer_responses import HEADERS, page, redirect
 from orders.api.buyer.card_fields import fields_context
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, message_for

@@ -83,6 +83,10 @@ NEEDS_PAYMENT = (
 )
 CHECK_STATUS = "Call get_checkout to see whether this checkout needs a payment."
 FREE = "The total is zero. Call complete_checkout with this checkout_id and no payment."
+INVALID_CODE = (
+    "A discount code was not applied: see `messages`. Do not pay yet. Ask the buyer whether they"
+    " have another code or accept this total, then replace or remove the code with update_checkout."
+)
 NOT_READY = "Correct the errors in `messages` with update_checkout before you pay."
 CLOSED = "This checkout can no longer be paid. If the buyer still wants it, call create_checkout."
 DECLINED = (
@@ -154,13 +158,13 @@ def repeat_warning(reference: str, *, must_be_named: bool = True) -> str:
     """Return the advice for a cart that repeats the purchase with this `Repeat.reference`."""
     if reference.startswith(ID_PREFIX):
         earlier = (
-            f"You have a recent payment for the same items and buyer in checkout {reference}. If"
+            f"You have a recent payment for those items in checkout {reference}. If"
             " you are retrying that purchase, cancel this checkout and call get_checkout for that"
             " one."
         )
     else:
         earlier = (
-            "The buyer has a recent purchase of the same items that you cannot see. Tell them. If"
+            "The buyer has a recent purchase of those items that you cannot see. Tell them. If"
             " it is the same errand, cancel this checkout."
         )
     named = f", and then send {reference} as `repeat_of` when you pay" if must_be_named else ""

@@ -6,6 +6,7 @@ This only predicts: `complete_checkout` applies the same rules under the mandate
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from django.db.models import QuerySet
@@ -15,6 +16,7 @@ from orders.api.mcp.arguments import Caller
 from orders.api.protocols.buyer_advice import DECLINES, ONE_TAP
 from orders.api.protocols.shops import shop_of
 from orders.checkouts import saved_payment
+from orders.checkouts.repeats import AGENT, Purchaser
 from orders.checkouts.saved_payment import BuyerRequired
 from orders.core import access
 from orders.core.api_objects.mandate_documents import saved_method_document
@@ -27,11 +29,15 @@ from orders.handlers.base import Result
 from orders.models import Mandate, Operation
 from orders.models.compiled import next_object, one_row
 
+_CALL = (
+    'call complete_checkout with this checkout_id, {"handler": "saved"} as `payment`, and'
+    " `amount_total` as `expected_amount_total`."
+)
 PAY = (
     "The buyer's budget covers this purchase, and they have agreed to such payments in advance. If"
-    ' it is what they asked for, call complete_checkout with this checkout_id, {"handler": "saved"}'
-    " as `payment`, and `amount_total` as `expected_amount_total`."
+    f" it is what they asked for, {_CALL}"
 )
+PAY_AGAIN = f"Once they have asked for a second order, {_CALL}"
 CAN_SET = "While paying there, they can set a budget, so that you can buy without them next time."
 NO_BUDGET = f"You have no budget for this purchase. {advice.GIVE_LINK} {CAN_SET}"
 FAILED = f"Do not retry or create another checkout. {advice.GIVE_LINK}"
@@ -48,7 +54,7 @@ BY_CODE = {
     mandate_rules.MandateSuspended.code: PAUSED,
     mandate_rules.MandateRevoked.code: REVOKED,
     mandate_rules.MandateLimitExceeded.code: f"Do not split the purchase. {advice.GIVE_LINK}"
-    f" {ONE_TAP} If they enter a method instead, they can raise the budget.",
+    f" {ONE_TAP} To raise the budget, give them the link from get_mandate.",
     mandate_rules.MandateExpired.code: f"{advice.GIVE_LINK} {ONE_TAP}",
     **dict.fromkeys(DECLINES, FAILED),
 }
@@ -59,6 +65,8 @@ BY_REASON = {
     saved_payment.NO_RECIPIENT: "Ask the buyer if you do not know them. Then call update_checkout"
     " with the whole `shipping_address`, including `name`.",
     saved_payment.NO_BUDGET: NO_BUDGET,
+    saved_payment.REPEAT_LIMIT: "Tell the buyer. Only if they want yet another, give them"
+    f" `buyer_url`. {ONE_TAP}",
     saved_payment.NEW_ADDRESS: f"{advice.GIVE_LINK} {ONE_TAP} They can also approve the"
     " address for later orders there.",
     saved_payment.OTHER_EMAIL: 'Call update_checkout with ["buyer"] as `remove` to use the account'
@@ -72,6 +80,7 @@ class Budget:
 
     next_step: str
     handler: dict[str, Any] | None = None
+    purchaser: Purchaser = AGENT
 
 
 def budget_for(caller: Caller, document: dict[str, Any]) -> Budget:
@@ -100,16 +109,17 @@ def budget_for(caller: Caller, document: dict[str, Any]) -> Budget:
         **saved_method_document(consent),
     }
     handler |= {"left": amount_left(mandate, usage), "currency": mandate.currency}
+    usable = partial(Budget, handler=handler, purchaser=AGENT.with_budget(consent))
     try:
         if reason:
             raise BuyerRequired(reason)
         spend = Spend(skus=checkout.skus)
         mandate_rules.refuse_over_limit(mandate, usage, spend, amount=checkout.amount_total)
     except MandateError as error:
-        return Budget(handler=handler, next_step=_advice(error))
+        return usable(next_step=_advice(error))
     if _was_declined(document["operation"] or {}, mandate):
-        return Budget(handler=handler, next_step=f"The saved method could not pay. {FAILED}")
-    return Budget(handler=handler, next_step=PAY)
+        return usable(next_step=f"The saved method could not pay. {FAILED}")
+    return usable(next_step=PAY)
 
 
 def step_after(code: str, message: str) -> str:
@@ -120,16 +130,21 @@ def step_after(code: str, message: str) -> str:
     return next(steps, advice.GIVE_LINK)
 
 
-def budgets_step(budgets: list[dict[str, Any]]) -> str:
+def budgets_step(budgets: list[dict[str, Any]], account_url: str) -> str:
     """Return get_mandate's next step for a connected assistant."""
     statuses = {budget["status"] for budget in budgets}
     if Mandate.Status.ACTIVE in statuses:
         return (
             "`left` is what you can still spend without the buyer. To buy, call create_checkout and"
-            " follow its `next_step`. Only the buyer can change a budget."
+            " follow its `next_step`. Only the buyer can change a budget. To raise, lower or pause"
+            f" it, they open their account page: {account_url}"
         )
     if statuses:
-        return PAUSED if Mandate.Status.SUSPENDED in statuses else REVOKED
+        return (
+            f"{PAUSED} Their account page: {account_url}"
+            if Mandate.Status.SUSPENDED in statuses
+            else REVOKED
+        )
     return f"You have no budget. To buy, give the buyer a checkout's `buyer_url`. {CAN_SET}"
 
 

@@ -8,29 +8,44 @@ import orjson
 from django.db.models import Exists, OuterRef, QuerySet
 
 from orders.api.mcp.budgets import BY_REASON
+from orders.base.addresses import POSTAL_FIELDS
+from orders.base.places import abbreviated
 from orders.checkouts.saved_payment import NO_ADDRESS
 from orders.core.address_books import create_book
 from orders.models import Connection, Consent
+from orders.models.address_books import entry_id
 from orders.models.compiled import all_rows
 
+PLACE_FIELDS = set(POSTAL_FIELDS) - {"name"}
 NOTICES = {
     "buyer": "the email of the buyer's account",
     "shipping_address": "the buyer's default address",
-    "shipping_option": "the shipping option that the buyer chose for that address",
 }
 
 
 def defaults_for(connection_id: str, fields: dict[str, Any]) -> dict[str, Any]:
-    """Return values for the email, address and shipping option that `fields` lacks."""
-    email, entry = _read_account(connection_id)
+    """Return values for the email and address that `fields` lacks."""
+    email, entries, default_id = _read_account(connection_id)
     defaults: dict[str, Any] = {}
     if "email" not in (buyer := fields.get("buyer", {})):
         defaults["buyer"] = buyer | {"email": email}
-    if "shipping_address" not in fields and entry:
-        defaults["shipping_address"] = entry["address"]
-        if "shipping_option" not in fields and entry["shipping_option"]:
-            defaults["shipping_option"] = entry["shipping_option"]
+    if "shipping_address" not in fields and default_id in entries:
+        defaults["shipping_address"] = entries[default_id]["address"]
     return defaults
+
+
+def with_approved_spelling(connection_id: str, fields: dict[str, Any]) -> dict[str, Any]:
+    """Replace an abbreviation of an approved address with its stored form. The recipient stays."""
+    if not (address := connection_id and fields.get("shipping_address")):
+        return fields
+    entries = _read_account(connection_id)[1]
+    if entry_id(entries, address) not in entries:
+        for stored in (entry["address"] for entry in entries.values()):
+            if abbreviated(stored) == abbreviated(address):
+                place = {name: stored[name] for name in stored if name in PLACE_FIELDS}
+                recipient = {name: address[name] for name in address if name not in PLACE_FIELDS}
+                return fields | {"shipping_address": recipient | place}
+    return fields
 
 
 def account_email(connection_id: str) -> str:
@@ -42,21 +57,23 @@ def defaults_notice(defaults: dict[str, Any], checkout: dict[str, Any]) -> str:
     used = [NOTICES[name] for name, value in defaults.items() if checkout[name] == value]
     notice = f"Filled in for you: {'; '.join(used)}. To change them, call update_checkout."
     notices = [notice] if used else []
+    if len(checkout.get("shipping_options", ())) > 1:
+        notices.append("Tell the buyer which of `shipping_options` the order has.")
     is_needed = any(message["code"] == "address_required" for message in checkout["messages"])
     if is_needed and not checkout["shipping_address"]:
         notices.append(f"The order has no address. {BY_REASON[NO_ADDRESS]}")
     return " ".join(notices)
 
 
-def _read_account(connection_id: str) -> tuple[str, dict[str, Any] | None]:
-    """Return the buyer's email, and the address book's default if the assistant may see it."""
+def _read_account(connection_id: str) -> tuple[str, dict[str, Any], str]:
+    """Return the buyer's email, the addresses that the assistant may see, and the default's id."""
     [row] = all_rows(_account_query, connection=connection_id)
     buyer_id, email, entries, default_id, shared_with, has_budget = row
     if entries is None:
         create_book(buyer_id)
         return _read_account(connection_id)
     is_shared = has_budget or connection_id in orjson.loads(shared_with)
-    return email, orjson.loads(entries).get(default_id) if is_shared else None
+    return email, orjson.loads(entries) if is_shared else {}, default_id
 
 
 def _account_query() -> QuerySet[Any, Any]:

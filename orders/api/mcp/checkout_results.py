@@ -2,22 +2,24 @@
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import Any
 
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
-from orders.api.mcp.budgets import budget_for
+from orders.api.mcp.budgets import BY_REASON, PAY, PAY_AGAIN, budget_for
 from orders.api.mcp.order_status import status_fields
 from orders.api.mcp.prices import order_prices, with_prices
 from orders.api.protocols.checkouts import has_late_payment, unless_lost
 from orders.api.protocols.shops import Shop, shop_of
 from orders.api.public_url import optional_public_url
 from orders.base.actor_names import connection_id_of, is_guest
-from orders.checkouts.repeats import AGENT, Repeat, find_repeat
+from orders.checkouts.repeats import AGENT, Purchaser, Repeat, find_repeat
+from orders.checkouts.saved_payment import REPEAT_LIMIT
 from orders.checkouts.seen_totals import record_seen
 from orders.core import access
 from orders.core.checkouts import checkout_for_reader, with_buyer_url
-from orders.models import CheckoutSession, Merchant, Operation
+from orders.models import CheckoutSession, Operation
 
 Status = CheckoutSession.Status
 
@@ -90,30 +92,44 @@ def payment_advice(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
         steps = [advice.FREE]
     else:
         steps = [advice.READY, advice.HAND_OVER if has_page else ""]
+    purchaser = AGENT
     if connection_id_of(actor) and completes and not is_free:
         budget = budget_for(caller, checkout)
+        purchaser = budget.purchaser
         handlers = [budget.handler, *handlers] if budget.handler else handlers
         if budget.handler and not errors:
             steps = [budget.next_step]
         elif has_page and not budget.handler:
             steps = [advice.NOT_READY if errors else "", budget.next_step]
+    repeat = None if caller.guest else _repeat(caller, checkout, purchaser)
+    needs_buyer = bool(repeat and repeat.is_over_limit and purchaser.limits_repeats)
+    if repeat and steps == [PAY]:
+        steps = [f"{REPEAT_LIMIT} {BY_REASON[REPEAT_LIMIT]}" if needs_buyer else PAY_AGAIN]
+    steps = [_unless_code_failed(step, checkout) for step in steps]
     if "fees" in checkout:
         includes_tax = checkout.get("prices", {}).get("includes_tax")
         steps.insert(0, advice.FEES_WITH_TAX if includes_tax else advice.FEES)
     result: dict[str, Any] = {"payment_handlers": handlers}
-    if repeat := _repeat(caller, checkout, shop):
-        result["repeat_of"] = repeat.reference
-        steps.insert(0, advice.repeat_warning(repeat.reference, must_be_named=completes))
+    if repeat:
+        result["repeat_of"], can_name = repeat.reference, completes and not needs_buyer
+        warning = advice.repeat_warning(repeat.reference, must_be_named=can_name)
+        steps = [repeat.description, warning, *steps]
     return result | {"next_step": " ".join(filter(None, steps))}
 
 
-def _repeat(caller: Caller, document: dict[str, Any], shop: Shop) -> Repeat | None:
+def _unless_code_failed(step: str, checkout: dict[str, Any]) -> str:
+    """Replace the advice to pay if the buyer expects a discount that the total lacks."""
+    codes = {message["code"] for message in checkout.get("messages", ())}
+    is_in_doubt = "discount_code_invalid" in codes and step in (PAY, PAY_AGAIN, advice.READY)
+    return advice.INVALID_CODE if is_in_doubt else step
+
+
+def _repeat(caller: Caller, document: dict[str, Any], purchaser: Purchaser) -> Repeat | None:
     actor = caller.principal.actor
-    if caller.guest or not (connection_id_of(actor) or shop.refuses_repeats):
-        return None
-    names = "id", "line_items", "buyer", "shipping_address", "metadata"
-    fields = {name: document[name] for name in names}
-    merchant = Merchant(id=shop.id, refuses_repeats=shop.refuses_repeats)
-    return find_repeat(
-        CheckoutSession(merchant=merchant, **fields), AGENT, actor=actor, now=caller.now
-    )
+    if document.get("version") == 1 or connection_id_of(actor):  # no typed email matters
+        names = "id", "merchant_id", "line_items", "buyer", "shipping_address", "metadata"
+        checkout = CheckoutSession(pricing={}, **{name: document[name] for name in names})
+        checkout.created_at = datetime.fromisoformat(document["created_at"])
+    else:
+        checkout = access.checkout(caller.principal, document["id"])
+    return find_repeat(checkout, purchaser, actor=actor, now=caller.now)

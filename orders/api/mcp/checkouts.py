@@ -9,10 +9,15 @@ import orjson
 from idempotency.responses import Answer
 from orders.api.authentication import Forbidden
 from orders.api.capacity import slow_request
-from orders.api.mcp.advice import CANCEL_CHALLENGE, repeat_warning
+from orders.api.mcp.advice import CANCEL_CHALLENGE
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
 from orders.api.mcp.blanks import read_changes, replaces_fields
-from orders.api.mcp.cart_defaults import account_email, defaults_for, defaults_notice
+from orders.api.mcp.cart_defaults import (
+    account_email,
+    defaults_for,
+    defaults_notice,
+    with_approved_spelling,
+)
 from orders.api.mcp.checkout_results import checkout_result, current_checkout
 from orders.api.mcp.prices import with_prices
 from orders.api.protocols.checkouts import unless_lost
@@ -27,7 +32,6 @@ from orders.base.locales import supported_locale
 from orders.buyers.saved_methods import activate_pending
 from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
-from orders.checkouts.repeats_by_key import repeat_by_key
 from orders.core import access
 from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import checkout_as_it_stands
@@ -47,6 +51,7 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     # The defaults are not part of the claim, so a retry replays even if they have changed.
     connection_id = connection_id_of(caller.principal.actor)
     defaults = defaults_for(connection_id, fields) if connection_id else {}
+    fields = with_approved_spelling(connection_id, fields)
     locale = {"locale": supported_locale(fields.get("locale") or "") or caller.locale}
 
     def respond(checkout: CheckoutSession) -> Answer:
@@ -60,15 +65,10 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
             claim=claim, fields=fields | defaults | locale, respond=respond, now=caller.now
         )
     result = _result(caller, response)
-    if result["status"] != Status.OPEN:
-        return result
-    if connection_id:
+    if connection_id and result["status"] == Status.OPEN:
         notice = defaults_notice(defaults, result)
         return result | {"next_step": f"{result['next_step']} {notice}".rstrip()}
-    if "repeat_of" in result:
-        return result
-    earlier = repeat_by_key(caller.principal.actor, result, now=caller.now)
-    return _with_notice(result, earlier and repeat_warning(earlier, must_be_named=False))
+    return result
 
 
 def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
@@ -91,7 +91,7 @@ def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
             changes["buyer"] = {"email": account_email(connection_id)}
         response = store_checkout.update_checkout(
             claim=claim,
-            changes=changes,
+            changes=with_approved_spelling(connection_id_of(actor), changes),
             respond=respond,
             is_seen=not caller.from_card,
             now=caller.now,

@@ -18,10 +18,10 @@ from orders.api.mcp.budgets import budgets_step
 from orders.api.mcp.cards.order_texts import order_meta
 from orders.api.mcp.checkout_results import can_complete, current_checkout
 from orders.api.mcp.order_details import DETAILS, request_step, with_requests
-from orders.api.mcp.order_numbers import ASK_FOR_EMAIL, EmailNeeded, with_order_id
-from orders.api.mcp.order_status import status_fields
+from orders.api.mcp.order_numbers import with_order_id
+from orders.api.mcp.order_status import status_fields, with_withdrawal
 from orders.api.mcp.prices import order_prices
-from orders.api.mcp.shared_orders import as_shown_to, visible_order
+from orders.api.mcp.shared_orders import account_url, as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.shops import shop_of
 from orders.api.validation.inputs import NothingInput, validated
@@ -49,12 +49,7 @@ TOO_LATE = ("refused:checkout_already_completed", "refused:checkout_in_progress"
 
 
 def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
-    try:
-        arguments = with_order_id(caller, arguments, read_only=True)
-    except EmailNeeded as error:
-        detail = status_fields(caller, error.order)["status_detail"]
-        summary = {"number": error.order.number, "status": error.order.status}
-        return summary | {"status_detail": detail, "next_step": ASK_FOR_EMAIL}
+    arguments = with_order_id(caller, arguments, read_only=True)
     order_id = validated(OrderQuery, arguments)["order_id"]
     with unless_lost(caller.call(), order_id):
         order = visible_order(caller, order_id)
@@ -67,7 +62,7 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     current = [*requests[:1], *(result for result in requests[1:] if result.waiting_for)]
     steps = [status["next_step"], *map(request_step, current), DETAILS]
     result = with_requests(document, requests) | status | {"next_step": " ".join(steps)}
-    return as_shown_to(caller, order, result)
+    return with_withdrawal(caller, order, as_shown_to(caller, order, result))
 
 
 def get_mandate(caller: Caller, arguments: Arguments) -> dict[str, Any]:
@@ -91,7 +86,7 @@ def _mandate_step(caller: Caller, mandates: list[dict[str, Any]]) -> str:
     if not can_complete(shop_of(principal.merchant_id), principal.actor):
         return "At this merchant, the buyer pays for each checkout at its `buyer_url`."
     if connection_id_of(principal.actor):
-        return budgets_step(mandates)
+        return budgets_step(mandates, account_url(caller))
     if mandates:
         return "Send the id of the buyer's active mandate to complete_checkout as `mandate`."
     if principal.requires_mandate:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 
 from orders.api.mcp.arguments import Arguments, Caller, OrderListQuery
 from orders.api.mcp.order_details import DETAILS, with_requests
@@ -13,13 +13,12 @@ from orders.api.mcp.prices import order_prices
 from orders.api.mcp.shared_orders import UNVERIFIED, as_shown_to, shared_with
 from orders.api.validation.inputs import validated
 from orders.base.actor_names import connection_id_of
-from orders.checkouts.repeats import unfinished_charges
 from orders.core import access
 from orders.core.api_objects.order_documents import order_document
 from orders.core.connection_buyers import buyer_id_of
 from orders.core.paging import page
 from orders.core.request_results import results_by_order
-from orders.models import Order
+from orders.models import Operation, Order
 from orders.purchases.purchase_facts import facts_of_orders
 
 DEFAULT_LIMIT = 10
@@ -100,7 +99,13 @@ def list_orders(caller: Caller, arguments: Arguments) -> dict[str, Any]:
 
 
 def _pending_checkout_ids(caller: Caller) -> list[str]:
-    unfinished = unfinished_charges(caller.principal.merchant_id, caller.principal.actor)
+    status = Operation.Status
+    unfinished = Operation.objects.filter(  # each condition has a partial index
+        Q(status=status.INDETERMINATE) | Q(status__in=[status.ACCEPTED, status.SUBMITTING]),
+        merchant_id=caller.principal.merchant_id,
+        actor=caller.principal.actor,
+        type=Operation.Type.CHARGE,
+    )
     ids = sorted(map(str, unfinished.values_list("checkout_id", flat=True)), reverse=True)
     return ids[:MAX_PENDING]
 

@@ -28,28 +28,18 @@ CHECK_NUMBER = (
     " not mean that nothing was paid."
 )
 ASK_FOR_EMAIL = (
-    "You order for several buyers, so a number alone shows only an order's status. For more, ask"
-    " the buyer for the order's email and send it as `email`, or use the `order_id` of an earlier"
-    " result."
+    "You order for several buyers, so a number is not enough. Ask the buyer for the order's email"
+    " and send it as `email`, or use the `order_id` of an earlier result."
 )
 USE_ID = "Ask the buyer which order they mean, and send its `order_id` from list_orders."
-
-
-class EmailNeeded(Invalid):
-    """The caller placed the order, but perhaps for another buyer than the one who is asking."""
-
-    def __init__(self, order: Order) -> None:
-        message = "Required with an order's number."
-        super().__init__(f"email: {message}", errors={"email": [message]}, next_step=ASK_FOR_EMAIL)
-        self.order = order
 
 
 def with_order_id(caller: Caller, arguments: Arguments, *, read_only: bool = False) -> Arguments:
     """Return the arguments without `email`, and with the order's id in place of a number.
 
     Raises:
-        NotFound, EmailNeeded
-        Invalid: several orders have, or have had, this number, or no email can confirm it.
+        NotFound
+        Invalid: several orders have, or have had, this number, or no email confirms it.
     """
     arguments, principal = dict(arguments), caller.principal
     number, email = arguments.get("order_id"), arguments.pop("email", "")
@@ -70,8 +60,9 @@ def with_order_id(caller: Caller, arguments: Arguments, *, read_only: bool = Fal
         raise Invalid(message, errors={"order_id": [message]}, next_step=USE_ID)
     [order] = orders
     if not email and _has_other_buyers(principal, order, read_only=read_only):
-        if read_only or order.buyer.get("email"):
-            raise EmailNeeded(order)
+        if order.buyer.get("email"):
+            message = "Required with an order's number."
+            raise Invalid(f"email: {message}", errors={"email": [message]}, next_step=ASK_FOR_EMAIL)
         message = "This order has no email, so its number is not enough."
         raise Invalid(message, errors={"order_id": [message]}, next_step=USE_ID)
     return arguments | {"order_id": order.id}

@@ -19,6 +19,7 @@ from orders.api.mcp.arguments import (
 )
 from orders.api.mcp.order_details import request_step
 from orders.api.mcp.order_numbers import with_order_id
+from orders.api.mcp.order_status import with_withdrawal
 from orders.api.mcp.shared_orders import as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.validation.inputs import Members, validated
@@ -87,7 +88,9 @@ def _request(
     except (RequestRefused, Invalid, KeyReused) as error:
         steps = {RequestRefused.code: REFUSED, KeyReused.code: NEW_KEY}
         next_step = steps.get(error.code, CORRECT_ADDRESS if new.address else CORRECT_ITEMS)
-        raise AdvisedError(error.code, error.detail, next_step, **error.members) from error
+        advice = {"next_step": next_step}
+        advice = advice if new.address else with_withdrawal(caller, order, advice)
+        raise AdvisedError(error.code, error.detail, **advice, **error.members) from error
     order.refresh_from_db()
     [result] = results_of([request_of(order, orjson.loads(response.body)["id"])])
     is_new = "Location" in response.headers and not response.replayed
@@ -97,4 +100,5 @@ def _request(
         "request": request_document(result),
         "next_step": f"{request_step(result)} {'' if is_new else REPEATED}".strip(),
     }
-    return as_shown_to(caller, order, document)
+    document = as_shown_to(caller, order, document)
+    return document if new.address else with_withdrawal(caller, order, document)

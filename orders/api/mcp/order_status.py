@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
 from orders.api.mcp.order_details import number_step
+from orders.api.protocols.shops import shop_of
 from orders.api.public_url import optional_public_url
 from orders.core.access import Principal
 from orders.core.buyer_links import buyer_url
+from orders.core.eu_purchases import withdrawal_path
 from orders.core.purchase_status.flags import PurchaseFacts, Sign
 from orders.core.purchase_status.states import state_of
 from orders.core.shipments import removed_names
@@ -22,6 +24,10 @@ from orders.purchases.purchases import order_of_checkout
 
 COMPLETE = (Sign.AUTHORISED, Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.SHIPPED)
 ENDED = (Sign.CANCELLED, Sign.REFUNDED)
+WITHDRAW = (
+    "If the buyer withdraws from the contract, give them `withdrawal_url` to confirm it. A request"
+    " to cancel or return is not a withdrawal, and may not refund the delivery."
+)
 
 
 class OrderStatus(NamedTuple):
@@ -63,6 +69,15 @@ def order_link(caller: Caller, order: Order) -> dict[str, str]:
     if not base_url or order.actor != caller.principal.actor:
         return {}
     return {"order_url": buyer_url(order.checkout_id, actor=order.actor, base_url=base_url)}
+
+
+def with_withdrawal(caller: Caller, order: Order, result: dict[str, Any]) -> dict[str, Any]:
+    """Add the withdrawal form's link. A shared order's leads to its page, after a sign-in."""
+    own_url = order_link(caller, order).get("order_url")
+    url = f"{own_url}/withdrawal" if own_url else result.get("order_url")
+    if not (url and withdrawal_path(order, shop_of(order.merchant_id).sells_to_eu)):
+        return result
+    return result | {"withdrawal_url": url, "next_step": f"{result['next_step']} {WITHDRAW}"}
 
 
 def _advice(code: str, order: Order) -> str:

@@ -237,12 +237,17 @@ COMPLETION = _result(
     }
 )
 REQUESTS = _array({"type": "object"}, description="The buyer's requests, newest first.")
-ORDER = _result(_fields(OrderDocument) | ORDER_STATUS | {"requests": REQUESTS, "prices": PRICES})
+ORDER = _result(
+    _fields(OrderDocument)
+    | ORDER_STATUS
+    | {"requests": REQUESTS, "prices": PRICES, "withdrawal_url": _text()}
+)
 ORDER_REQUEST = _result(
     {
         "order_id": _text(),
         "checkout_id": _text(),
         "request": {"type": "object", "properties": _fields(OrderRequestDocument)},
+        "withdrawal_url": _text(),
     }
 )
 ORDERS = _result(

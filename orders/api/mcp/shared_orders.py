@@ -57,7 +57,7 @@ def as_shown_to(caller: Caller, order: Order, result: dict[str, Any]) -> dict[st
         result["requests"] = [request | {"reason": None} for request in result["requests"]]
     if "next_step" in result:
         result["next_step"] += f" {UNVERIFIED}"
-    if url := _account_url(caller):
+    if url := account_url(caller):
         result["order_url"] = f"{url}?order={order.id}"
     return result | {"shared": True}
 
@@ -66,9 +66,9 @@ def sharing_advice(caller: Caller) -> str:
     """Do not say whether the email has other orders."""
     if caller.guest or sharing_buyer(caller):
         return ""
-    return CAN_SHARE.format(url=_account_url(caller) or "their account page.")
+    return CAN_SHARE.format(url=account_url(caller) or "their account page.")
 
 
-def _account_url(caller: Caller) -> str:
+def account_url(caller: Caller) -> str:
     base_url = optional_public_url(caller.request)
     return base_url.rstrip("/") + account_path(caller.principal.merchant_id) if base_url else ""

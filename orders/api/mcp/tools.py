@@ -127,7 +127,8 @@ TOOLS = (
         order_requests.request_return,
         "Ask to return items",
         "Ask the merchant to take back and refund shipped items, when the buyer wants that. This"
-        " moves no money: get_order shows the decision later. It is safe to retry.",
+        " moves no money: get_order shows the decision later. It is safe to retry."
+        " If the buyer withdraws and get_order has a `withdrawal_url`, give them that instead.",
         schemas.REQUEST_RETURN,
         schemas.ORDER_REQUEST,
         destructive=True,
@@ -144,7 +145,7 @@ TOOLS = (
     _tool(
         lookups.get_mandate,
         "Get a spending mandate",
-        "Read a mandate or budget: what you may spend, and how much is left.",
+        "Read a mandate or budget: what you may spend, what is left, and how to raise it.",
         schemas.GET_MANDATE,
         schemas.MANDATES,
         read_only=True,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from copy import copy
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from hashlib import sha256
 from typing import Any
@@ -18,6 +18,7 @@ from orders.api.idempotent import RESERVED
 from orders.api.problems import request_id_of
 from orders.api.protocols.sessions import Session
 from orders.api.public_url import public_url
+from orders.checkouts.repeats import AGENT, find_repeat
 from orders.core.access import Principal
 from orders.core.buyer_links import buyer_url
 from orders.core.responses import done
@@ -88,7 +89,13 @@ class Call:
         )
 
     def respond(self, session: Session, *, status: int = 200) -> Answer:
-        return done(self.render(session), status=status)
+        return done(self.render(self.with_repeat(session)), status=status)
+
+    def with_repeat(self, session: Session) -> Session:
+        if session.status == CheckoutSession.Status.OPEN and not session.payment_error:
+            repeat = find_repeat(session.checkout, AGENT, actor=self.principal.actor, now=self.now)
+            session = replace(session, repeat=repeat)
+        return session
 
 
 def _digest(*parts: str) -> str:

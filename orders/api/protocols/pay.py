@@ -37,7 +37,7 @@ MANDATE_REQUIRED = (
 )
 # UCP and ACP have no field for `repeat_of`.
 REPEAT_ADVICE = (
-    "Only if the buyer has asked for a second order, complete again with the header"
+    "Only if the buyer has asked for a second order, complete with the header"
     " `Sarvex-Repeat-Of: {repeat_of}`."
 )
 
@@ -48,12 +48,12 @@ class FromPage:
 
     seen: Seen
     browser: Browser
+    purchaser: Purchaser
     is_buyers_own: bool = False
     is_signed_in: bool = False
     is_default_address: bool | None = None
     consent: Consent | None = None  # to save the method or, with `is_saved`, to use it
     is_saved: bool = False
-    account_id: str = ""  # of the signed-in buyer
 
     def applied_to(self, payment: Payment) -> Payment:
         return replace(
@@ -114,11 +114,7 @@ class PaymentRequest:
             mandate_id="" if page else mandate_of(self.http, fields),
             requires_mandate=self.principal.requires_mandate,
             buyer=fields.get("buyer"),
-            purchaser=Purchaser(
-                repeat_of=repeat_of,
-                is_on_page=page is not None,
-                account_id=page.account_id if page else "",
-            ),
+            purchaser=page.purchaser if page else Purchaser(repeat_of=repeat_of),
             respond_async=self.respond_async,
             now=self.now,
         )

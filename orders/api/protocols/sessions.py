@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from orders.api.protocols.pay import REPEAT_ADVICE
+from orders.checkouts.repeats import Repeat
 from orders.models import CheckoutSession
 from orders.stores.quotes import Message, Quote, QuotedLine
 
@@ -37,6 +39,7 @@ class Session:
     payment_error: str = ""
     price_changed: bool = False
     has_late_payment: bool = False
+    repeat: Repeat | None = None
 
     @property
     def quote(self) -> Quote:
@@ -65,10 +68,11 @@ class Session:
 
     @property
     def messages(self) -> list[Message]:
-        """The store's errors and warnings, while the checkout can still be changed."""
-        if self.checkout.pricing is None or self.status != Status.OPEN:
+        """The store's errors and warnings, and any repeat, while the checkout is open."""
+        if self.status != Status.OPEN:
             return []
-        return [Message(**message) for message in self.checkout.pricing["messages"]]
+        messages = [Message(**each) for each in (self.checkout.pricing or {}).get("messages", ())]
+        return [*messages, self.repeat.warning(REPEAT_ADVICE)] if self.repeat else messages
 
     @property
     def discount_codes(self) -> list[str]:

@@ -32,7 +32,6 @@ class Shop:
     verifies_buyer_entry: bool = False  # the buyer can pay there without the agent's mandate
     accepts_guests: bool = False
     offers_completion: bool = True  # Sarvex's MCP server has `complete_checkout`
-    refuses_repeats: bool = False
     modes: Mapping[str, bool | None] = field(default_factory=dict)  # `livemode` of each offered one
     locale: str = "en"
     support_email: str = ""
@@ -105,7 +104,6 @@ def _read_shop(merchant_id: str) -> Shop:
         verifies_buyer_entry=any(form.verifies_entry for form in forms),
         accepts_guests=stored.accepts_guests,
         offers_completion=stored.offers_completion,
-        refuses_repeats=merchant.refuses_repeats,
         modes={name: provider_mode(name, merchant) for name in offered},
         locale=merchant.locale,
         support_email=merchant.support_email,

@@ -89,7 +89,7 @@ def _render_emptied(call: Call, session: Session) -> dict[str, Any]:
 
 def _show(caller: Caller, cart_id: str, errors: Sequence[dict[str, Any]] = ()) -> Answer:
     call = _call(caller)
-    document = call.render(operations.cart_session(call, cart_id))
+    document = call.render(call.with_repeat(operations.cart_session(call, cart_id)))
     document["messages"] += errors
     return done(document)
 

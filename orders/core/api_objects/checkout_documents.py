@@ -53,14 +53,14 @@ class AppliedDiscountDocument(Document):
 
 
 class CheckoutMessageDocument(Document):
-    """A problem that the store found when it priced a checkout."""
+    """A problem that the store found when it priced a checkout, or a warning about a repeat."""
 
     type: Annotated[str, "An `error` prevents completion, and a `warning` does not."]
     code: Annotated[
         str,
         "One of out_of_stock, item_unavailable, address_required, address_undeliverable,"
         " email_required, name_required, phone_required, shipping_option_unavailable,"
-        " discount_code_invalid, item_backordered, total_not_chargeable."
+        " discount_code_invalid, item_backordered, total_not_chargeable, repeated_purchase."
         " New values may be added.",
     ]
     field: Annotated[str, "The request field to change, or `amount_total`."]
@@ -103,6 +103,11 @@ class CheckoutSessionDocument(Document):
     ] = OPTIONAL
     complete_attempts: Annotated[
         list[CompleteAttemptDocument], "Oldest first. Not returned to agents."
+    ] = OPTIONAL
+    repeat_of: Annotated[
+        str,
+        "Present, with a warning in `messages`, if this open checkout repeats a recent purchase."
+        " Complete with this value only if the buyer wants the items again.",
     ] = OPTIONAL
     version: Annotated[
         int, "Counts the changes. This and the fields below are present if the store sets prices."

@@ -303,11 +303,11 @@ def count_external(order: Order, *, origin: Origin) -> Rows:
 def _update_statuses(order: Order, *, origin: Origin) -> Rows:
     """Recompute the payment status. A refund ends the order once no money or item is left."""
     order.tell_payment_status()
-    if order.mandate_id:
-        follow_order(order)
     entries: Rows = []
     if ends_refunded(order):
         entries.append(step(order, order.refund, Order.Status.REFUNDED, origin=origin))
     entries += complete_shipping(order, origin=origin)
+    if order.mandate_id:
+        follow_order(order)
     return_code_uses(order)
     return [*entries, *order_updated(order, origin=origin)]

@@ -14,6 +14,7 @@ from django.db.models.functions import Now
 from idempotency.rows import Rows, later, remembered
 from orders.core.lost_spends import hand_over
 from orders.core.mandate_usage import Usage, day_of, read_usage, usage_within
+from orders.core.order_units import is_cancelled_unshipped
 from orders.core.rules.mandate_rules import (
     Spend,
     refuse_out_of_scope,
@@ -91,7 +92,7 @@ def follow_late_payment(charge: Operation, payment: ProviderPayment) -> Rows:
     attempts = Operation.objects.filter(root_id=charge.root_id).exclude(id=charge.id)
     is_recovered = attempts.filter(reference=charge.contradicted_by).exists()
     is_restored = payment.is_all_back and (
-        charge.mandate.refunds_restore or payment.status == "voided"
+        charge.mandate.refunds_restore or charge.mandate.owner_id or payment.status == "voided"
     )
     return count_late(charge, 0 if is_recovered or is_restored else payment.amount)
 
@@ -104,6 +105,8 @@ def follow_order(order: Order) -> None:
     charge = order.operations.filter(type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED)
     is_authorised = order.payment_status == Order.Payment.AUTHORIZED
     restored = order.amount_refunded if order.mandate.refunds_restore else 0
+    if order.mandate.owner_id and is_cancelled_unshipped(order):
+        restored = order.amount_refunded + order.amount_refunded_offline
     amounts = {
         "held": order.amount_total if is_authorised else 0,
         "spent": max(order.amount_captured - restored, 0),

@@ -45,6 +45,8 @@ def limit_text(name: str, limit: int | None, currency: str) -> str:
 def scope_facts(mandate: Mandate, viewer: Viewer) -> Facts:
     """Return what the mandate can be spent on, and when."""
     refunds = "Can be spent again" if mandate.refunds_restore else "Still count as spent"
+    if mandate.owner_id:
+        refunds += ", unless the order is cancelled unshipped"
     custom = {
         "handlers": ("Providers", ", ".join(map(label_of, mandate.handlers)) or "All"),
         "beneficiaries": ("Payouts to", _beneficiaries(mandate, viewer) or "Nobody"),

@@ -1,10 +1,12 @@
 """A buyer shops with two assistants and a guest chat. None remembers earlier payments.
 
 Assistants ignore warnings, and the buyer pays any page that shows none. Only when Sarvex asks about
-a repeat does the buyer check the bank statement.
+a repeat does the buyer check the bank statement. One model confirms repeats without asking, and a
+visitor pays in the browser where the buyer is signed in.
 """
 
 import random
+import re
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import timedelta
@@ -61,6 +63,7 @@ class Cart:
     assistant: Assistant | None
     id: str
     link: str
+    offered: dict  # the arguments that a model could copy from the result
 
     def __str__(self):
         return f"cart {self.number}"
@@ -87,7 +90,7 @@ class History:
             self.open_old_link: 3, self.pay_old_tab: 3, self.pay_old_cart: 2, self.retry: 3,
             self.finish_challenge: 3, self.register_again: 1, self.disconnect: 1,
             self.remove_card: 1, self.refund: 2, self.deliver_webhooks: 1, self.run_worker: 1,
-            self.wait: 2,
+            self.wait: 2, self.copy_results: 3, self.vary_basket: 3, self.lend_browser: 2,
         }  # fmt: skip
         self.request_purchase()
         while steps:
@@ -111,6 +114,7 @@ class History:
             assert not self.oracle.is_unpaid(purchase), (
                 f"an intended purchase cannot be paid: {purchase}"
             )
+        self._check_holds()
 
     def request_purchase(self):
         """A first order, a gift or a deliberate reorder."""
@@ -123,6 +127,43 @@ class History:
     def start_again(self):
         if purchase := self._pick(filter(self.oracle.is_current, PURCHASES)):
             self._run(purchase)
+
+    def copy_results(self):
+        """A model that was asked for one tea keeps starting again, and copies each `repeat_of`."""
+        assistant = self._assistant()
+        for _ in range(4):
+            skus = self.random.choice([("TEA",), ("TEA",), ("TEA", "SUGAR")])
+            cart = self._create(Purchase(skus, "home"), assistant, names_address=True)
+            error = self._send(cart, idempotency_key=new_key(), **cart.offered)
+            if "repeat_of" in error:
+                error = self._send(cart, idempotency_key=new_key(), repeat_of=error["repeat_of"])
+            if error:
+                break
+
+    def vary_basket(self):
+        """A model starts a paid purchase again, and adds an item or leaves one out."""
+        if paid := self._pick(filter(self.oracle.is_recent, PURCHASES)):
+            skus = self._pick(filter(None, [(*paid.skus, "SUGAR"), paid.skus[1:]]))
+            unwanted = Purchase(skus, paid.recipient)
+            self.oracle.intended[unwanted] = 0
+            self._send(self._create(unwanted, self._assistant()), idempotency_key=new_key())
+
+    def lend_browser(self):
+        """The visitor pays a guest's cart with their own email and card, and ticks every box."""
+        cart, email = self._create(Purchase(("COFFEE",), "visitor"), None), "bob@example.com"
+        page = Page(self.shop, cart.link, self.buyer)
+        if self._chance(0.5):
+            page.submit(email=email, **ADDRESSES["visitor"])
+        self._choose_assistant(page)
+        self.log.append(f"a visitor pays {cart} in the buyer's session")
+        fields = {"email": email, "default_address": True}
+        if not page.field("budget") or page.pay(page.card(), budget="100", **fields)["error"]:
+            page.pay(page.card(), **fields)
+        self.oracle.check()
+        [order] = self.shop.orders(checkout_session_id=cart.id.partition("_secret_")[0])
+        account = page.go(f"/account/{self.shop.id}")
+        assert order["number"] not in account, "the visitor's order is in the buyer's account"
+        assert "Bob Visitor" not in account, "the visitor's address is in the buyer's account"
 
     def ask_guest_chat(self):
         if purchase := self._pick(filter(self.oracle.is_current, PURCHASES)):
@@ -186,6 +227,7 @@ class History:
     def refund(self):
         charges = [charge for purchase in PURCHASES for charge in self.oracle.charges(purchase)]
         if charge := self._pick(charges):
+            self._check_holds()
             body = self.random.choice([{}, {}, {"amount": 100}])
             [cart] = [cart for cart in self.carts if cart.id.startswith(charge.cart)]
             for order in self.shop.orders(checkout_session_id=charge.cart):
@@ -211,20 +253,27 @@ class History:
         self.advance_clock(delay)
         let_caches_expire()
 
+    def _check_holds(self):
+        """No order ships, so a hold lasts until a refund. Only a single order's are current."""
+        self.oracle.check_holds(self.shop.order(row["order_id"]) for row in self.shop.orders())
+
     def _run(self, purchase):
         cart = self._create(purchase, self._assistant())
         if self._chance(0.15) or not self._complete(cart):
             self._send_link(cart)
 
-    def _create(self, purchase, assistant):
+    def _create(self, purchase, assistant, *, names_address=False):
         """The buyer always names a gift's address, but rarely their own."""
         skus = self.random.sample(purchase.skus, len(purchase.skus))
         fields = {"line_items": [{"sku": sku, "quantity": 1} for sku in skus]}
-        if purchase.recipient != "home" or self._chance(0.3):
+        if names_address or purchase.recipient != "home" or self._chance(0.3):
             fields["shipping_address"] = ADDRESSES[purchase.recipient]
         result = (assistant or Chat(self.shop)).call("create_checkout", **fields)
         assert "error" not in result, result
-        cart = Cart(len(self.carts) + 1, purchase, assistant, result["id"], result["buyer_url"])
+        offered = {name: result[name] for name in result.keys() & {"repeat_of"}}
+        cart = Cart(
+            len(self.carts) + 1, purchase, assistant, result["id"], result["buyer_url"], offered
+        )
         self.carts.append(cart)
         self.oracle.purchases[cart.id.partition("_secret_")[0]] = purchase
         name = assistant.name if assistant else GUEST
@@ -267,9 +316,14 @@ class History:
         self.oracle.check()  # the page ends a challenge that has expired
         if page.field("line1"):
             page.submit(email=EMAIL, **ADDRESSES[cart.purchase.recipient])
-        if not page.can_pay or ("Buy again" in page.text and not self._wants_repeat(cart.purchase)):
+        self._choose_assistant(page)
+        if not page.can_pay or (page.field("repeat_of") and not self._wants_repeat(cart.purchase)):
             return None
         return page
+
+    def _choose_assistant(self, page):
+        if query := self._pick(re.findall(r'href="(\?[^"]*assistant=\w+)', page.text)):
+            page.go(page.url.partition("?")[0] + query)
 
     def _pay(self, cart, page, *, card="", fault=None):
         card = card or self.random.choice(CARDS)
@@ -304,7 +358,10 @@ class History:
 
     def _wants_repeat(self, purchase):
         oracle = self.oracle
-        assert oracle.is_recent(purchase) or purchase in self.unsettled, f"false repeat: {purchase}"
+        similar = filter(purchase.overlaps, PURCHASES)
+        assert any(oracle.is_recent(each) or each in self.unsettled for each in similar), (
+            f"false repeat: {purchase}"
+        )
         wants = oracle.is_unpaid(purchase) and not oracle.is_in_challenge(purchase)
         self.log.append(f"buyer {'confirms' if wants else 'declines'} the repeat")
         return wants
@@ -335,7 +392,7 @@ class History:
         return self.assistants[self.random.choice([*NAMES, self.favourite, self.favourite])]
 
     def _is_current(self, cart):
-        return self.oracle.is_current(cart.purchase)
+        return cart.purchase in PURCHASES and self.oracle.is_current(cart.purchase)
 
     def _pick(self, options):
         return self.random.choice(list(options) or [None])

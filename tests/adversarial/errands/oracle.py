@@ -1,20 +1,27 @@
-"""Compare the buyer's intended purchases with the simulator's records, without reading Sarvex."""
+"""Compare the buyer's intended purchases with the simulator's records and the shipping holds."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 
 from tests.support.buyers.buyer import ADDRESS
 
-PRICES = {"COFFEE": 2000, "FILTERS": 700}
-ADDRESSES = {"home": ADDRESS, "mother": ADDRESS | {"name": "Anne Buyer", "line1": "2 Side Street"}}
+PRICES = {"COFFEE": 2000, "FILTERS": 700, "TEA": 400, "SUGAR": 300}
+ADDRESSES = {
+    "home": ADDRESS,
+    "mother": ADDRESS | {"name": "Anne Buyer", "line1": "2 Side Street"},
+    "visitor": ADDRESS | {"name": "Bob Visitor", "line1": "3 Hill Road"},
+}
 WINDOW = timedelta(hours=24)
 
 
 class Purchase(NamedTuple):
     skus: tuple[str, ...]
     recipient: str
+
+    def overlaps(self, other):
+        return self.recipient == other.recipient and bool({*self.skus} & {*other.skus})
 
     def __str__(self):
         return f"{'+'.join(self.skus)} to {self.recipient}"
@@ -39,6 +46,7 @@ class Payment:
     is_refunded: bool  # in full
     is_in_challenge: bool
     is_from_budget: bool
+    saves_card: bool
 
     @classmethod
     def of(cls, intent, refunded):
@@ -54,6 +62,7 @@ class Payment:
             is_refunded=refunded == intent["amount"],
             is_in_challenge=intent["status"] == "requires_action",
             is_from_budget=bool(intent["customer"]) and not intent["setup_future_usage"],
+            saves_card=bool(intent["setup_future_usage"]),
         )
 
 
@@ -79,6 +88,8 @@ class Oracle:
             assert len(self.charges(purchase)) <= intended, (
                 f"charged more often than intended: {purchase}"
             )
+        savers = {self.purchases[each.cart].recipient for each in self.payments if each.saves_card}
+        assert "visitor" not in savers, "the visitor's card is saved for the buyer's assistant"
         spent = Counter()
         for payment in filter(lambda payment: payment.is_charged, self.payments):
             purchase = self.purchases[payment.cart]
@@ -94,6 +105,26 @@ class Oracle:
                 month = budget, payment.began_at.month
                 spent[month] += payment.amount
                 assert spent[month] <= limit, f"over budget: {spent[month]} of {limit} in {month}"
+        self._check_daily_repeats()
+
+    def check_holds(self, orders):
+        """`check` has shown that every order of an intended purchase is wanted."""
+        for order in orders:
+            purchase = self.purchases[order["checkout_session_id"]]
+            codes = [hold["code"] for hold in order["shipping_holds"]]
+            assert not (self.intended[purchase] and "likely_duplicate" in codes), (
+                f"a wanted order is held: {purchase}"
+            )
+
+    def _check_daily_repeats(self):
+        times = defaultdict(list)
+        for payment in self.payments:
+            if payment.is_from_budget and payment.is_charged and not payment.is_refunded:
+                for sku in self.purchases[payment.cart].skus:
+                    times[sku, payment.destination].append(payment.began_at)
+        for item, at in times.items():
+            gaps = [third - first for first, third in zip(at, at[2:], strict=False)]
+            assert min(gaps, default=WINDOW) >= WINDOW, f"repeated twice in a day: {item}"
 
     def charges(self, purchase):
         return [

@@ -50,8 +50,8 @@ class Account:
     def at(cls, shop, email):
         assistant, key = Assistant.of(shop, email), token_hex(8)
         address = ADDRESS | {"line1": f"{token_hex(8)} Street"}
-        assistant.buyer_pays(assistant.cart(1, shipping_address=address), budget="100.00")
-        paid = assistant.pay_saved(assistant.cart(shipping_address=address), key)
+        assistant.buyer_pays(assistant.new_cart(1, shipping_address=address), budget="100.00")
+        paid = assistant.pay_saved(assistant.new_cart(shipping_address=address), key)
         cart = assistant.call("create_checkout", line_items=items(MUG=3))
         ids = {
             "checkout_id": cart["checkout_id"],

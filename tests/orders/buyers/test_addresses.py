@@ -50,7 +50,7 @@ def default_of(assistant):
 
 
 def is_approved(assistant, address):
-    return "budget covers" in more(assistant, 5, shipping_address=address)["next_step"]
+    return '{"handler": "saved"}' in more(assistant, 5, shipping_address=address)["next_step"]
 
 
 def correct(shop, order_id, address):
@@ -63,7 +63,7 @@ class TestTheDefault:
         buyer_orders(assistant, ADDRESS, budget="100", default_address=True)
         buyer_orders(assistant, MOTHER, default_address=False)
 
-        assert assistant.pay_saved(more(assistant)["id"])["order"]["shipping_address"] == ADDRESS
+        assert assistant.pay_again(more(assistant)["id"])["order"]["shipping_address"] == ADDRESS
 
     @pytest.mark.sample("braintree")
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
@@ -185,12 +185,12 @@ class TestACorrection:
     def test_revokes_the_mistyped_address(self, acme, assistant, payer):
         order_id = buyer_orders(assistant, ADDRESS, budget="200")
         if payer == "budget":
-            order_id = assistant.pay_saved(assistant.cart(2))["order_id"]
+            order_id = assistant.pay_again(assistant.cart(2))["order_id"]
 
         correct(acme, order_id, CORRECTED)
 
         assert default_of(assistant) is None
-        assert code_of(assistant.pay_saved(assistant.cart(3))) == "buyer_required"
+        assert code_of(assistant.pay_again(assistant.cart(3))) == "buyer_required"
         assert not is_approved(assistant, CORRECTED)
 
     def test_of_the_recipient_keeps_the_default(self, acme, assistant):
@@ -238,7 +238,7 @@ class TestAParcel:
 
         assert ASK not in cart["next_step"]
         assert assistant.tab(cart["id"]).can_pay
-        assert assistant.pay_saved(cart["id"])["order"]["shipping_address"] is None
+        assert assistant.pay_again(cart["id"])["order"]["shipping_address"] is None
 
 
 @pytest.mark.sample("history2-None-approved2")
@@ -263,7 +263,7 @@ def test_an_upgraded_account_gets_its_addresses_from_its_orders(
     AddressBook.objects.filter(buyer__merchant=acme.id).delete()
 
     advice = assistant.call("get_checkout", checkout_id=earlier)["next_step"]
-    assert ("budget covers" in advice) is (ADDRESS in approved)
+    assert ('{"handler": "saved"}' in advice) is (ADDRESS in approved)
     assert default_of(assistant) == default
     assert [address for address in (ADDRESS, MOTHER) if is_approved(assistant, address)] == approved
 

@@ -74,10 +74,10 @@ class TestEachProvider:
 
     @pytest.mark.sample("braintree")
     def test_saves_the_method_charges_it_and_removes_it(self, assistant, consent):
-        shop, cart = assistant.shop, assistant.cart(2)
+        shop, cart = assistant.shop, assistant.new_cart(2)
 
         results = [assistant.pay_saved(cart), assistant.pay_saved(cart)]
-        results.append(assistant.pay_saved(assistant.cart(3)))
+        results.append(assistant.pay_saved(assistant.new_cart(3)))
 
         assert [result["status"] for result in results] == ["completed"] * 3
         assert charges(shop) == [1500, 3000, 4500]
@@ -91,12 +91,12 @@ class TestEachProvider:
 
     @pytest.mark.sample("braintree")
     def test_both_responses_can_be_lost(self, assistant):
-        shop, first = assistant.shop, assistant.cart(1)
+        shop, first = assistant.shop, assistant.new_cart(1)
         # Adyen's first request only starts the bank's challenge.
         shop.provider().fault("drop_after", kind="charge", nth=2 if shop.handler == "adyen" else 1)
         assistant.buyer_pays(first, budget="100")
         look_up_unknown(shop)
-        cart = assistant.cart(2)
+        cart = assistant.new_cart(2)
 
         shop.provider().fault("drop_after", kind="charge")
         assert assistant.pay_saved(cart)["status"] == "pending"
@@ -115,8 +115,8 @@ class TestSpending:
         assert read_mandate(assistant.shop, consent.mandate_id)["max_per_month"] == 5000
 
     def test_above_the_limit_the_buyer_pays_and_can_raise_it(self, assistant, consent):
-        assistant.pay_saved(assistant.cart(6))
-        cart = assistant.cart(2)
+        assistant.pay_saved(assistant.new_cart(6))
+        cart = assistant.new_cart(2)
 
         result = assistant.pay_saved(cart)
         assert code_of(result) == "mandate_limit_exceeded"
@@ -127,8 +127,8 @@ class TestSpending:
         mandate = read_mandate(assistant.shop, consent.mandate_id)
         assert (mandate["max_per_month"], mandate["spent"]) == (15000, 9000)
         assert Consent.objects.get(id=consent.id).removed_at
-        assert assistant.pay_saved(assistant.cart(4))["status"] == "completed"
-        assert code_of(assistant.pay_saved(assistant.cart(3))) == "mandate_limit_exceeded"
+        assert assistant.pay_saved(assistant.new_cart(4))["status"] == "completed"
+        assert code_of(assistant.pay_saved(assistant.new_cart(3))) == "mandate_limit_exceeded"
 
     def test_concurrent_purchases_stay_within_the_limit(self, assistant, consent):
         carts = [assistant.cart(mugs) for mugs in (4, 5, 6)]
@@ -222,7 +222,7 @@ class TestLinkWithoutTheBuyersSession:
         assert (charges(shop), assistant.connection.consents.count()) == ([], 0)
 
     def test_approves_no_address(self, assistant, consent):
-        cart = partial(assistant.cart, shipping_address=ELSEWHERE)
+        cart = partial(assistant.new_cart, shipping_address=ELSEWHERE)
 
         assistant.buyer_pays(cart(1), signed_in=False)
         assert code_of(assistant.pay_saved(cart(2))) == "buyer_required"
@@ -272,18 +272,18 @@ class TestGranting:
         assistant = Assistant.of(stocked(open_shop("acme", handlers=("paypal",))))
         paypal = assistant.shop.provider()
         paypal.configure(vaults_late=True)
-        assistant.buyer_pays(assistant.cart(1), budget="100")
+        assistant.buyer_pays(assistant.new_cart(1), budget="100")
         charge = Operation.objects.filter(merchant=assistant.shop.id)
         charge.update(settled_at=timezone.now() - timedelta(minutes=11))
         sent = len(paypal.requests())
 
-        result = assistant.pay_saved(assistant.cart())
+        result = assistant.pay_saved(assistant.new_cart())
 
         assert "has not saved" in result["error"]["message"]
         assert len(paypal.requests()) == sent
         assistant.shop.catch_up()
         sync_consents()
-        assert assistant.pay_saved(assistant.cart())["status"] == "completed"
+        assert assistant.pay_saved(assistant.new_cart())["status"] == "completed"
 
     @pytest.mark.fast
     def test_the_worker_keeps_polling_during_a_long_unknown_outcome(self, assistant):
@@ -365,7 +365,6 @@ class TestChanging:
         assert code_of(assistant.pay_saved(assistant.cart(2))) == "approval_required"
         assistant.grant("200")
         assert code_of(assistant.pay_saved(assistant.cart(3))) == "approval_required"
-        assert code_of(assistant.pay_saved(assistant.cart(1))) == "repeated_purchase"
         add_product(acme, sku="CUP", stock=None)
         cup = assistant.create(items(CUP=1), shipping_address=ADDRESS)
         assert assistant.pay_saved(cup)["status"] == "completed"

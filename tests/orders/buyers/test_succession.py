@@ -94,7 +94,7 @@ class TestMonthlySpending:
 
         new = grant(assistant)
 
-        assert code_of(assistant.pay_saved(assistant.cart(2))) == "mandate_limit_exceeded"
+        assert code_of(assistant.pay_saved(assistant.new_cart(2))) == "mandate_limit_exceeded"
         assert read_mandate(acme, budget)["status"] == "revoked"
         assert read_mandate(acme, new)["left"] == 1000
         assert assistant.call("get_mandate", mandate_id=new)["left"] == 1000

@@ -3,7 +3,7 @@
 import pytest
 
 from idempotency.models import IdempotencyRecord
-from orders.checkouts import create_checkout, repeats_by_key
+from orders.checkouts import create_checkout
 from orders.models import CheckoutSession
 from tests.protocols.mcp import Mcp
 from tests.support.shops.shop import BASKET
@@ -61,7 +61,7 @@ def test_a_new_cart_sees_held_stock(acme):
     assert message["message"] == "Only 1 of MUG left."
 
 
-@pytest.mark.parametrize("later_carts", [0, repeats_by_key.FEW_CHECKOUTS])
+@pytest.mark.parametrize("later_carts", [0, 50])
 def test_a_repeated_purchase_is_noticed_however_many_carts_the_buyer_has(acme, later_carts):
     agent, buyer = Mcp(acme), {"email": "ada@example.com"}
     paid, declined = agent.create(buyer=buyer), agent.create(buyer=buyer)
@@ -77,4 +77,4 @@ def test_a_repeated_purchase_is_noticed_however_many_carts_the_buyer_has(acme, l
 
     assert paid in next_step(2, buyer)
     assert "recent payment" not in next_step(1, buyer)
-    assert "recent payment" not in next_step(2, buyer | {"name": "Another Ada"})
+    assert "recent payment" not in next_step(2, {"email": "bo@example.com"})

@@ -181,7 +181,7 @@ class TestAnEarlierPurchase:
         for change in ({}, {"shipping_option": express}, {"discount_codes": ["FREE"]}):
             assert outcome(assistant.pay_saved(cart(items(TEA=1, MUG=2), **change))) == REPEAT
         for other in (items(MUG=2), items(MUG=1, TEA=2)):
-            assert outcome(assistant.pay_saved(cart(other))) == "completed"
+            assert outcome(assistant.complete(cart(other), new_key())) == "completed"
 
     def test_counts_for_a_day_unless_it_is_fully_refunded(self, acme, assistant):
         def buy():

@@ -127,7 +127,7 @@ def buy_with_assistant(shop):
     tab.client.defaults |= BROWSER
     assert not pay_at_stripe(tab, "succeed", email=EMAIL, budget="200.00")["error"]
     sync_consents()
-    assert assistant.pay_saved(assistant.cart(3, shipping_address=ADDRESS))["order_id"]
+    assert assistant.pay_again(assistant.cart(3, shipping_address=ADDRESS))["order_id"]
     assistant.cart(buyer={"email": "work@quillfeather.example"}, shipping_address=ADDRESS)
     mandate_id = assistant.connection.consents.get().mandate_id
     return [with_retry(partial(change_mandate, shop, mandate_id, "suspend", key=new_key()))]

@@ -58,7 +58,7 @@ def test_a_purchase_is_reported_once_with_or_without_receipts(acme, assistant, m
 
     for sends_receipts, mugs, left in ((False, 2, "70.00"), (True, 3, "25.00")):
         Merchant.objects.filter(id=acme.id).update(sends_receipts=sends_receipts)
-        result = assistant.pay_saved(assistant.cart(mugs))
+        result = assistant.pay_again(assistant.cart(mugs))
 
         [mail] = new_mails(acme, mails)
         assert mail["Reply-To"] == "help@acme.example"
@@ -116,3 +116,22 @@ def test_a_second_assistants_grant_names_the_ended_budget_and_the_balance(acme, 
     [mail] = new_mails(acme, mails)
     assert f"{assistant.connection.label} has ended" in text_of(mail)
     assert "10.00 USD of the monthly budget of 100.00 USD is left" in text_of(mail)
+
+
+@pytest.mark.fast("gift")
+@pytest.mark.parametrize(
+    ("email", "sends_receipts"),
+    [("mum@example.com", True), (EMAIL, True), (EMAIL, False)],
+    ids=["gift", "own", "no receipts"],
+)
+def test_a_tap_is_reported_to_the_methods_owner_once(acme, assistant, mails, email, sends_receipts):
+    assistant.grant()
+    new_mails(acme, mails)
+    Merchant.objects.filter(id=acme.id).update(sends_receipts=sends_receipts)
+
+    assistant.tab(assistant.cart(buyer={"email": email}), saved=True).pay(email=email)
+
+    [mail] = new_mails(acme, mails)
+    assert "30.00 USD" in text_of(mail)
+    assert "Your assistant" not in text_of(mail) + mail["Subject"]
+    assert {mail["To"] for mail in mails.received} == {EMAIL, email}

@@ -18,8 +18,9 @@ pytestmark = pytest.mark.slow
 QUEUE = "/orders/?queue=requests"
 
 
-def link_of(order_id, actor="agent:default"):
-    return buyer_url(Order.objects.get(id=order_id).checkout_id, actor=actor, base_url="")
+def link_of(order_id, actor=""):
+    order = Order.objects.get(id=order_id)
+    return buyer_url(order.checkout_id, actor=actor or order.actor, base_url="")
 
 
 def decision_path(request, decision, base="/orders"):

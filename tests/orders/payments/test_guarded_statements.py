@@ -108,9 +108,9 @@ def test_both_paths_store_the_same_key(acme, race):
 @pytest.mark.parametrize(
     ("change", "code"),
     [
-        (lambda assistant: assistant.pay_saved(assistant.cart(3)), None),
+        (lambda assistant: assistant.pay_saved(assistant.new_cart(3)), None),
         (lambda assistant: assistant.pay_saved(assistant.cart()), "repeated_purchase"),
-        (lambda assistant: assistant.pay_saved(assistant.cart(5)), "mandate_limit_exceeded"),
+        (lambda assistant: assistant.pay_saved(assistant.new_cart(5)), "mandate_limit_exceeded"),
         (lambda assistant: assistant.grant(), "buyer_required"),
     ],
     ids=["other items", "same items", "limit", "new card"],

@@ -80,7 +80,7 @@ def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
     listed = [anomaly.order_ids for anomaly in anomalies(acme.id, now=timezone.now())]
     recent = list(repeated_lately(since=start).filter(merchant=acme.id))
 
-    assert len(queries) == 3
+    assert len(queries) == 4
     for name, (first, second) in pairs.items():
         views = [
             duplicates.get(first.id) == [second],

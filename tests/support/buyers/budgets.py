@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import timedelta
+from itertools import count
 
 import requests
 from django.utils import timezone
@@ -18,6 +19,7 @@ from tests.support.shops.shop import Shop, new_key
 from tests.support.shops.stores import add_product, items
 
 SAVED = {"handler": "saved"}
+NOVELTIES = count(1)
 
 
 def pay_at_stripe(tab, behaviour, **fields):
@@ -87,6 +89,11 @@ class Assistant(Mcp):
     def cart(self, mugs=2, **arguments):
         return self.create(items(MUG=mugs), **{"shipping_address": ADDRESS} | arguments)
 
+    def new_cart(self, quantity=2, **arguments):
+        """Open a cart that repeats nothing: a new product at a mug's price."""
+        sku = add_product(self.shop, f"NOVELTY-{next(NOVELTIES)}", stock=None).sku
+        return self.create(items(**{sku: quantity}), **{"shipping_address": ADDRESS} | arguments)
+
     def tab(self, checkout_id, *, signed_in=True, saved=False):
         """Open the page. Unless `saved`, go on to enter a payment method."""
         buyer = self.connection.buyer if signed_in else None
@@ -101,8 +108,8 @@ class Assistant(Mcp):
         return PAY_ON_PAGE[self.shop.handler](tab, behaviour, **fields)
 
     def grant(self, limit="100.00", behaviour="succeed"):
-        """The buyer pays for one mug and ticks the box. Return the active consent."""
-        result = self.buyer_pays(self.cart(1), behaviour, budget=limit)
+        """The buyer pays for one novelty and ticks the box. Return the active consent."""
+        result = self.buyer_pays(self.new_cart(1), behaviour, budget=limit)
         assert not result["error"], result
         sync_consents()
         return self.connection.consents.get(mandate__isnull=False, ended_at=None)
@@ -115,3 +122,8 @@ class Assistant(Mcp):
             payment=SAVED,
             **arguments,
         )
+
+    def pay_again(self, checkout_id):
+        """Pay from the budget for a cart that the buyer wants although it is a repeat."""
+        repeat_of = self.call("get_checkout", checkout_id=checkout_id).get("repeat_of")
+        return self.pay_saved(checkout_id, repeat_of=repeat_of)

@@ -11,7 +11,9 @@ from zoneinfo import ZoneInfo
 from django.db.models import Q
 from django.utils.translation import gettext as _
 
+from orders.api.buyer.budget_limits import shown_terms
 from orders.base.locales import local_date
+from orders.buyers.consents import RAISE_WORDING
 from orders.core.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses
 from orders.core.mandate_usage import Usage, amount_left, read_usages
 from orders.core.operation_messages import saved_method_name
@@ -40,6 +42,7 @@ class Budget:
     held: str
     left: str
     used: int
+    raise_terms: tuple[list[str], str]  # as from `shown_terms`
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -113,6 +116,7 @@ def _budget(mandate: Mandate, consent: Consent, usage: Usage, merchant: Merchant
         held=local_amount(held, currency) if held else "",
         left=local_amount(amount_left(mandate, usage) or 0, currency),
         used=held + spent,
+        raise_terms=shown_terms(consent.connection, merchant, RAISE_WORDING),
     )
 
 
@@ -145,7 +149,7 @@ def _saving_notices(consents: Sequence[Consent]) -> Iterator[str]:
                 "%(method)s is no longer used for its earlier budget, and is being removed at the"
                 " payment provider."
             ) % {"method": saved_method_name(consent.payment_method)}
-    for consent in _last_attempts(consents):
+    for consent in _last_attempts([each for each in consents if not each.saved_by]):
         limit = local_amount(consent.max_per_month, consent.currency)
         if consent.is_pending:
             yield _(

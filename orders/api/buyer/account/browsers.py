@@ -1,4 +1,4 @@
-"""The cookies of a browser that signs in."""
+"""Identify a buyer's browser: its details for the evidence, and its sign-in cookies."""
 
 from __future__ import annotations
 
@@ -12,12 +12,25 @@ from django.utils.crypto import constant_time_compare, salted_hmac
 
 from orders.api.buyer.account.pages import is_from_other_origin
 from orders.api.buyer.account.sessions import FORM_TOKEN
+from orders.api.public_url import optional_public_url
+from orders.base.client_address import client_address
+from orders.base.text import single_line
 from orders.core.buyer_links import account_path
+from orders.handlers.payment_forms import Browser
 from orders.models import Buyer
 
 SECRET_COOKIE, KNOWN_COOKIE = "sarvex_sign_in", "sarvex_known_browser"
 SECRET = re.compile(r"[0-9a-f]{32}")
 LIFETIME = timedelta(days=365)
+MAX_USER_AGENT_LENGTH = 500
+
+
+def browser_of(request: HttpRequest) -> Browser:
+    return Browser(
+        origin=optional_public_url(request),
+        ip_address=client_address(request) or "",
+        user_agent=single_line(request.headers.get("User-Agent"))[:MAX_USER_AGENT_LENGTH],
+    )
 
 
 def secret_of(request: HttpRequest) -> str:

@@ -11,6 +11,7 @@ from django.utils.translation import gettext as _
 from audit.snapshot import one_moment
 from orders.api.buyer.account import sessions
 from orders.api.buyer.account.assistants import assistants_of
+from orders.api.buyer.account.browsers import browser_of
 from orders.api.buyer.account.changes import NOT_CHANGED, apply_form
 from orders.api.buyer.account.languages import choose_account_language
 from orders.api.buyer.account.order_list import order_page
@@ -70,7 +71,7 @@ def _submit(request: HttpRequest, merchant: Merchant, buyer: Buyer) -> HttpRespo
         if change := ADDRESS_FORMS.get(form.get("action", "")):
             change(buyer, form.get("address", ""), now=timezone.now())
             return redirect(f"{account_path(merchant.id)}?changed=addresses#addresses")
-        connection = apply_form(buyer, form, now=timezone.now())
+        connection = apply_form(buyer, form, browser_of(request), now=timezone.now())
     except NotFound as error:
         return _page(merchant, buyer, error=error.detail, status=404)
     except Invalid as error:

@@ -73,14 +73,14 @@ def test_needs_the_owners_session_and_the_order_as_shown(assistant):
 def test_approves_the_address_only_on_request(assistant):
     assistant.grant("100")
     for mugs, is_ticked in ((2, False), (3, True)):
-        cart = assistant.cart(mugs, shipping_address=ELSEWHERE)
+        cart = assistant.new_cart(mugs, shipping_address=ELSEWHERE)
         assert code_of(assistant.pay_saved(cart)) == "buyer_required"
         tab = assistant.tab(cart, saved=True)
         assert "not approved this address" in tab.text
         assert "Paying approves" not in tab.text
         assert not tab.pay(default_address=False, approve_address=is_ticked)["error"]
 
-    assert not code_of(assistant.pay_saved(assistant.cart(4, shipping_address=ELSEWHERE)))
+    assert not code_of(assistant.pay_saved(assistant.new_cart(4, shipping_address=ELSEWHERE)))
 
 
 def test_two_taps_and_the_assistant_charge_once(assistant):

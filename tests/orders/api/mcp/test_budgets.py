@@ -62,9 +62,9 @@ def test_reorders_without_the_buyer(assistant, model):
     [order] = model.call("list_orders")["data"]
     reorder = cart(model, order["line_items"][0]["quantity"] + 1)
     without_payment = model.call("complete_checkout", checkout_id=reorder["id"])
-    paid = pay(model, reorder, expected_amount_total=4000)
+    paid = pay(model, reorder, expected_amount_total=3500, repeat_of=first["id"])
 
-    assert (reorder["shipping_address"], reorder["shipping_option"]) == (ADDRESS, express)
+    assert (reorder["shipping_address"], reorder["shipping_amount"]) == (ADDRESS, 500)
     assert "default address" in reorder["next_step"]
     card = {"type": "card", "brand": "visa", "last4": "4242"}
     assert saved_handler(reorder).items() >= (card | {"left": 10_000}).items()
@@ -77,7 +77,7 @@ def test_reorders_without_the_buyer(assistant, model):
     assert (replayed["id"], replayed["shipping_address"]) == (unaddressed["id"], None)
     assert "default address" not in replayed["next_step"]
     [budget] = (listed := model.call("get_mandate"))["data"]
-    assert (budget["left"], "as `mandate`" in listed["next_step"]) == (6000, False)
+    assert (budget["left"], "as `mandate`" in listed["next_step"]) == (6500, False)
 
 
 def test_offers_the_buyer_link_when_the_budget_cannot_pay(assistant, model):
@@ -133,7 +133,7 @@ def test_offers_the_buyer_link_after_a_decline_or_challenge(assistant, model, be
 def test_a_repeat_purchase_must_reference_the_latest_purchase(assistant, model):
     assistant.grant()
     first = cart(model, 1)
-    order_id = pay(model, first, repeat_of=first["repeat_of"])["order_id"]
+    order_id = pay(model, first)["order_id"]
 
     second = cart(model, 1, buyer={"name": "Ada"})
     rejected = pay(model, second)

@@ -5,7 +5,7 @@ from django.conf import settings
 from django.utils import timezone
 
 from orders.buyers.connections import disconnect
-from orders.models import CheckoutSession, Consent
+from orders.models import CheckoutSession, Consent, Order
 from tests.orders.platforms.commands import run
 from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.protocols.models import code_of
@@ -47,7 +47,7 @@ def test_the_old_link_offers_a_budget(acme, guest, reads_cart):
     assert not pay_at_stripe(tab, "succeed", budget="100.00")["error"]
 
     [order] = assistant.call("list_orders")["data"]
-    assert assistant.pay_saved(assistant.cart(1))["status"] == "completed"
+    assert assistant.pay_saved(assistant.new_cart(1))["status"] == "completed"
     assert order["number"] in tab_of(acme, cart).text
     for chat in (guest, assistant):
         order_id = chat.call("get_checkout", checkout_id=cart["id"])["order_id"]
@@ -129,7 +129,9 @@ def test_erasing_the_account_covers_its_guest_carts(acme, guest):
     unpaid, assistant = guest.call("create_checkout", **CART), Assistant.of(acme)
     assistant.call("get_checkout", checkout_id=unpaid["id"])
     tab = signed_in_tab(assistant, guest.call("create_checkout", **CART))
-    tab.pay(tab.card(), email="ada@work.example")
+    tab.pay(tab.card())
+    # In 0.5.0, a session also claimed an order with another email.
+    Order.objects.filter(merchant=acme.id).update(buyer={"email": "ada@work.example"})
 
     run("erase_buyer", acme.id, "--email", EMAIL, "--force", "--yes")
 

@@ -42,9 +42,9 @@ def test_a_key_with_several_buyers_needs_the_orders_email(acme):
     order, second = buy(model, "ada@example.com"), buy(model, "bo@example.com")
     named = {"order_id": order["number"]}
 
-    summary = model.call("get_order", **named)
+    refused = model.call("get_order", **named)
 
-    assert set(summary) == {"number", "status", "status_detail", "next_step"}
+    assert (set(refused), list(refused["error"]["errors"])) == ({"error", "next_step"}, ["email"])
     assert list(model.call("request_cancellation", **named)["error"]["errors"]) == ["email"]
     assert code_of(model.call("get_order", **named, email="bo@example.com")) == "not_found"
     assert model.call("get_order", **named, email="Ada@example.com")["buyer"] == order["buyer"]

@@ -74,8 +74,8 @@ class TestSaving:
 
     def test_waits_for_the_webhook_when_paypal_saves_later(self, shop, paypal, assistant):
         paypal.configure(vaults_late=True)
-        assistant.buyer_pays(assistant.cart(1), budget="100")
-        cart = assistant.cart()
+        assistant.buyer_pays(assistant.new_cart(1), budget="100")
+        cart = assistant.new_cart()
         assert "not saved yet" in assistant.pay_saved(cart)["error"]["message"]
 
         shop.catch_up()

@@ -84,9 +84,9 @@ def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):
 def test_a_buyer_approves_a_cart_over_the_budget_with_one_tap(acme, woo):
     buyer.add_public_keys(acme)
     assistant = Assistant.of(acme)
-    assistant.grant("20")
+    assistant.buyer_pays(assistant.cart(1), budget="20")
     cart = assistant.cart(3, discount_codes=["SAVE"])
-    assert assistant.pay_saved(cart)["error"]["code"] == "mandate_limit_exceeded"
+    assert assistant.pay_again(cart)["error"]["code"] == "mandate_limit_exceeded"
 
     assert not assistant.tab(cart, saved=True).pay()["error"]
     sync(acme.orders()[0]["order_id"])

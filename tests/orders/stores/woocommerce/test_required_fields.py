@@ -6,6 +6,7 @@ from django.utils import timezone
 from orders.models import Merchant, Store
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
+from tests.orders.checkouts.test_repeats import age_orders
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, cart
 from tests.protocols import acp, ucp
 from tests.protocols.mcp import Mcp
@@ -213,7 +214,9 @@ def test_a_phone_from_the_payment_page_also_serves_the_budget(shop, woo):
     assert "Pay 24.00 USD" in tab.submit(**form, phone=BUYER["phone"])
     assert not assistant.buyer_pays(checkout_id, budget="200.00")["error"]
 
+    age_orders(shop, days=1)
     assert assistant.pay_saved(assistant.create())["status"] == "completed"
+    age_orders(shop, days=1)
     typed = assistant.cart(3, shipping_address=buyer.ADDRESS)
     assert assistant.pay_saved(typed)["error"]["code"] == "checkout_not_ready"
     assistant.call("update_checkout", checkout_id=typed, buyer={"phone": BUYER["phone"]})

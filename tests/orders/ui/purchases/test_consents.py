@@ -190,7 +190,7 @@ def test_a_repeat_is_noticed_whichever_guest_or_assistant_makes_it(acme, assista
         cart = CheckoutSession.objects.get(id=created["checkout_id"].partition(SEPARATOR)[0])
         tab = Tab(acme, cart.id, cart.pricing["agent"])
         assert not tab.pay(tab.card())["error"]
-    assistant.buyer_pays(assistant.cart())
+    assistant.buyer_pays(assistant.cart(), signed_in=False)
 
     orders = list(Order.objects.filter(merchant=acme.id).order_by("created_at"))
     anomalies = acme.get("{m}/anomalies").json()["data"]

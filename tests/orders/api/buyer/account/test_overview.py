@@ -67,6 +67,7 @@ class TestTheAccountPage:
     def test_shows_the_budget_and_the_orders(self, acme, assistant, monkeypatch):
         monkeypatch.setattr(order_list, "PAGE_SIZE", 1)
         assistant.grant("100")
+        assistant.pay_saved(assistant.new_cart(3))
         order_id = assistant.pay_saved(assistant.cart(2))["order_id"]
         acme.order_action(order_id, "refund", {})
         ada = BuyerBrowser(acme)
@@ -76,17 +77,17 @@ class TestTheAccountPage:
 
         for text in (
             "Helper assistant.example",
-            "70.00 USD left of 100.00 USD a month Active",
-            "Spent this month 30.00 USD",
+            "55.00 USD left of 100.00 USD a month Active",
+            "Spent this month 45.00 USD",
             "Visa ending in 4242",
             "Ada Buyer, 1 Main Street",
             "2 × The mug 30.00 USD",
             "Order refunded",
         ):
             assert text in page
-        assert "1 × The mug" not in page
+        assert "3 × The novelty" not in page
         assert "2 × The mug" not in ada.go(link_to(ada, "Older orders"))
-        assert "Your order" in ada.go(link_to(ada, "1 × The mug"))
+        assert "Your order" in ada.go(link_to(ada, "3 × The novelty"))
         assert link_to(ada, "Manage your assistants") == ada.home
         assert "2 × The mug" in ada.go(f"{ada.home}?after=nonsense")
 

@@ -78,8 +78,9 @@ def test_other_shops_emails_and_accounts_and_erased_orders_stay_hidden(acme, riv
     erase(acme.id, f"--order={erased}", "--force", "--yes")
     rival.bought(buyer=buyer), acme.bought(buyer={"email": f"x{EMAIL}"})
     assert not bo.buyer_pays(bo.cart(1, buyer=buyer), signed_in=False, email=EMAIL)["error"]
-    cart = Chat(acme).call("create_checkout", **CART, buyer=buyer)
-    assert not pay_at_stripe(signed_in_tab(bo, cart), "succeed", email=EMAIL)["error"]
+    tab = signed_in_tab(bo, Chat(acme).call("create_checkout", **CART))
+    assert not pay_at_stripe(tab, "succeed", email="bo@example.com")["error"]
+    Order.objects.filter(id=acme.orders()[0]["order_id"]).update(buyer=buyer)  # as 0.5.0 allowed
     ada = account_of(assistant)
 
     ada.submit("Share my orders")

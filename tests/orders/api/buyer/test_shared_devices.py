@@ -1,0 +1,85 @@
+"""A second person pays in a browser where a buyer is still signed in."""
+
+import re
+
+import pytest
+
+from orders.core.address_books import read_book
+from orders.models import Consent
+from tests.orders.api.mcp.test_guest_carts import CART, signed_in_tab
+from tests.orders.api.mcp.test_guest_carts import guest as guest
+from tests.protocols.guests import Chat, open_to_guests, tab_of
+from tests.support.buyers.budgets import PAY_ON_PAGE, Assistant, pay_at_stripe, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.buyers.buyer_accounts import sign_in
+from tests.support.shops.shop import open_shop
+
+pytestmark = pytest.mark.slow
+
+BOB = "bob@example.com"
+
+
+@pytest.mark.fast("stripe-cart")
+@pytest.mark.parametrize("named_in", ["cart", "payment"])
+@pytest.mark.parametrize("handler", ["stripe", "paypal"])
+def test_another_email_keeps_its_card_order_and_address(stripe, handler, named_in):
+    shop = stocked(open_shop("acme", handlers=(handler,)))
+    open_to_guests(shop)
+    buyer = {"email": BOB} if named_in == "cart" else {}
+    cart, assistant = Chat(shop).call("create_checkout", **CART, buyer=buyer), Assistant.of(shop)
+    tab, pay = tab_of(shop, cart), PAY_ON_PAGE[handler]
+    sign_in(tab.client, assistant.connection.buyer)
+    tab.go(tab.url)
+
+    assert "not sent" in pay(tab, "succeed", email=BOB, budget="100.00")["error"]
+    assert not pay(tab, "succeed", email=BOB, default_address=True)["error"]
+
+    [order] = shop.orders()
+    assert not Consent.objects.filter(checkout__merchant=shop.id).exists()
+    assert assistant.call("list_orders")["data"] == []
+    assert order["number"] not in tab.go(f"/account/{shop.id}")
+    assert read_book(assistant.connection.buyer_id).entries == {}
+
+
+def test_the_page_asks_who_is_paying(acme, guest):
+    assistant = Assistant.of(acme)
+    tab = signed_in_tab(assistant, guest.call("create_checkout", **CART, buyer={"email": BOB}))
+    assert ("Who is paying?" in tab.text, 'id="budget"' in tab.text) == (True, False)
+
+    tab.submit(email=EMAIL)
+
+    assert not pay_at_stripe(tab, "succeed", budget="100.00")["error"]
+    assert assistant.pay_saved(assistant.new_cart())["status"] == "completed"
+
+
+def test_another_email_on_the_assistants_own_link_saves_no_card_or_address(acme, guest):
+    assistant = Assistant.of(acme)
+    tab = assistant.tab(assistant.cart(buyer={"email": BOB}))
+
+    assert "not sent" in tab.pay(tab.card(), email=BOB, budget="100.00")["error"]
+    assert not tab.pay(tab.card(), email=BOB, default_address=True)["error"]
+
+    assert ("Who is paying?" in tab.text, "checkbox" in tab.text) == (True, False)
+    assert not assistant.connection.consents.exists()
+    assert read_book(assistant.connection.buyer_id).entries == {}
+
+
+def test_an_assistant_that_connected_later_does_not_get_the_order(acme, guest):
+    cart, assistant = guest.call("create_checkout", **CART), Assistant.of(acme)
+    tab = signed_in_tab(assistant, cart)
+
+    tab.pay(tab.card())
+
+    assert (len(acme.orders()), assistant.call("list_orders")["data"]) == (1, [])
+
+
+def test_a_buyer_with_two_assistants_chooses_which_gets_the_budget(acme, guest):
+    first, second = (Assistant.of(acme, name=name, host=f"{name}.example") for name in "ab")
+    tab = signed_in_tab(first, guest.call("create_checkout", **CART))
+    assert 'id="budget"' not in tab.text
+
+    tab.go(tab.url + re.search(r'href="([^"#]*)[^"]*">a \(a.example', tab.text)[1])
+    tab.submit(email=EMAIL, **ADDRESS)
+    pay_at_stripe(tab, "succeed", budget="100.00")
+
+    assert [each.connection.consents.count() for each in (first, second)] == [1, 0]
