@@ -12,7 +12,7 @@ from functools import cache
 from django.contrib.postgres.expressions import ArraySubquery
 from django.db.models import Exists, F, Func, JSONField, OuterRef, Q, QuerySet, TextField, Value
 from django.db.models.fields.json import KT
-from django.db.models.lookups import Exact
+from django.db.models.lookups import Exact, IsNull
 
 from idempotency.statements import fetch_all
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
@@ -98,18 +98,23 @@ def _matching_ids(order_ids: list[str], *, standing: bool) -> dict[str, set[str]
         return matches_of(order_ids, limit=MAX_MATCHES)
     rows = fetch_all(_matching_statement(standing=standing), [order_ids])
     matches = {order_id: set().union(*ids) for order_id, *ids in rows if any(ids)}
-    crowded = [order_id for order_id, *ids in rows if MAX_MATCHES in map(len, ids)]
-    for order_id, ids in (matches_of(crowded, limit=MAX_MATCHES) if crowded else {}).items():
-        matches[order_id] |= ids  # it also looks past orders to other streets
+    if any(MAX_MATCHES in map(len, ids) for _, *ids in rows):  # those may all be gifts to others
+        statement = _matching_statement(standing=standing, same_street=True)
+        for order_id, *ids in fetch_all(statement, [order_ids]):
+            matches[order_id].update(*ids)
     return matches
 
 
 @cache
-def _matching_statement(*, standing: bool) -> str:
-    orders = STANDING if standing else Order.objects.filter(IS_COUNTED)
+def _matching_statement(*, standing: bool, same_street: bool = False) -> str:
+    orders = others = STANDING if standing else Order.objects.filter(IS_COUNTED)
+    if same_street:
+        street = order_identity().street
+        others = orders.filter(Exact(street, order_identity(OuterRef).street))
+        orders = orders.filter(IsNull(street, False))
     arrays = [
         ArraySubquery(side(matches).values("id")[:MAX_MATCHES])
-        for matches in _matches(orders)
+        for matches in _matches(others)
         for side in (_in_day_before, _in_day_after)
     ]
     text = sql_of(orders.order_by().values_list("id", *arrays))

@@ -23,8 +23,8 @@ from orders.stores.transport import time_limit
 
 log = structlog.get_logger(__name__)
 
-# Each further quote means that another request changed the checkout meanwhile.
-MAX_QUOTES = 3
+# A cheaper delivery and a used-up code can take four. More mean that the cart keeps changing.
+MAX_QUOTES = 6
 
 
 class StoreNotReached(Refusal):

@@ -213,7 +213,8 @@ def _search(
     if not actor.endswith((CONNECTIONS, GUESTS, PEOPLE)) and (is_named or not is_numbered):
         email = "" if is_typed else checkout.buyer.get("email", "")
         if is_api:
-            email = (buyer or {}).get("email", email)
+            if buyer is not None:  # an agent that pays for the cart vouches for its email
+                email = (checkout.buyer | buyer).get("email", "")
             is_anonymous = not (email or is_typed) and (checkout.pricing is not None or is_named)
         if email and not is_numbered and (buyer is not None or purchaser.is_on_page):
             is_refused = checkout.merchant.refuses_repeats
@@ -244,11 +245,13 @@ def _repeat(search: Search, purchaser: Purchaser, *, lock: bool) -> Repeat | Non
     )
     candidates = {each.order_id or each.checkout_id: each for each in reversed(found)}
     purchases, is_over_limit = read_compared(candidates), False
+    is_budget = purchaser.has_budget and not purchaser.is_on_page
     last: dict[str, Candidate] = {}  # by item
     for key, candidate in candidates.items():
         items = repeated_items(cart, purchases[key], any_item=search.any_item)
-        if candidate.is_from_budget and purchases[key].repeat_of and items & last.keys():
-            is_over_limit = purchaser.has_budget and not purchaser.is_on_page
+        if items and is_budget and candidate.is_from_budget and (first := purchases[key].repeat_of):
+            named = (item for each in read_compared([first]).values() for item in each.items)
+            is_over_limit |= bool(items & {*last, *named})  # that order may no longer count itself
         last |= dict.fromkeys(items, candidate)
     labels = {item_id(line): line_name(line) for line in checkout.line_items}
     names = {

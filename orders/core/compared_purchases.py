@@ -49,12 +49,12 @@ def read_compared(ids: Iterable[str]) -> dict[str, ComparedPurchase]:
     )
     for key, checkout_id, opened_at, placed_at, repeat_of, serial, *later in rows:
         delivered_at, cart, withdrawn_at, _ = later
-        lines, address, *replaced = orjson.loads(cart)
-        others = [each for each in replaced if each != address and (each or {}).get("line1")]
+        lines, address, paid_for, replaced = orjson.loads(cart)
         purchases[key] = ComparedPurchase(
             checkout_id=checkout_id,
             items=items_of(lines),
-            streets=[Street.of(each) for each in (address, *others)],
+            streets=[Street.of(address), *(_known(paid_for) if paid_for != address else ())],
+            replaced_streets=_known(replaced),
             opened_at=opened_at,
             placed_at=placed_at,
             delivered_at=delivered_at,
@@ -64,6 +64,11 @@ def read_compared(ids: Iterable[str]) -> dict[str, ComparedPurchase]:
             dropped=dropped.get(key, set()),
         )
     return purchases
+
+
+def _known(address: dict[str, str] | None) -> list[Street]:
+    """Omit an earlier address without a street, which would match every other."""
+    return [Street.of(address)] if address and address.get("line1") else []
 
 
 def _dropped_items(order_ids: Sequence[str]) -> dict[str, set[str]]:

@@ -65,6 +65,17 @@ BEGIN
     ELSIF carts IS NULL THEN  -- an API key's warning must stay cheap, because each cart gets one
         max_found := 10;
     END IF;
+    IF account IS NULL AND carts IS NULL AND anonymous IS NULL THEN
+        -- Starting the long query costs more than this, and most emails are new.
+        PERFORM FROM orders_checkoutsession WHERE merchant_id = merchant
+            AND lower(buyer ->> 'email') = agents_email AND id <> checkout
+        UNION ALL SELECT FROM orders_operation WHERE merchant_id = merchant
+            AND lower(handler_request -> 'buyer' ->> 'email') = agents_email
+        LIMIT 1;
+        IF NOT FOUND THEN
+            RETURN NULL;
+        END IF;
+    END IF;
     IF wanted ? 'any_item' THEN
         any_of := ARRAY(
             SELECT jsonb_build_array(item - 'quantity') FROM jsonb_array_elements(items) AS item

@@ -209,12 +209,14 @@ def _saved_payment(
     with slow_request(merchant_id):
         token = purchase.forms[handler].saved_token(method, attempt.get("token", ""))
     is_default = attempt.get("default_address", False)
+    is_gift = purchase.has_other_email(attempt["email"])
+    is_approved = (is_default or attempt.get("approve_address")) and not is_gift
     return {"handler": handler, "token": token, "method": default_method_of(handler)}, replace(
         page,
         browser=replace(page.browser, risk=attempt.get("risk", {})),
         is_buyers_own=True,
         is_signed_in=True,
-        is_default_address=is_default if is_default or attempt.get("approve_address") else None,
+        is_default_address=is_default if is_approved else None,
         consent=consent,
         is_saved=True,
     )

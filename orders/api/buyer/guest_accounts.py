@@ -17,7 +17,6 @@ from orders.api.buyer.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.tickets import Ticket
 from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.base.actor_names import connection_id_of, is_guest
-from orders.base.emails import is_same_email
 from orders.checkouts.guest_carts import join_account
 from orders.core.buyer_links import BuyerLink
 from orders.core.charge_details import SAVED
@@ -48,11 +47,10 @@ def paid_by(purchase: OpenPurchase, email: str = "", *, handler: str = "") -> Op
 
     A tap can be a gift: it uses the account's own method, whose owner gets an email.
     """
-    buyer, emails = purchase.buyer, filter(None, [purchase.checkout.buyer.get("email"), email])
-    if buyer is None or (handler == SAVED and purchase.saved_method) or not purchase.account_id:
-        return purchase
-    is_own = all(is_same_email(each, buyer.email) for each in emails)
-    return purchase if is_own else replace(purchase, buyer=None, offered=None)
+    is_tap = handler == SAVED and purchase.saved_method
+    if purchase.account_id and purchase.has_other_email(email) and not is_tap:
+        return replace(purchase, buyer=None, offered=None)
+    return purchase
 
 
 def account_context(purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:

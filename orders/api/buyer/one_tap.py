@@ -47,6 +47,7 @@ def tap_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) ->
         "handler": SAVED,
         "is_test": consent.livemode is False,
         "consent_id": consent.id,
+        "is_gift": purchase.has_other_email(),
         "is_new_address": address and book.id_of(address) not in book.entries,
     }
     ip_address = client_address(request) or ""

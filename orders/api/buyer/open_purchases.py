@@ -16,6 +16,7 @@ from orders.api.buyer.tickets import Ticket
 from orders.api.protocols.calls import Call
 from orders.api.protocols.shops import shop_of
 from orders.base.actor_names import PEOPLE, connection_id_of, is_guest
+from orders.base.emails import is_same_email
 from orders.checkouts.approved_payment import is_approvable
 from orders.checkouts.delivery import lacks_recipient
 from orders.checkouts.saved_payment import Approval, read_saved_payment
@@ -102,6 +103,11 @@ class OpenPurchase:
     def fixed_email(self) -> str:
         """The email that the merchant has set; empty if the buyer can choose it."""
         return "" if self.is_changeable else self.checkout.buyer.get("email", "")
+
+    def has_other_email(self, entered: str = "") -> bool:
+        """Whether the cart's email, or the one entered to pay, is not the signed-in buyer's."""
+        emails = filter(None, [self.checkout.buyer.get("email"), entered])
+        return any(self.buyer and not is_same_email(each, self.buyer.email) for each in emails)
 
     def visit(self, ticket: Ticket, *, email: str = "", saves_method: bool = False) -> Visit:
         checkout = self.checkout

@@ -25,8 +25,9 @@ class ComparedPurchase:
 
     checkout_id: str
     items: Counter[str]
-    streets: Sequence[Street]  # the current address, then those that it replaced
+    streets: Sequence[Street]  # the current address, and the one that was paid for
     opened_at: datetime
+    replaced_streets: Sequence[Street] = ()  # the agent's, if the buyer changed it on the page
     placed_at: datetime | None = None
     delivered_at: datetime | None = None
     withdrawn_at: datetime | None = None
@@ -73,7 +74,8 @@ def why_intended(one: ComparedPurchase, other: ComparedPurchase) -> str:
 
 
 def _why_separate(purchase: ComparedPurchase, earlier: ComparedPurchase) -> str:
-    if not any(map(purchase.streets[0].may_be, earlier.streets)):
+    others = *earlier.streets, *earlier.replaced_streets
+    if not any(street.may_be(other) for street in purchase.streets for other in others):
         return "The addresses differ."
     if not (earlier.placed_at and earlier.delivered_at):
         return ""

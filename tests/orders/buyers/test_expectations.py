@@ -7,7 +7,7 @@ from orders.models import AgentSettings, Mandate, Operation, ShippingOption
 from orders.reports.consent_evidence import consent_evidence
 from tests.orders.api.buyer.account.test_overview import account_of, double_click
 from tests.orders.checkouts.test_repeats import outcome
-from tests.orders.handlers.adyen.test_hand_offs import pay_another_way
+from tests.orders.refunds.test_refunds_by_people import pay_another_way
 from tests.support.buyers.budgets import PAY_ON_PAGE, Assistant, stocked, sync_consents
 from tests.support.shops.shop import open_shop
 from tests.support.shops.stores import items

@@ -91,6 +91,18 @@ class TestABudget:
         assert not assistant.tab(last["id"], saved=True).pay()["error"]
         assert (charges(acme, 2000), held(acme)) == (3, 0)
 
+    def test_counts_a_repeat_for_a_day_even_if_the_first_order_is_older(
+        self, acme, assistant, cart
+    ):
+        assistant.pay_saved(cart()["id"])
+        age_orders(acme, hours=23)
+        assistant.pay_again(cart(COFFEE=1, SUGAR=1)["id"])
+        age_orders(acme, hours=2)
+
+        results = [assistant.pay_again(each["id"]) for each in (cart(), cart(SUGAR=1))]
+
+        assert [*map(outcome, results)] == ["buyer_required", "completed"]
+
     def test_keeps_the_terms_that_an_earlier_release_recorded(self, acme, assistant, cart):
         assistant.connection.consents.update(limits_repeats=False)
 
@@ -237,6 +249,8 @@ class TestAGuest:
         for tab in (guest_tab(stocked(acme)), guest_tab(acme)):
             tab.pay(tab.card())
 
+        assert held(acme) == 2
+        acme.order_action(acme.orders()[0]["order_id"], "shipping", {"shipping_address": OFFICE})
         assert held(acme) == 2
 
     def test_keeps_the_answer_when_paypal_returns_in_another_browser(self, stripe):

@@ -333,3 +333,11 @@ class TestApiKeys:
         pay_as_stranger()
 
         assert charges(acme) == 3
+
+    def test_vouch_for_a_typed_email_by_paying_for_its_cart(self, acme):
+        def buy():
+            Tab(acme, cart := open_cart(acme, items(MUG=2))).submit(email=EMAIL, **ADDRESS)
+            acme.call("GET", f"/checkout/{cart}")
+            return acme.complete(cart, new_key()).json().get("code")
+
+        assert [buy(), buy()] == [None, REPEAT]

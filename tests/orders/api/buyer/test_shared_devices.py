@@ -83,3 +83,14 @@ def test_a_buyer_with_two_assistants_chooses_which_gets_the_budget(acme, guest):
     pay_at_stripe(tab, "succeed", budget="100.00")
 
     assert [each.connection.consents.count() for each in (first, second)] == [1, 0]
+
+
+def test_a_tap_under_another_email_approves_no_address(acme, guest):
+    assistant, address = Assistant.of(acme), ADDRESS | {"line1": "3 Hill Road"}
+    assistant.grant()
+    tab = assistant.tab(assistant.cart(buyer={"email": BOB}, shipping_address=address), saved=True)
+
+    assert not tab.pay(email=BOB, default_address=True, approve_address=True)["error"]
+
+    assert "Hill" not in str(read_book(assistant.connection.buyer_id).entries)
+    assert "checkbox" not in tab.text
