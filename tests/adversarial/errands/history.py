@@ -316,6 +316,7 @@ class History:
         self.oracle.check()  # the page ends a challenge that has expired
         if page.field("line1"):
             page.submit(email=EMAIL, **ADDRESSES[cart.purchase.recipient])
+        page.enter_method()  # now, because it reloads the page
         self._choose_assistant(page)
         if not page.can_pay or (page.field("repeat_of") and not self._wants_repeat(cart.purchase)):
             return None

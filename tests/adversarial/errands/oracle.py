@@ -100,7 +100,7 @@ class Oracle:
             assert payment.amount == sum(map(PRICES.get, purchase.skus)), (
                 f"wrong amount: {purchase}"
             )
-            if payment.is_from_budget:
+            if payment.is_from_budget and not payment.is_refunded:  # no order ships
                 budget, limit = self.agreements[payment.card]
                 month = budget, payment.began_at.month
                 spent[month] += payment.amount
