@@ -162,7 +162,9 @@ class History:
         self.oracle.check()
         [order] = self.shop.orders(checkout_session_id=cart.id.partition("_secret_")[0])
         account = page.go(f"/account/{self.shop.id}")
-        assert order["number"] not in account, "the visitor's order is in the buyer's account"
+        assert order["checkout_session_id"] not in account, (
+            "the visitor's order is in the buyer's account"
+        )
         assert "Bob Visitor" not in account, "the visitor's address is in the buyer's account"
 
     def ask_guest_chat(self):

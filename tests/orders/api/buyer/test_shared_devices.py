@@ -37,7 +37,7 @@ def test_another_email_keeps_its_card_order_and_address(stripe, handler, named_i
     [order] = shop.orders()
     assert not Consent.objects.filter(checkout__merchant=shop.id).exists()
     assert assistant.call("list_orders")["data"] == []
-    assert order["number"] not in tab.go(f"/account/{shop.id}")
+    assert order["checkout_session_id"] not in tab.go(f"/account/{shop.id}")
     assert read_book(assistant.connection.buyer_id).entries == {}
 
 

@@ -91,7 +91,7 @@ def test_an_earlier_assistant_does_not_see_it_but_the_account_does(acme, guest):
     tab.pay(tab.card())
 
     assert assistant.call("list_orders")["data"] == []
-    assert acme.orders()[0]["number"] in tab.go(f"/account/{acme.id}")
+    assert acme.orders()[0]["checkout_session_id"] in tab.go(f"/account/{acme.id}")
 
 
 def test_a_cart_with_another_email_does_not_join(acme, guest):
