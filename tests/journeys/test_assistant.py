@@ -20,7 +20,7 @@ from tests.support.buyers.sign_in import mailed_codes
 from tests.support.runner.proof import times
 from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.support.shops.shop import new_key
-from tests.support.shops.stores import items
+from tests.support.shops.stores import add_product, items
 
 
 class Assistant:
@@ -125,7 +125,11 @@ def test_connect_grant_buy_again_reach_the_limit_and_revoke(buyer, handler, has_
 
         [earlier] = assistant.call("list_orders")["data"]
         again = assistant.call("create_checkout", line_items=items(MUG=4))
-        purchase = {"checkout_id": again["checkout_id"], "payment": SAVED}
+        purchase = {
+            "checkout_id": again["checkout_id"],
+            "payment": SAVED,
+            "repeat_of": again["repeat_of"],
+        }
         half = 25 if handler == "stripe" else times(quick=2, full=25)
         keys = ["again"] * half + [new_key() for _ in range(half)]
         retries = [purchase | {"idempotency_key": key} for key in keys]
@@ -137,12 +141,13 @@ def test_connect_grant_buy_again_reach_the_limit_and_revoke(buyer, handler, has_
         }
         assert order["order"]["shipping_address"] == earlier["shipping_address"]
 
-        cart = assistant.call("create_checkout", line_items=items(MUG=3))
+        add_product(shop, "CUP")
+        cart = assistant.call("create_checkout", line_items=items(CUP=3))
         over = assistant.call("complete_checkout", checkout_id=cart["checkout_id"], payment=SAVED)
         assert over["error"]["code"] == "mandate_limit_exceeded"
         assert over["buyer_url"] == cart["buyer_url"]
 
-        affordable = assistant.call("create_checkout", line_items=items(MUG=2))["checkout_id"]
+        affordable = assistant.call("create_checkout", line_items=items(CUP=2))["checkout_id"]
         buyer.go(f"/account/{shop.id}")
         buyer.see("35.00 USD")
         buyer.see("Disconnect this assistant").click()

@@ -47,7 +47,7 @@ def test_saving_a_card_requests_a_challenge_and_the_bank_can_ask_again(buyer):
     buyer.press("Complete authentication")
     buyer.see("Order confirmed")
 
-    result = assistant.pay_saved(assistant.cart(2))
+    result = assistant.pay_saved(assistant.new_cart(2))
     assert result["error"]["code"] == "payment_requires_action"
     assert result["buyer_url"]
     assert charges(assistant.shop) == [1500]

@@ -130,13 +130,18 @@ class BuyerScenario(Scenario):
         self.checkouts[name] = cart["checkout_id"]
         return cart
 
-    def pay_from_budget(self, name):
-        return self.call_tool(
+    def pay_from_budget(self, name, **confirmation):
+        """Since 0.6.0, more mugs on the same day are a repeat, which the assistant confirms."""
+        result = self.call_tool(
             "complete_checkout",
             checkout_id=self.checkouts[name],
             idempotency_key=name,
             payment={"handler": "saved"},
+            **confirmation,
         )
+        if not confirmation and (earlier := result.get("error", {}).get("repeat_of")):
+            return self.pay_from_budget(name, repeat_of=earlier)
+        return result
 
     def ship(self, tracking_number, **fields):
         path = f"{self.base}/orders/{self.orders['parcels']}/ship"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
+
 import pytest
 
 from tests.support.buyers.buyer import ADDRESS
@@ -21,7 +23,12 @@ def scenario(old, current):
 
 
 def test_the_objects_and_stored_responses_are_the_same(scenario, current):
-    assert list(changed_fields(scenario.objects, scenario.read_objects(), same_data=True)) == []
+    # A corrected result: the buyer has withdrawn from one order, so neither is a duplicate.
+    expected = deepcopy(scenario.objects)
+    for order in (each for each in expected.values() if "shipping_holds" in each):
+        assert order["shipping_holds"].pop()["code"] == "likely_duplicate"
+
+    assert list(changed_fields(expected, scenario.read_objects(), same_data=True)) == []
     scenario.assert_replays(current)
 
 

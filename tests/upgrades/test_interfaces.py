@@ -176,6 +176,12 @@ def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release,
             for row in (row for row in after if "refund_reversed" in row):
                 code = row.index("refund_reversed")
                 row[row.index("failed")], row[code : code + 2] = "succeeded", ["", ""]
+        # A corrected result: an order that the buyer has withdrawn from has no duplicate.
+        for row in (row for row in before if {"assigned", "withdrawn"} & {*row}):
+            row[:] = [
+                cell.removesuffix("; likely_duplicate").removesuffix("likely_duplicate")
+                for cell in row
+            ]
         assert [row[: len(before[0])] for row in after] == before, request
 
 
