@@ -205,19 +205,15 @@ def _search(
 ) -> Search | None:
     """Identify the buyer. `buyer` has a completion's details, and is None for a warning."""
     account_id = buyer_id_of(actor) or purchaser.account_id or purchaser.signed_in_id
-    is_typed, is_api = "typed_email" in (checkout.pricing or {}), not purchaser.is_on_page
+    is_api = not purchaser.is_on_page
+    is_named = is_api and bool(purchaser.repeat_of)
     # A merchant's server tells its own orders apart by their numbers.
     is_numbered = not actor.startswith("agent:") and checkout.merchant_order_id
-    is_named = is_api and bool(purchaser.repeat_of)
-    email, is_anonymous, is_refused = "", False, False
-    if not actor.endswith((CONNECTIONS, GUESTS, PEOPLE)) and (is_named or not is_numbered):
-        email = "" if is_typed else checkout.buyer.get("email", "")
-        if is_api:
-            if buyer is not None:  # an agent that pays for the cart vouches for its email
-                email = (checkout.buyer | buyer).get("email", "")
-            is_anonymous = not (email or is_typed) and (checkout.pricing is not None or is_named)
-        if email and not is_numbered and (buyer is not None or purchaser.is_on_page):
-            is_refused = checkout.merchant.refuses_repeats
+    is_by_key = not actor.endswith((CONNECTIONS, GUESTS, PEOPLE)) and (is_named or not is_numbered)
+    email = _agents_email(checkout, buyer if is_api else None) if is_by_key else ""
+    lacks_email = is_by_key and is_api and not (email or checkout.buyer.get("email"))
+    is_anonymous = lacks_email and (checkout.pricing is not None or is_named)
+    may_refuse = bool(email) and not is_numbered and (buyer is not None or purchaser.is_on_page)
     if not (account_id or email or is_anonymous or purchaser.checkout_ids):
         return None
     return Search(
@@ -229,8 +225,15 @@ def _search(
         email=email,
         is_anonymous=is_anonymous,
         any_item=purchaser.has_budget,
-        is_refused=is_refused,
+        is_refused=may_refuse and checkout.merchant.refuses_repeats,
     )
+
+
+def _agents_email(checkout: CheckoutSession, completion: dict[str, Any] | None) -> str:
+    """An agent vouches for an email from the page only by paying for its cart."""
+    if completion is None and "typed_email" in (checkout.pricing or {}):
+        return ""
+    return str((checkout.buyer | (completion or {})).get("email", ""))
 
 
 def _repeat(search: Search, purchaser: Purchaser, *, lock: bool) -> Repeat | None:

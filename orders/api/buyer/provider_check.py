@@ -10,17 +10,14 @@ from django.utils import timezone
 from django.views.decorators.http import require_GET, require_POST, require_safe
 
 from orders.api.bodies import read_body
-from orders.api.buyer.account.browsers import MAX_USER_AGENT_LENGTH
+from orders.api.buyer.account.browsers import browser_of
 from orders.api.buyer.attempts import AttemptInput
 from orders.api.buyer.buyer_responses import HEADERS, page, redirect
 from orders.api.buyer.card_fields import fields_context
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, message_for
 from orders.api.buyer.payment_page import POLICY
-from orders.api.public_url import optional_public_url
 from orders.api.validation.checkout_inputs import CompleteInput
 from orders.api.validation.inputs import validated
-from orders.base.client_address import client_address
-from orders.base.text import single_line
 from orders.handlers.payment_forms import CardFields
 from orders.handlers.registry import label_of
 from orders.models import ProbeRun
@@ -81,8 +78,5 @@ def _reply(secret: str, step: str, prompt_key: str, reply: dict[str, Any]) -> st
 
 
 def _browser(request: HttpRequest) -> dict[str, Any]:
-    return {
-        "origin": optional_public_url(request),
-        "ip_address": client_address(request) or "",
-        "user_agent": single_line(request.headers.get("User-Agent"))[:MAX_USER_AGENT_LENGTH],
-    }
+    browser = browser_of(request)
+    return {name: getattr(browser, name) for name in ("origin", "ip_address", "user_agent")}

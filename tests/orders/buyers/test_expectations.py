@@ -2,7 +2,9 @@
 
 import pytest
 
+from idempotency.models import OutboxEvent
 from orders.api.protocols import caches
+from orders.buyers.automatic_pauses import pause_after_decline
 from orders.models import AgentSettings, Mandate, Operation, ShippingOption
 from orders.reports.consent_evidence import consent_evidence
 from tests.orders.api.buyer.account.test_overview import account_of, double_click
@@ -122,6 +124,14 @@ class TestRaising:
 
         budget = Mandate.objects.get(id=consent.mandate_id)
         assert (budget.max_per_month, budget.status) == (8000, "suspended")
+
+    def test_does_not_hide_a_final_decline_that_is_processed_later(self, assistant):
+        consent = assistant.grant()
+        account_of(assistant).submit("Raise limit", limit="200", agreed="on")
+
+        pause_after_decline(OutboxEvent(payload={"consent_id": consent.id, "is_final": True}))
+
+        assert outcome(assistant.pay_saved(assistant.cart())) == "mandate_suspended"
 
     def test_keeps_the_method_for_an_earlier_charge_without_an_outcome(self, assistant, stripe):
         assistant.grant()

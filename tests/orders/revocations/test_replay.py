@@ -27,6 +27,7 @@ from orders.platforms.registration import remove_platform, set_platform
 from orders.revocations import log_files
 from orders.webhooks.webhook_endpoints import delete_endpoint, disable_endpoint
 from sarvex.doctor.examine import _check_restore
+from tests.orders.api.buyer.account.test_overview import account_of
 from tests.orders.api.rest.test_webhooks import register_endpoint
 from tests.orders.buyers.test_pauses import PAID, PAUSED, buy, buyer, merchant
 from tests.orders.buyers.test_succession import grant
@@ -132,9 +133,14 @@ class TestWithTheLog:
 
         assert not models.Connection.objects.get().shares_orders
 
-    def test_a_replaced_method_is_not_charged(self, assistant):
+    @pytest.mark.parametrize("is_raised", [False, True])
+    def test_a_replaced_method_is_not_charged(self, assistant, is_raised):
         grant(assistant)
         backup = Backup()
+        if is_raised:
+            assert "of 200.00" in account_of(assistant).submit(
+                "Raise limit", limit="200", agreed="on"
+            )
         grant(assistant)
 
         backup.recover(*KEEP)
