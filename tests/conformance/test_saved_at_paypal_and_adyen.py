@@ -28,10 +28,10 @@ def use_saved_methods(handler):
     for behaviour in ("challenge_later", "decline_later", "succeed"):
         assistant = Assistant.of(shop, host=f"{behaviour.replace('_', '-')}.example")
         consent = assistant.grant(behaviour=behaviour)
-        assistant.pay_saved(assistant.cart(3))
+        assistant.pay_saved(assistant.new_cart(3))
     vault = handler_for(handler, Merchant.objects.get(id=shop.id)).vault()
     vault.remove(SavedMethod(token=consent.token, customer=consent.customer))
-    assistant.pay_saved(assistant.cart(2))
+    assistant.pay_saved(assistant.new_cart(2))
     return shop
 
 

@@ -289,7 +289,9 @@ class Buyer(Client, Tab):
         eventually(lambda: "Pause budget" in self.request("GET", ACCOUNT).text)
 
     def spend(self, mugs):
-        arguments = {"checkout_id": self.cart(mugs)["checkout_id"], "idempotency_key": new_key()}
+        cart = self.cart(mugs)
+        arguments = {name: cart.get(name) for name in ("checkout_id", "repeat_of")}
+        arguments["idempotency_key"] = new_key()
         return self.tool("complete_checkout", payment={"handler": "saved"}, **arguments).text
 
     def press(self, button):
