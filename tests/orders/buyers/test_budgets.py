@@ -131,7 +131,7 @@ class TestSpending:
         assert code_of(assistant.pay_saved(assistant.new_cart(3))) == "mandate_limit_exceeded"
 
     def test_concurrent_purchases_stay_within_the_limit(self, assistant, consent):
-        carts = [assistant.cart(mugs) for mugs in (4, 5, 6)]
+        carts = [assistant.new_cart(mugs) for mugs in (4, 5, 6)]
 
         at_once(*(partial(assistant.pay_saved, cart) for cart in carts))
 
