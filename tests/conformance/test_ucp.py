@@ -176,7 +176,9 @@ def test_every_state(acme, version):
     check(ucp.update(fixed, ready), "ready_for_complete", "invalid")
     check(ucp.complete(fixed), "completed")
     DiscountCode.objects.create(merchant_id=acme.id, code="FREE", percent_off=100)
-    check(ucp.create(cart(address=ADDRESS, codes=["FREE"])), "ready_for_complete")
+    check(
+        ucp.create(cart(address=ADDRESS, codes=["FREE"])), "ready_for_complete", "repeated_purchase"
+    )
 
     check(ucp.get("cs_0"), None, "not_found")
     check(ucp.order("0"), None, "not_found")
