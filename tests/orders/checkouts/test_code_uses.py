@@ -43,7 +43,8 @@ def test_the_second_open_checkout_must_accept_the_full_price(acme, stripe):
 
     assert (rejected["code"], rejected["amount_total"]) == ("amount_changed", 3000)
     assert [(m["type"], m["code"]) for m in repriced["messages"]] == [
-        ("warning", "discount_code_invalid")
+        ("warning", "discount_code_invalid"),
+        ("warning", "repeated_purchase"),
     ]
     assert acme.complete(second, key).json()["amount_total"] == 3000
     assert (times_used(acme, code), stripe.summary(acme.account).charges) == (1, 2)
