@@ -43,7 +43,9 @@ class Street(NamedTuple):
         left, right = self.place, other.place
         if not (left.get("line1") and right.get("line1")):
             return True
-        is_same_town = any(left.get(name) == right.get(name) for name in ("postal_code", "city"))
+        towns = [(left.get(name), right.get(name)) for name in ("postal_code", "city")]
+        is_comparable = any(ours and theirs for ours, theirs in towns)
+        is_same_town = not is_comparable or any(ours == theirs for ours, theirs in towns)
         if left.get("country") != right.get("country") or not is_same_town:
             return False
         has_numbers = self.numbers <= other.numbers or other.numbers <= self.numbers

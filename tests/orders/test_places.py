@@ -67,3 +67,8 @@ def test_a_reformatted_address_is_not_a_corrected_one(change, expected):
 )
 def test_only_standard_abbreviations_spell_an_approved_address(stored, sent, is_same):
     assert (abbreviated(ADDRESS | stored) == abbreviated(ADDRESS | sent)) == is_same
+
+
+def test_a_missing_town_does_not_prove_another_address():
+    assert may_be_same_place(ADDRESS, {"line1": ADDRESS["line1"], "country": "US"})
+    assert not may_be_same_place(ADDRESS, {"line1": "77 Harbour Road", "country": "US"})
