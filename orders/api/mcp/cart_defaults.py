@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NamedTuple
 
 import orjson
 from django.db.models import Exists, OuterRef, QuerySet
@@ -23,9 +23,15 @@ NOTICES = {
 }
 
 
-def defaults_for(connection_id: str, fields: dict[str, Any]) -> dict[str, Any]:
+class Account(NamedTuple):
+    email: str
+    entries: dict[str, Any]  # the addresses that the assistant may see
+    default_id: str
+
+
+def defaults_for(account: Account, fields: dict[str, Any]) -> dict[str, Any]:
     """Return values for the email and address that `fields` lacks."""
-    email, entries, default_id = _read_account(connection_id)
+    email, entries, default_id = account
     defaults: dict[str, Any] = {}
     if "email" not in (buyer := fields.get("buyer", {})):
         defaults["buyer"] = buyer | {"email": email}
@@ -34,12 +40,10 @@ def defaults_for(connection_id: str, fields: dict[str, Any]) -> dict[str, Any]:
     return defaults
 
 
-def with_approved_spelling(connection_id: str, fields: dict[str, Any]) -> dict[str, Any]:
+def with_approved_spelling(account: Account, fields: dict[str, Any]) -> dict[str, Any]:
     """Replace an abbreviation of an approved address with its stored form. The recipient stays."""
-    if not (address := connection_id and fields.get("shipping_address")):
-        return fields
-    entries = _read_account(connection_id)[1]
-    if entry_id(entries, address) not in entries:
+    address, entries = fields.get("shipping_address"), account.entries
+    if address and entry_id(entries, address) not in entries:
         for stored in (entry["address"] for entry in entries.values()):
             if abbreviated(stored) == abbreviated(address):
                 place = {name: stored[name] for name in stored if name in PLACE_FIELDS}
@@ -49,7 +53,7 @@ def with_approved_spelling(connection_id: str, fields: dict[str, Any]) -> dict[s
 
 
 def account_email(connection_id: str) -> str:
-    return _read_account(connection_id)[0]
+    return read_account(connection_id).email
 
 
 def defaults_notice(defaults: dict[str, Any], checkout: dict[str, Any]) -> str:
@@ -65,15 +69,14 @@ def defaults_notice(defaults: dict[str, Any], checkout: dict[str, Any]) -> str:
     return " ".join(notices)
 
 
-def _read_account(connection_id: str) -> tuple[str, dict[str, Any], str]:
-    """Return the buyer's email, the addresses that the assistant may see, and the default's id."""
+def read_account(connection_id: str) -> Account:
     [row] = all_rows(_account_query, connection=connection_id)
     buyer_id, email, entries, default_id, shared_with, has_budget = row
     if entries is None:
         create_book(buyer_id)
-        return _read_account(connection_id)
+        return read_account(connection_id)
     is_shared = has_budget or connection_id in orjson.loads(shared_with)
-    return email, orjson.loads(entries) if is_shared else {}, default_id
+    return Account(email, orjson.loads(entries) if is_shared else {}, default_id)
 
 
 def _account_query() -> QuerySet[Any, Any]:

@@ -16,6 +16,7 @@ from orders.api.mcp.cart_defaults import (
     account_email,
     defaults_for,
     defaults_notice,
+    read_account,
     with_approved_spelling,
 )
 from orders.api.mcp.checkout_results import checkout_result, current_checkout
@@ -50,8 +51,10 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     claim = caller.claim("create_checkout", key=key, body=arguments)
     # The defaults are not part of the claim, so a retry replays even if they have changed.
     connection_id = connection_id_of(caller.principal.actor)
-    defaults = defaults_for(connection_id, fields) if connection_id else {}
-    fields = with_approved_spelling(connection_id, fields)
+    defaults: dict[str, Any] = {}
+    if connection_id:
+        account = read_account(connection_id)
+        defaults, fields = defaults_for(account, fields), with_approved_spelling(account, fields)
     locale = {"locale": supported_locale(fields.get("locale") or "") or caller.locale}
 
     def respond(checkout: CheckoutSession) -> Answer:
@@ -89,9 +92,11 @@ def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
             )
         elif changes.get("buyer") == {} and (connection_id := connection_id_of(actor)):
             changes["buyer"] = {"email": account_email(connection_id)}
+        if changes.get("shipping_address") and (connection_id := connection_id_of(actor)):
+            changes = with_approved_spelling(read_account(connection_id), changes)
         response = store_checkout.update_checkout(
             claim=claim,
-            changes=with_approved_spelling(connection_id_of(actor), changes),
+            changes=changes,
             respond=respond,
             is_seen=not caller.from_card,
             now=caller.now,
