@@ -26,3 +26,13 @@ def test_the_cheapest_applies_until_an_option_is_chosen(shop, woo):
     cheapest = update(remove=["shipping_option"])
     order = assistant.complete(checkout_id, new_key())["order"]
     assert (cheapest["shipping_amount"], order["amount_total"]) == (100, cheapest["amount_total"])
+
+
+def test_a_flat_rate_for_collection_is_not_chosen_unasked(shop, woo):
+    for name in ("Collect in store", "Selbstabholung", "Point Relais", "Parcel locker"):
+        woo.add_shipping(name, "1.00")
+    assistant = Assistant.of(shop)
+
+    checkout_id = assistant.cart(shipping_address=ADDRESS, buyer=BUYER)
+
+    assert assistant.call("get_checkout", checkout_id=checkout_id)["shipping_amount"] == 500
