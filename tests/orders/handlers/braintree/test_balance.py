@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 from datetime import timedelta
+from functools import partial
 from zoneinfo import ZoneInfo
 
 import pytest
 from django.utils import timezone
 
 from orders.handlers.braintree.fee_report import own_origin
+from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, Merchant
+from orders.reconciliation.late_fees import add_late_fees
+from orders.reconciliation.read_balances import balance_row
 from orders.reports.balance_gaps import balance_gaps
 from orders.reports.period_totals import read_period, totals_of
 from tests.orders.handlers.braintree.steps import reconfigure
@@ -217,8 +221,18 @@ def test_a_new_fee_does_not_wait_for_the_cursor(stripe, shop, braintree):
 
 def test_no_day_is_read_again_with_the_fee_report_off(shop, braintree, disbursed):
     reconfigure(shop, fee_report=False)
-    read(shop, days_ago=DAYS + 1)
+    reading = read(shop, days_ago=DAYS + 1)
+    assert fees(shop) == {(0, False)}
     sent = len(braintree.requests(kind="read"))
+    reading.fee_error = ""
 
-    assert "fee_report is false" in read_later(shop).fee_error
+    # Not a whole sync: from 10:00 to 11:00 UTC, its overlap includes the newest day.
+    add_late_fees(
+        reading,
+        handler_for("braintree", reading.merchant),
+        to_row=partial(balance_row, reading, livemode=False),
+        now=reading.fees_due_at,
+    )
+
+    assert "fee_report is false" in BalanceReading.objects.get(id=reading.id).fee_error
     assert len(braintree.requests(kind="read")) == sent
