@@ -101,7 +101,10 @@ def _drf_error_response(error: exceptions.APIException, request: HttpRequest) ->
             ((field, messages),) = errors.items()
             detail = f"{field}: {' '.join(messages)}"
         return refusal_response("invalid_request", detail, request, errors=errors)
-    return refusal_response(code, str(error.detail), request)
+    response = refusal_response(code, str(error.detail), request)
+    if wait := getattr(error, "wait", None):  # set by a throttle class
+        response.headers["Retry-After"] = str(wait)
+    return response
 
 
 def first_errors(errors: dict[str, list[str]]) -> dict[str, list[str]]:

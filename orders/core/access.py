@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, ClassVar
 
 from django.db.models import QuerySet
 from django.db.models.lookups import Exact
@@ -28,6 +28,14 @@ class Principal:
     idempotency_required: bool = True
     requires_mandate: bool = False
     requires_signature: bool = False
+
+    # It is the REST API's `request.user`. DRF's permission and throttle classes read these three.
+    is_authenticated: ClassVar[bool] = True
+    is_staff: ClassVar[bool] = False
+
+    @property
+    def pk(self) -> int:
+        return self.api_key_id
 
     @property
     def is_agent(self) -> bool:

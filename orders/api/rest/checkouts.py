@@ -25,7 +25,7 @@ from orders.api.protocols.buyer_advice import buyer_advice, cause_of
 from orders.api.protocols.pay import PaymentRequest
 from orders.api.public_url import optional_public_url
 from orders.api.rest.claims import request_claim
-from orders.api.rest.endpoints import DirectEndpoint
+from orders.api.rest.endpoints import Endpoint
 from orders.api.validation.cart_inputs import (
     CheckoutUpdateInput,
     StoreCheckoutInput,
@@ -47,7 +47,7 @@ from orders.errors import Invalid
 from orders.payments.retries import keys
 
 
-class CreateCheckout(DirectEndpoint):
+class CreateCheckout(Endpoint):
     """Open a checkout session."""
 
     roles = {"POST": frozenset({AGENT, MERCHANT})}
@@ -80,7 +80,7 @@ class CreateCheckout(DirectEndpoint):
         return _checkout_reply(result, claim, base_url=base_url)
 
 
-class ReadCheckout(DirectEndpoint):
+class ReadCheckout(Endpoint):
     """Read or change a checkout session."""
 
     roles = {"GET": frozenset({AGENT, MERCHANT, OPERATOR}), "POST": frozenset({AGENT, MERCHANT})}
@@ -107,7 +107,7 @@ class ReadCheckout(DirectEndpoint):
         return _checkout_reply(result, claim, base_url=base_url)
 
 
-class CompleteCheckout(DirectEndpoint):
+class CompleteCheckout(Endpoint):
     """Complete a checkout session."""
 
     roles = {"POST": frozenset({AGENT, MERCHANT})}
@@ -172,7 +172,7 @@ class CompleteCheckout(DirectEndpoint):
         return reply(result, key=key or alias, respond_async=respond_async)
 
 
-class CancelCheckout(DirectEndpoint):
+class CancelCheckout(Endpoint):
     """Cancel a checkout session."""
 
     roles = {"POST": frozenset({AGENT, MERCHANT})}

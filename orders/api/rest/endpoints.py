@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from abc import abstractmethod
 from typing import Any, ClassVar
 
-from django.http import HttpRequest, HttpResponse, HttpResponseBase
+from django.http import HttpRequest
 from django.utils.functional import cached_property
 from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.views import APIView
 
-from orders.api.authentication import Forbidden, principal_of
+from orders.api.authentication import Forbidden
 from orders.api.bodies import read_body, read_optional_body
 from orders.api.lost import lost_in_restore
 from orders.api.problems import django_request
@@ -105,30 +104,3 @@ class Endpoint(APIView):
     def principal(self) -> Principal:
         principal: Principal = self.request.user  # type: ignore[assignment]
         return principal
-
-
-class DirectEndpoint(Endpoint):
-    """A route whose POST runs without the REST framework's dispatch.
-
-    A cached replay costs so little that negotiation, versioning, permissions and throttles, none
-    of which the API uses, would be a large part of it. `post` must return a plain `HttpResponse`.
-    """
-
-    def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
-        """Leave other methods, and requests with a query string, to the REST framework."""
-        if request.method != "POST" or request.META.get("QUERY_STRING"):
-            return super().dispatch(request, *args, **kwargs)
-        self.request = Request(request)
-        response: HttpResponseBase
-        try:
-            self.request.user = principal_of(request)  # type: ignore[assignment]
-            self._authorize("POST")
-            response = self.post(self.request, *args, **kwargs)
-        except Exception as error:  # noqa: BLE001 (returned as a problem document)
-            response = self.handle_exception(error)
-        response.headers["Allow"] = ", ".join(self.allowed_methods)
-        return response
-
-    @abstractmethod
-    def post(self, request: Request, *args: Any, **kwargs: Any) -> HttpResponse:
-        """Carry out the request, or replay its response."""

@@ -19,7 +19,7 @@ from orders.api.capacity import slow_request
 from orders.api.idempotent import prefers_async, reply, required_key
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.claims import request_claim
-from orders.api.rest.endpoints import DirectEndpoint
+from orders.api.rest.endpoints import Endpoint
 from orders.api.validation.inputs import (
     Members,
     NothingInput,
@@ -59,7 +59,7 @@ class VerbRequest:
     now: datetime
 
 
-class OrderVerb(DirectEndpoint):
+class OrderVerb(Endpoint):
     """An idempotent action on an order. `route` identifies it in the request fingerprint."""
 
     roles = {"POST": frozenset({MERCHANT})}

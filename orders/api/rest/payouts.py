@@ -26,7 +26,7 @@ from orders.api.openapi import payout_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.problems import django_request
 from orders.api.rest.claims import request_claim
-from orders.api.rest.endpoints import DirectEndpoint, Endpoint
+from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.rest.orders import one_of
 from orders.api.validation.inputs import validated
@@ -127,7 +127,7 @@ class CreateOnboardingLink(_KeyedEndpoint):
         return reply(response, key=key)
 
 
-class ExecuteMandate(_KeyedEndpoint, DirectEndpoint):
+class ExecuteMandate(_KeyedEndpoint):
     """Pay a beneficiary."""
 
     roles = {"POST": frozenset({AGENT, MERCHANT})}

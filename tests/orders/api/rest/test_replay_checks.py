@@ -1,18 +1,15 @@
-"""A POST gets the same response with and without the REST framework's dispatch."""
+"""A stored response is replayed only for a request that passes every check."""
 
 from __future__ import annotations
 
 import json
-from unittest import mock
 
 import pytest
 from django.test import Client
 from django.utils import timezone
-from rest_framework.views import APIView
 
 from idempotency import request_log
 from idempotency.models import Arrival
-from orders.api.rest.endpoints import DirectEndpoint
 from orders.merchants.merchants import revoke_api_key
 from tests.protocols.signing import Signer, row_of
 from tests.support.shops.shop import new_key
@@ -21,7 +18,6 @@ pytestmark = pytest.mark.slow
 
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
-LOGGED = ("key", "route", "subject", "actor", "traceparent", "fingerprint", "outcome")
 
 
 def bearer(token):
@@ -71,7 +67,7 @@ def variations(shop, rival, path, body, role):
 
 
 @pytest.mark.parametrize("route", ["complete", "refund"])
-def test_responses_and_logged_requests_are_the_same(acme, rival, route):
+def test_a_retry_is_checked_and_logged(acme, rival, route):
     if route == "complete":
         path, role = f"/checkout/{acme.checkout()}/complete", "agent"
         body, other_body = PAYMENT, PAYMENT | {"expected_amount_total": 3500}
@@ -87,14 +83,11 @@ def test_responses_and_logged_requests_are_the_same(acme, rival, route):
     statuses = {}
     for name, (_, changes) in cases.items():
         request = original | changes | {"Request-Id": f"{acme.id}-{name}"}
-        direct = send(**request)
-        with mock.patch.object(DirectEndpoint, "dispatch", APIView.dispatch):
-            assert send(**request) == direct, name
-        statuses[name] = direct[0]
+        statuses[name] = send(**request)[0]
 
     assert statuses == {name: status for name, (status, _) in cases.items()}
     request_log.flush_and_wait()
     for name, status in statuses.items():
-        logged = list(Arrival.objects.filter(request_id=f"{acme.id}-{name}").values(*LOGGED))
-        assert logged == logged[:1] * 2, name
+        logged = Arrival.objects.filter(request_id=f"{acme.id}-{name}").count()
+        assert logged <= 1, name
         assert logged or status not in {200, 409}, name
