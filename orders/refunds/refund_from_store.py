@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
-from hashlib import sha256
 
 from django.db.models import Q
 
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from orders.base.digests import Record, digest_of
 from orders.base.shares import spread
 from orders.core.fees import fees_of
 from orders.core.line_items import line_name
@@ -66,8 +66,19 @@ def refund_key(order: Order, refund: StoreRefund) -> str:
         record__state=IdempotencyRecord.State.ANSWERED,
     ) & ~Q(root_id__in=order.operations.filter(status=Operation.Status.SUCCEEDED).values("root_id"))
     failures = order.operations.filter(is_declined | Q(reversed_at__isnull=False)).count()
-    digest = sha256(repr((order.id, refund, failures)).encode()).hexdigest()
-    return f"sarvex:store:{digest[:32]}"
+    fields: dict[str, object] = {
+        "amount": refund.amount,
+        "quantities": refund.quantities,
+        "amounts": refund.amounts,
+        "fees": refund.fees,
+        "restock": refund.restock,
+        "reason": refund.reason,
+        "answers": refund.answers,
+        "total": refund.total,
+        "refunded": refund.refunded,
+    }
+    digest = digest_of((order.id, Record("StoreRefund", fields), failures), length=32)
+    return f"sarvex:store:{digest}"
 
 
 def refund_from_store(*, claim: Claim, refund: StoreRefund, now: datetime) -> Answer:

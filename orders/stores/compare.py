@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from hashlib import sha256
 
+from orders.base.digests import digest_of
 from orders.core.store_changes import rounding_of
 from orders.currencies import format_amount, is_currency
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
@@ -74,7 +74,7 @@ def digest(stored: StoredOrder) -> str:
     details = (stored.refunded, *parcel, *tax, *stored.problems, *stored.address.values())
     if stored.hold_status:
         details = (*details, stored.hold_status.value)
-    return sha256(repr((*facts, *details)).encode()).hexdigest()[:32]
+    return digest_of((*facts, *details), length=32)
 
 
 def _is_lowered_and_refunded(order: OrderSnapshot, stored: StoredOrder) -> bool:
@@ -91,7 +91,7 @@ def _is_lowered_and_refunded(order: OrderSnapshot, stored: StoredOrder) -> bool:
 
 def shipping_digest(stored: StoredOrder) -> str:
     """Hash more fields. In `digest`, they would make every earlier release's order sync again."""
-    return sha256(repr((stored.recipient, stored.parcels_status)).encode()).hexdigest()[:8]
+    return digest_of((stored.recipient, stored.parcels_status), length=8)
 
 
 def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
-from hashlib import sha256
 from typing import Any
 
+from orders.base.digests import digest_of
 from orders.base.order_items import Parcel
 from orders.core.order_account import RefundPart
 from orders.core.shipping_holds import Hold
@@ -69,7 +69,7 @@ class ItemsUpdate:
         """Changes whenever there is something new to write."""
         splits = [(r.reference, [(p.amount, p.quantity) for p in r.parts]) for r in self.refunds]
         facts = [removal.id for removal in self.removals], splits, *self.returned_codes
-        return sha256(repr(facts).encode()).hexdigest()[:16]
+        return digest_of(facts, length=16)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -225,8 +225,15 @@ class StoredParcel:
     @property
     def tracking(self) -> dict[str, str | None]:
         return {
-            name: getattr(self, name) for name in ("carrier", "tracking_number", "tracking_url")
+            "carrier": self.carrier,
+            "tracking_number": self.tracking_number,
+            "tracking_url": self.tracking_url,
         }
+
+    @property
+    def version(self) -> str:
+        """Changes with the tracking details."""
+        return digest_of(self.tracking, length=8)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import replace
-from hashlib import sha256
 from typing import Any, cast
 
 from idempotency.rows import Rows, write
@@ -50,7 +49,7 @@ def _apply_parcel(
     order: Order, stored: StoredParcel, stored_ids: Collection[str], origin: Origin
 ) -> None:
     """Units never leave a parcel. Those that staff add to one later form a parcel of their own."""
-    version = sha256(repr(stored.tracking).encode()).hexdigest()[:8]
+    version = stored.version
     link = {"stored_id": stored.id, "stored_version": version}
     if may_be_erased(order.buyer, order.shipping_address):
         stored = replace(stored, tracking_url=None)  # it can contain a postcode

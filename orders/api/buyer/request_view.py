@@ -22,6 +22,7 @@ from orders.api.buyer.buyer_responses import failure_page, page, redirect, shop_
 from orders.api.buyer.languages import choose_language
 from orders.api.buyer.request_forms import FORM_POLICY, RequestForm
 from orders.api.problems import request_id_of
+from orders.base.digests import Record, encode
 from orders.base.locales import active_formats
 from orders.core.audit_lines import Origin
 from orders.core.buyer_links import BuyerLink, read_link
@@ -114,7 +115,16 @@ def _add_address_errors(form: RequestForm, error: Invalid) -> None:
 
 def _claim(request: HttpRequest, order: Order, form: RequestForm, new: NewRequest) -> Claim:
     # Each address has its own key: repeating a pending one does not move the position.
-    digest = salted_hmac(ROUTE, repr(new), algorithm="sha256").hexdigest()[:32]
+    fields: dict[str, object] = {
+        "type": new.type,
+        "quantities": new.quantities,
+        "reason": new.reason,
+        "address": new.address,
+        "buyer_id": new.buyer_id,
+        "is_from_assistant": new.is_from_assistant,
+    }
+    text = encode(Record("NewRequest", fields))
+    digest = salted_hmac(ROUTE, text, algorithm="sha256").hexdigest()[:32]
     scope = f":{digest}" if new.address else ""
     body = {name: value for name, value in form.cleaned_data.items() if value}
     return Claim(

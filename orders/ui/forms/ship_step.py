@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from hashlib import sha256
 from typing import Any
 
 from django import forms
@@ -11,6 +10,7 @@ from django.utils.functional import cached_property
 
 from idempotency.responses import Answer, Claim
 from orders.anomalies.current_holds import holds_of
+from orders.base.digests import digest_of
 from orders.core.line_items import line_name
 from orders.core.order_units import Units, digital_lines, units_of
 from orders.core.owed_units import is_only_owed, owed_units
@@ -41,7 +41,7 @@ _HIDDEN = forms.BooleanField(required=False, widget=forms.HiddenInput)
 def units_version(order: Order) -> str:
     """Return a digest of the unshipped quantities."""
     counts = [(line.unshipped, line.to_ship) for line in units_of(order)]
-    return sha256(repr(counts).encode()).hexdigest()[:32]
+    return digest_of(counts, length=32)
 
 
 def _quantity_field(order: Order, units: Units) -> forms.IntegerField:
