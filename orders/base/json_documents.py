@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import UTC, datetime
+from operator import attrgetter
 from types import NoneType, UnionType
 from typing import (
     Annotated,
@@ -22,16 +23,19 @@ from typing import (
     Literal,
     NamedTuple,
     Union,
+    cast,
     get_args,
     get_origin,
     get_type_hints,
 )
 
+Reader = Callable[[Any], Any]
+
 
 class Source(NamedTuple):
     """The source of a field's value: an attribute path, or a function of the row."""
 
-    read: str | Callable[[Any], Any]
+    read: str | Reader
 
 
 class Component(NamedTuple):
@@ -45,7 +49,7 @@ OPTIONAL: Any = Source("optional")
 SAME_ROW: Any = Source("")  # a nested object's fields are read from the same row
 
 
-def source(read: str | Callable[[Any], Any]) -> Any:
+def source(read: str | Reader) -> Any:
     """Read a field from another attribute of the row, or with a function of the row."""
     return Source(read)
 
@@ -63,65 +67,47 @@ class Document:
     members: ClassVar[dict[str, Any]]  # field types, in declaration order
     optional: ClassVar[frozenset[str]]
     page_members: ClassVar[dict[str, Any]] = {}  # types of further fields in a page of these
-    _expression: ClassVar[str]
-    _names: ClassVar[dict[str, Any]]  # the expression's globals
-    _render: ClassVar[Callable[[Any], dict[str, Any]]]
+    _readers: ClassVar[tuple[tuple[str, Reader], ...]]
 
     def __init_subclass__(cls) -> None:
-        """Compile the declarations into a single function, for speed."""
         types = get_type_hints(cls, include_extras=True)
         cls.members = {name: types[name] for name in types if name not in Document.__annotations__}
         sources = {name: getattr(cls, name, Source(name)) for name in cls.members}
         cls.optional = frozenset(name for name in sources if sources[name] is OPTIONAL)
-        cls._names = {"time_text": time_text}
-        values = [
-            f"{name!r}: {cls._value(name, cls.members[name], sources[name])}"
-            for name in cls.members
+        cls._readers = tuple(
+            (name, _reader(type_, sources[name]))
+            for name, type_ in cls.members.items()
             if name not in cls.optional
-        ]
-        cls._expression = f"{{{', '.join(values)}}}"
-        cls._render = eval(f"lambda row: {cls._expression}", cls._names)  # noqa: S307 (only ours)
+        )
 
     @classmethod
     def of(cls, row: Any, **given: Any) -> dict[str, Any]:
         """Serialise a row. `given` supplies the fields that are not read from the row."""
-        document = cls._render(row)
-        if given:
-            document.update(given)
+        document = {name: read(row) for name, read in cls._readers}
+        document.update(given)
         return document
 
-    @classmethod
-    def _value(cls, name: str, type_: Any, field_source: Source) -> str:
-        """Return the Python expression for a field's JSON value."""
-        if field_source is GIVEN:
-            return "None"
-        type_, may_be_null = without_null(type_)
-        if get_origin(type_) is Literal and len(get_args(type_)) == 1:
-            return repr(get_args(type_)[0])
-        if is_document(type_) and field_source is SAME_ROW:
-            cls._names |= type_._names
-            return str(type_._expression)
-        value = f"row.{field_source.read}"
-        if callable(field_source.read):
-            value = f"{cls._register(f'read_{name}', field_source.read)}(row)"
-        if type_ is datetime:
-            return f"time_text({value})"
-        if is_document(type_):
-            inner = f"{cls._register(f'render_{name}', type_._render)}(inner)"
-            return f"None if (inner := {value}) is None else {inner}"
-        if get_origin(type_) is list and is_document(get_args(type_)[0]):
-            render = cls._register(f"render_{name}", get_args(type_)[0]._render)
-            return f"[{render}(inner) for inner in {value}]"
-        if may_be_null and isinstance(type_, type) and issubclass(type_, str):
-            return f"{value} or None"
-        return value
 
-    @classmethod
-    def _register(cls, name: str, function: Any) -> str:
-        """Add a function to the expression's globals, and return its name."""
-        name = f"{cls.__name__}_{name}"
-        cls._names[name] = function
-        return name
+def _reader(type_: Any, field_source: Source) -> Reader:
+    """Return the function that reads a field's JSON value from a row."""
+    if field_source is GIVEN:
+        return lambda _: None
+    type_, may_be_null = without_null(type_)
+    if get_origin(type_) is Literal and len(get_args(type_)) == 1:
+        (constant,) = get_args(type_)
+        return lambda _: constant
+    if is_document(type_) and field_source is SAME_ROW:
+        return cast("Reader", type_.of)
+    read = field_source.read if callable(field_source.read) else attrgetter(field_source.read)
+    if type_ is datetime:
+        return lambda row: time_text(read(row))
+    if is_document(type_):
+        return lambda row: None if (nested := read(row)) is None else type_.of(nested)
+    if get_origin(type_) is list and is_document(item_type := get_args(type_)[0]):
+        return lambda row: [item_type.of(item) for item in read(row)]
+    if may_be_null and isinstance(type_, type) and issubclass(type_, str):
+        return lambda row: read(row) or None
+    return read
 
 
 def without_null(type_: Any) -> tuple[Any, bool]:
