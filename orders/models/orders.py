@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import datetime
 from hashlib import sha256
-from typing import Any
+from typing import Any, cast
 
 from django.contrib.postgres.indexes import GinIndex
 from django.contrib.postgres.search import SearchVectorField
@@ -497,9 +497,20 @@ class Order(QuickTransitions, QuickInit):
         """Close an unshipped order that is fully refunded."""
 
 
+# The names of the transitions' conditions in responses and in the audit log.
+CONDITION_NAMES: dict[Callable[[Order], bool], str] = {
+    is_captured: "captured",
+    is_in_stock: "stock",
+    nothing_is_captured: "nothing_captured",
+    all_money_is_back: "all_captured_money_back",
+}
+_TRANSITIONS = list(cast("Any", Order._meta.get_field("status")).get_all_transitions(Order))
+# Both are by target status.
 PRECONDITIONS: dict[str, list[tuple[str, Callable[[Order], bool]]]] = {
-    Order.Status.CONFIRMED: [("captured", is_captured), ("stock", is_in_stock)],
-    Order.Status.SHIPPED: [],
-    Order.Status.CANCELLED: [("nothing_captured", nothing_is_captured)],
-    Order.Status.REFUNDED: [("all_captured_money_back", all_money_is_back)],
+    declared.target: [(CONDITION_NAMES[check], check) for check in declared.conditions or ()]
+    for declared in _TRANSITIONS
+}
+REACHED_FROM: dict[str, list[str]] = {
+    target: [declared.source for declared in _TRANSITIONS if declared.target == target]
+    for target in PRECONDITIONS
 }

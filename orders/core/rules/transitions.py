@@ -1,8 +1,8 @@
 """Allowed order transitions, their preconditions and their error messages.
 
-The API and both UIs use these rules. django-fsm enforces the same transitions in
-`orders/models/orders.py`, and so does a trigger (`orders/migrations/_lifecycles.py`). A new
-transition needs all three; `tests/orders/models/test_lifecycles.py` checks that they agree.
+The API and both UIs use these rules. The transitions are declared with django-fsm on `Order`, and a
+trigger (`orders/migrations/_lifecycles.py`) repeats them. `tests/orders/models/test_lifecycles.py`
+checks that the two agree.
 """
 
 from __future__ import annotations
@@ -15,14 +15,7 @@ from orders.core import audit_lines
 from orders.core.audit_lines import Origin
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Order
-from orders.models.orders import PRECONDITIONS, all_money_is_back
-
-REACHED_FROM: dict[str, list[str]] = {
-    Order.Status.CONFIRMED: [Order.Status.CREATED],
-    Order.Status.SHIPPED: [Order.Status.CONFIRMED],
-    Order.Status.CANCELLED: [Order.Status.CREATED],
-    Order.Status.REFUNDED: [Order.Status.CREATED, Order.Status.CONFIRMED],
-}
+from orders.models.orders import PRECONDITIONS, REACHED_FROM, all_money_is_back
 
 WORDS = {
     "captured": "the payment has not been captured",
