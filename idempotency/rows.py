@@ -1,8 +1,12 @@
-"""Write all rows of a transaction phase atomically, in one statement."""
+"""Write all rows of a transaction phase atomically, in one statement.
+
+`docs/contributors/architecture.md` says when to use `write`, and when `save()`.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from copy import deepcopy
 from datetime import timedelta
 from functools import lru_cache
 from operator import itemgetter
@@ -22,6 +26,9 @@ Rows = list[models.Model]
 # The attributes that hold a row's values and version (`xmin`) as last read or written.
 _AS_READ, _VERSION = "_as_read", "_row_version"
 _NOT_LOADED = object()
+# The tests turn this on. It copies every JSON value, which is too slow for a purchase.
+DETECT_CHANGES_IN_PLACE = False
+_JSON_AS_READ = "_json_as_read"
 
 
 class WrittenOutsideTransaction(Exception):
@@ -34,6 +41,10 @@ class RowLost(Exception):
 
 class NotRead(Exception):
     """An update was attempted on a row that was not read and locked first."""
+
+
+class ChangedInPlace(Exception):
+    """A JSON field was changed without assigning a new value, so the change would be lost."""
 
 
 def later(after: timedelta = timedelta(0)) -> Any:
@@ -56,11 +67,17 @@ def deferred(build: Callable[[], dict[str, Any]]) -> Any:
 def remembered(row: Row, version: str = "") -> Row:
     """Start tracking changes to a row that was just read, and return the row.
 
-    In-place changes, such as appending to a list, are not detected: assign a new value.
+    In-place changes, such as appending to a list, are not written: assign a new value.
     """
     values = row.__dict__
     values.pop(_AS_READ, None)
     values[_VERSION] = version
+    if DETECT_CHANGES_IN_PLACE:
+        names, _ = _attributes(type(row))
+        mutable = {
+            name: values[name] for name in names if isinstance(values.get(name), dict | list)
+        }
+        values[_JSON_AS_READ] = deepcopy(mutable)
     values[_AS_READ] = dict(values)
     return row
 
@@ -158,6 +175,9 @@ def _to_write(row: models.Model) -> tuple[tuple[str, ...], list[Any]]:
     changed = [
         name for name in names if name in current and current[name] != before.get(name, _NOT_LOADED)
     ]
+    for name, original in current.get(_JSON_AS_READ, {}).items():
+        if name not in changed and current.get(name, original) != original:
+            raise ChangedInPlace(f"Assign a new value to {model.__name__}.{name}.")
     return tuple(changed), [*map(current.get, changed), *map(before.get, identity(model))]
 
 

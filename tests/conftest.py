@@ -22,7 +22,7 @@ from django.test.client import ClientHandler
 from hypothesis.internal.conjecture import providers
 from pytest_django.plugin import DjangoDbBlocker
 
-from idempotency import replay_cache, timeline
+from idempotency import replay_cache, rows, timeline
 from idempotency.redis_client import redis_client
 from orders.api import authentication
 from orders.api.protocols import caches
@@ -43,6 +43,7 @@ from tests.support.deployment.processes import (
 from tests.support.runner import proof
 from tests.support.shops.shop import Shop, open_shop
 
+rows.DETECT_CHANGES_IN_PLACE = True
 hypothesis.settings.register_profile("untimed", deadline=None)  # a busy machine is not a failure
 hypothesis.settings.load_profile("untimed")
 if not proof.IS_FULL:

@@ -36,6 +36,17 @@ def event(shop: Shop, **changes: Any) -> OutboxEvent:
 
 class TestWriting:
     @pytest.mark.fast
+    @pytest.mark.parametrize("is_copied_afterwards", [False, True])
+    def test_a_change_inside_a_json_field_fails(self, acme, is_copied_afterwards):
+        checkout = remembered(CheckoutSession.objects.get(id=acme.checkout()))
+        checkout.line_items[0]["name"] = "Other"
+        if is_copied_afterwards:
+            checkout.line_items = list(checkout.line_items)
+
+        with pytest.raises(rows.ChangedInPlace, match="line_items"), transaction.atomic():
+            write([checkout])
+
+    @pytest.mark.fast
     def test_writes_each_row_as_django_would(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = remembered(CheckoutSession.objects.get(id=acme.checkout()))
         first, second = (
