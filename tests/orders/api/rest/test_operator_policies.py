@@ -12,7 +12,7 @@ from rest_framework.views import APIView
 from orders.api.path_ids import SPENDING_IDS
 from orders.api.urls import urlpatterns
 from sarvex.dev.servers import CHECKOUT
-from tests.support.deployment.processes import LONG_DATABASE_WAITS, web_process
+from tests.support.deployment.processes import web_process
 from tests.support.shops.shop import new_key
 
 PREFIXES = SPENDING_IDS | {
@@ -34,7 +34,6 @@ def server(tmp_path_factory, database, stripe_url):
         workers=1,
         DJANGO_SETTINGS_MODULE="tests.orders.api.rest.operator_settings",
         PYTHONPATH=str(CHECKOUT),
-        **LONG_DATABASE_WAITS,
     ) as url:
         yield url
 
