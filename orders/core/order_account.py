@@ -58,6 +58,7 @@ class SplitRefund:
     is_pending: bool = False
     is_lost: bool = False  # a restore lost its operation, and so its items
     items_id: str = ""
+    request_id: str = ""  # of the approved `RefundRequest`
     parts: tuple[RefundPart, ...] = ()
     unassigned: int = 0
 

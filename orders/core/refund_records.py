@@ -49,10 +49,16 @@ def _refunds(orders: Collection[Order]) -> dict[str, list[SplitRefund]]:
         Q(status=Status.SUCCEEDED) | ~Q(status__in=Operation.FINAL),
         order__in=currencies,
         type=Operation.Type.REFUND,
-    ).annotate(reason=KT("handler_request__reason"), items_id=KT("handler_request__items__id"))
+    ).annotate(
+        reason=KT("handler_request__reason"),
+        items_id=KT("handler_request__items__id"),
+        request=KT("handler_request__refund_request"),
+    )
     columns = ("id", "order_id", "root_id", "reference", "amount", "status")
     times = ("settled_at", "created_at", "reversed_at")
-    for row in operations.values_list(*columns, *times, "reason", "items_id", named=True):
+    for row in operations.values_list(
+        *columns, *times, "reason", "items_id", "request", named=True
+    ):
         refunds[row.order_id].append(
             SplitRefund(
                 id=row.id,
@@ -64,6 +70,7 @@ def _refunds(orders: Collection[Order]) -> dict[str, list[SplitRefund]]:
                 counts=row.status == Status.SUCCEEDED and row.reversed_at is None,
                 is_pending=row.status != Status.SUCCEEDED,
                 items_id=row.items_id or "",
+                request_id=row.request or "",
             )
         )
     external = ExternalMovement.objects.filter(

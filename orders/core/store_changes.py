@@ -14,8 +14,6 @@ from orders.currencies import local_amount, row_of
 from orders.models import Order
 
 CANCELLED = gettext_noop("The shop has cancelled this order.")
-# The reasons of a store's refund requests, which their refunds keep.
-REASONS = ENTRY_REASON, CANCELLATION_REASON = "Entered in the store", "Cancelled in the store"
 ON_LINE = " on line "
 # The part of Sarvex's own records in the store that no longer counts, as after a bounced refund.
 BOUNCED = "bounced"

@@ -13,6 +13,7 @@ from orders.base.order_items import PENDING, ItemRefund, restocked
 from orders.core.order_account import OFFLINE, RefundPart, uncaptured_reference
 from orders.core.refund_records import read_account
 from orders.models import Operation, Order
+from orders.models.refund_requests import STORE
 from orders.stores.records import ItemsUpdate, Refund, Removal, RemovedUnits
 
 
@@ -55,6 +56,9 @@ def offline_parts(order: Order) -> tuple[RefundPart, ...]:
 
 def _refunds(order: Order) -> tuple[Refund, ...]:
     account = read_account(order)
+    approved = [refund.request_id for refund in account.refunds if refund.request_id]
+    requests = order.refund_requests.filter(id__in=approved, asked_by=STORE)
+    from_store = set(requests.values_list("id", flat=True))
     return tuple(
         Refund(
             reference=r.reference,
@@ -63,6 +67,7 @@ def _refunds(order: Order) -> tuple[Refund, ...]:
             parts=r.parts,
             is_by_item=bool(r.items_id),
             is_lost=r.is_lost,
+            is_store_request=r.request_id in from_store,
         )
         for r in filter(None, [account.uncaptured, *account.refunds])
     )

@@ -34,6 +34,8 @@ class Refund:
     is_lost: bool = field(default=False, compare=False)  # a restore lost its items
     stored_id: str = field(default="", compare=False)  # the store's key, if it gives one
     is_by_item: bool = field(default=False, compare=False)
+    # Whether it pays the request that a change by the store's staff opened.
+    is_store_request: bool = field(default=False, compare=False)
     entered: tuple[int, ...] = field(default=(), compare=False)
 
 

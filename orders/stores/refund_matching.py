@@ -14,7 +14,6 @@ from itertools import accumulate
 from orders.core.order_account import OFFLINE, RefundPart
 from orders.core.store_changes import (
     BOUNCED,
-    REASONS,
     entry_of,
     line_of,
     on_line,
@@ -71,7 +70,7 @@ class Matching:
         bounced = self.recorded.total() + sum(each.rest for each in self.refunds) - order.refunded
         self.unpaid = +Counter(entry_parts(order, stored) | {BOUNCED: bounced})
         self.mistakes = self._keep_known()
-        unrequested = [each for each in self.repayments if each.refund.reason not in REASONS]
+        unrequested = [each for each in self.repayments if not each.refund.is_store_request]
         self._match_exactly(self.repayments, self.unpaid)
         self._match_exactly(unrequested, self.mistakes)
         self._match_loosely(self.unpaid)
@@ -158,7 +157,7 @@ class Matching:
             return repayment.rest
         if refund.reference in self.recorded:  # it was reduced for one of the entries
             return repayment.rest - self.lost(repayment)
-        is_general = refund.reason in REASONS or not _lines(refund)
+        is_general = refund.is_store_request or not _lines(refund)
         return repayment.rest if is_general and refund.reference not in known.matches else 0
 
 

@@ -17,8 +17,6 @@ from orders.core.rules.fee_rules import name_fees
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
 from orders.core.shipping_holds import Code, Hold, shipping_holds
 from orders.core.store_changes import (
-    CANCELLATION_REASON,
-    ENTRY_REASON,
     StoreChanges,
     amount_unpaid,
     on_line,
@@ -96,7 +94,7 @@ def update_request(
         merchant_id=order.merchant_id,
         order=order,
         currency=order.currency,
-        reason=CANCELLATION_REASON if is_cancelled else ENTRY_REASON,
+        reason="Cancelled in the store" if is_cancelled else "Entered in the store",
         idempotency_key=f"sarvex:store:{request_id}",
         asked_by=STORE,
         asked_at=origin.now,

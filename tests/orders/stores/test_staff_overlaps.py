@@ -54,6 +54,14 @@ def test_a_refund_by_item_replaces_only_the_same_refund(woo, sale, amount, line,
     assert requested(sale.id) == (left and (left, None))
 
 
+@pytest.mark.fast
+def test_a_refunds_reason_does_not_make_it_the_stores(woo, sale):
+    refund_amount(woo, sale, "10.00")
+    sale.act("refund", line_items=TEE, reason="Entered in the store")
+
+    assert requested(sale.id) == (1000, None)
+
+
 @pytest.mark.sample("15.00")
 @pytest.mark.parametrize("amount", ["15.00", "20.00"])
 def test_a_payment_made_another_way_explains_only_its_own_amount(woo, sale, manager, amount):
