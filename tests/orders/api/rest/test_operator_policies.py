@@ -12,7 +12,7 @@ from rest_framework.views import APIView
 from orders.api.path_ids import SPENDING_IDS
 from orders.api.urls import urlpatterns
 from sarvex.dev.servers import CHECKOUT
-from tests.support.deployment.processes import web_process
+from tests.support.deployment.processes import LONG_DATABASE_WAITS, web_process
 from tests.support.shops.shop import new_key
 
 PREFIXES = SPENDING_IDS | {
@@ -33,6 +33,7 @@ def server(tmp_path_factory, database, stripe_url):
         stripe=stripe_url,
         workers=1,
         DJANGO_SETTINGS_MODULE="tests.orders.api.rest.operator_settings",
+        WAITS_FOR_DATABASE=LONG_DATABASE_WAITS["WAITS_FOR_DATABASE"],
         PYTHONPATH=str(CHECKOUT),
     ) as url:
         yield url
