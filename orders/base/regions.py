@@ -6,6 +6,7 @@ from difflib import SequenceMatcher
 from functools import lru_cache
 from typing import NamedTuple
 
+from orders.base.cart_texts import cart_text, with_code
 from orders.base.communities import communities, community_code
 from orders.base.countries import NEEDS_STATE, fold, state_code, states
 from orders.base.postal_areas import home_states, served_states
@@ -37,9 +38,8 @@ def find_region(country: str, text: str, postal_code: str) -> Region:
         found = _implied_states(country, text, postal_code)
     elif not (found := named.intersection(homes) or named & served_states(country, postal_code)):
         found = named
-        conflict = (
-            f"The `state` is {_listed(country, named)}, but the `postal_code` is in"
-            f" {_listed(country, set(homes))}. Correct one of them."
+        conflict = cart_text(
+            "state_conflict", named=_listed(country, named), others=_listed(country, set(homes))
         )
     state = min(found) if len(found) == 1 else ""
     return Region(territory_at(country, state or text, postal_code) or country, state, conflict)
@@ -70,7 +70,8 @@ def _implied_states(country: str, text: str, postal_code: str) -> set[str]:
 
 def _listed(country: str, codes: set[str]) -> str:
     names = states(country)
-    return " or ".join(
+    labels = [
         names[code] if names[code].endswith(")") else f"{names[code]} ({code})"
         for code in sorted(codes)
-    )
+    ]
+    return with_code(" or ".join(labels), "alternatives", names=labels)

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from orders.currencies import format_amount
+from orders.base.cart_texts import cart_text, with_code
 from orders.handlers.amounts import AmountRules
 from orders.handlers.modes import offered_handlers
 from orders.handlers.registry import amounts_of, known_handlers, label_of
 from orders.models import Merchant
-from orders.stores.quotes import Message, Quote
+from orders.stores.quotes import Message, Quote, amount_text
 
 NOT_CHARGEABLE = "total_not_chargeable"
 
@@ -32,17 +32,16 @@ def total_message(merchant_id: str, quote: Quote) -> Message | None:
     able = [label_of(name) for name, rules in offered.items() if not refuses(rules)]
     if not handlers or (able and not unable):
         return None
-    reason = (
-        f"is outside the limits of {', '.join(unable)}. Pay with {' or '.join(able)}, or change it."
-        if able
-        else _reason(list(offered.values()), quote)
+    if not able:
+        text = _reason(list(offered.values()), quote)
+        return Message(type="error", code=NOT_CHARGEABLE, field="amount_total", message=text)
+    text = cart_text(
+        "total_outside_limits",
+        total=amount_text(total, currency),
+        providers=", ".join(unable),
+        others=with_code(" or ".join(able), "alternatives", names=able),
     )
-    return Message(
-        type="warning" if able else "error",
-        code=NOT_CHARGEABLE,
-        field="amount_total",
-        message=f"The total of {format_amount(total, currency)} {reason}",
-    )
+    return Message(type="warning", code=NOT_CHARGEABLE, field="amount_total", message=text)
 
 
 def _rules(handlers: list[str], currency: str) -> dict[str, AmountRules]:
@@ -55,15 +54,16 @@ def _rules(handlers: list[str], currency: str) -> dict[str, AmountRules]:
 
 
 def _reason(offered: list[AmountRules], quote: Quote) -> str:
-    currency = quote.currency
+    currency, total = quote.currency, amount_text(quote.total, quote.currency)
     if not offered:
-        return "is in a currency that the shop cannot charge. Contact the shop."
-    or_code = ", or remove a discount code" if quote.discounts else ""
+        return cart_text("total_currency", total=total)
     minimum = min(max(rules.minimums.get(currency, 1), rules.step(currency)) for rules in offered)
     if quote.total < minimum:
-        smallest = format_amount(minimum, currency)
-        return f"is below the smallest possible payment, {smallest}. Add an item{or_code}."
+        smallest = amount_text(minimum, currency)
+        advice = cart_text("add_item_or_remove_code" if quote.discounts else "add_item")
+        return cart_text("total_too_small", total=total, amount=smallest, advice=advice)
     if all(quote.total % rules.step(currency) for rules in offered):
-        step = format_amount(min(rules.step(currency) for rules in offered), currency)
-        return f"must be a multiple of {step} to be charged. Change the items{or_code}."
-    return "is above the largest possible payment. Order fewer items at a time."
+        step = amount_text(min(rules.step(currency) for rules in offered), currency)
+        advice = cart_text("change_items_or_remove_code" if quote.discounts else "change_items")
+        return cart_text("total_not_multiple", total=total, amount=step, advice=advice)
+    return cart_text("total_too_large", total=total)

@@ -14,6 +14,7 @@ from orders.base.addresses import (
     store_address,
     wrong_fields,
 )
+from orders.base.cart_texts import cart_text, with_code
 from orders.core.destinations import destinations as destinations  # the released name
 from orders.models import CheckoutSession
 from orders.stores import quotes
@@ -23,7 +24,7 @@ EMAIL_REQUIRED = Message(
     type="error",
     code="email_required",
     field="buyer.email",
-    message="Add the buyer's email address, so that the store can deliver the download.",
+    message=cart_text("download_needs_email"),
 )
 PICKUP_NOT_CHOSEN = Message(
     type="error",
@@ -136,7 +137,7 @@ def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message |
     # Wallets shorten the postal code for as long as they withhold the street.
     if wrong and not (wrong == ["postal_code"] and "line1" in missing):
         return quotes.address_undeliverable(
-            f"The shipping address has no valid {_listed(wrong, 'or')}."
+            cart_text("address_invalid", fields=_listed(wrong, "or"))
         )
     if missing:
         return incomplete_address(missing + blank_fields(quote.required_fields, address))
@@ -146,7 +147,7 @@ def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message |
 def incomplete_address(missing: Sequence[str]) -> Message:
     """Return the error that asks for the postal fields among `missing`. The name has its own."""
     names = _listed([name for name in POSTAL_FIELDS if name in missing and name != "name"], "and")
-    return replace(quotes.address_required(), message=f"Add the {names} to the shipping address.")
+    return replace(quotes.address_required(), message=cart_text("address_incomplete", fields=names))
 
 
 def _repeats(message: Message, error: Message) -> bool:
@@ -168,4 +169,5 @@ def _pickup_errors(cart: Cart, quote: Quote, messages: Sequence[Message]) -> lis
 
 def _listed(fields: Sequence[str], conjunction: str) -> str:
     *others, last = (f"`{name}`" for name in fields)
-    return f"{', '.join(others)} {conjunction} {last}" if others else last
+    text = f"{', '.join(others)} {conjunction} {last}" if others else last
+    return with_code(text, "fields", names=list(fields), conjunction=conjunction)

@@ -15,6 +15,7 @@ from django.db.models import Q
 
 from idempotency.guarded import NeedsLocks
 from orders.base.actor_names import GUESTS, is_guest
+from orders.base.cart_texts import cart_text
 from orders.base.client_address import subscriber_address
 from orders.checkouts.offers import Offer
 from orders.core.charge_details import Payment
@@ -49,7 +50,8 @@ def with_guest_limit(offer: Offer, checkout: CheckoutSession, payment: Payment) 
     for discount in quote.discounts:
         if discount.uses_left is not None:
             sku = StockHold.code_name(discount.id)
-            wanted[sku], names[sku], uses[sku] = 1, f"the code {discount.code}", discount.uses_left
+            wanted[sku], uses[sku] = 1, discount.uses_left
+            names[sku] = cart_text("discount_code", code=discount.code)
     if not wanted:
         return offer
     if not offer.is_locked:
@@ -59,7 +61,7 @@ def with_guest_limit(offer: Offer, checkout: CheckoutSession, payment: Payment) 
     held, own = _held_by_guests(checkout, list(wanted), payment.browser.ip_address)
     for sku, quantity in wanted.items():
         if reason := _why_too_many(names[sku], quantity, own[sku], held[sku], free[sku]):
-            error = GuestHoldExceeded(f"Your payment was not sent. {reason}")
+            error = GuestHoldExceeded(cart_text("payment_not_sent", reason=reason))
             return replace(offer, objection=error)
     return offer
 
@@ -76,21 +78,15 @@ def _why_too_many(name: str, quantity: int, own: int, held: int, free: int) -> s
     ordinary, stock = settings.SARVEX_GUEST_HOLD_LIMIT, held + free
     limit = max(ordinary, min(2 * ordinary, stock // 2), int(stock * LARGE_SHARE))
     if quantity > limit:
-        return (
-            f"A guest can order at most {limit} of {name} at a time. Sign in if this page offers"
-            " it, ask your assistant to order fewer, or contact the shop."
-        )
+        return cart_text("guest_limit", count=limit, held=name)
     share = ORDINARY_SHARE if own + quantity <= ordinary else LARGE_SHARE
     if not held or (own + quantity <= limit and held + quantity <= ceil(stock * share)):
         return ""
     if own:
-        return (
-            f"An unfinished payment from your network has reserved {name}. Finish or cancel that"
-            " payment, or try again later."
-        )
+        return cart_text("held_by_network", held=name)
     if quantity <= min(ordinary, free // 2) and held + quantity <= 3 * ordinary:
         return ""  # at a small shop, one guest alone can fill the share
-    return f"Other guests have reserved {name}. Try again later, or sign in if this page offers it."
+    return cart_text("held_by_guests", held=name)
 
 
 def _held_by_guests(

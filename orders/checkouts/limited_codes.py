@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from orders.base.cart_texts import cart_text
 from orders.checkouts.quoter import DatedQuote, Quoter
 from orders.models import Merchant, StockHold
 from orders.payments.effects import stock
 from orders.stores.quotes import AppliedDiscount, Cart, Quote, discount_code_invalid
 
-USED_UP = "It has reached its usage limit."
+USED_UP = cart_text("code_used_up")
 
 
 def quote_cart(quoter: Quoter, merchant: Merchant, cart: Cart, *, lock: bool) -> DatedQuote:

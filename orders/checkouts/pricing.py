@@ -9,9 +9,17 @@ from typing import Any
 
 import orjson
 
+from orders.base.cart_texts import cart_text
 from orders.checkouts.quoter import DatedQuote
 from orders.models import CheckoutSession
-from orders.stores.quotes import Cart, CartItem, Message, Quote, QuotedLine
+from orders.stores.quotes import (
+    Cart,
+    CartItem,
+    Message,
+    Quote,
+    QuotedLine,
+    dump_codes,
+)
 
 
 def cart_of(checkout: CheckoutSession) -> Cart:
@@ -74,6 +82,7 @@ def pricing_of(
         "quoted_at": dated.quoted_at,
         "is_withdrawn": False,
         "messages": messages,
+        "message_codes": dump_codes(messages),
         # For the layers that cannot load a quote.
         "missing_fields": dated.missing_fields,
         "discount_ids": [discount.id for discount in dated.quote.discounts if discount.id],
@@ -101,8 +110,8 @@ def shortages(quote: Quote, available: Mapping[str, int]) -> list[Message]:
             left -= wanted[line.held_as]  # earlier lines that share the count
         wanted[line.held_as] += line.quantity
         if left is not None and left < line.quantity:
-            text = (
-                f"Only {left} of {line.sku} left." if left > 0 else f"{line.sku} is out of stock."
+            text = cart_text(
+                "low_stock" if left > 0 else "out_of_stock", count=left, product=line.sku
             )
             field = f"line_items.{index}.quantity"
             messages.append(Message(type="error", code="out_of_stock", field=field, message=text))

@@ -44,7 +44,7 @@ from orders.payments.retries.keys import Change
 from orders.stores.base import UnknownProducts
 from orders.stores.catalogue.snapshots import SNAPSHOT, Snapshot, load_snapshot, parameters_for
 from orders.stores.feeds.short_ids import with_full_skus
-from orders.stores.quotes import Cart
+from orders.stores.quotes import Cart, dump_codes
 
 # The protocols' own copies of the buyer and address, in `client_data`.
 CLIENT_CONTACTS = ("buyer", "fulfillment_details", "shipping")
@@ -288,6 +288,7 @@ def _price(
     # Not a part of the quote: a payment is checked against its own provider's limits.
     if unchargeable := total_message(merchant.id, quote):
         current["messages"].append(asdict(unchargeable))
+        current["message_codes"] += dump_codes([unchargeable])
     checkout.pricing = previous | current | {"seen_totals": totals}
 
 

@@ -92,6 +92,8 @@ def _checkout(checkout: CheckoutSession, redactor: Redactor) -> dict[str, Any]:
     if pricing := redactor.document(checkout.pricing):
         # A connector's own data has no known fields.
         pricing["quote"]["reference"] = redactor.text(pricing["quote"]["reference"])
+        if codes := pricing.get("message_codes"):
+            pricing["message_codes"] = redactor.text(codes)
         fields["pricing"] = pricing
     if redactor.only_email:
         fields["client_data"] = redactor.document(checkout.client_data)

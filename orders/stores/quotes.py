@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from itertools import zip_longest
 from typing import Any
 
 import orjson
 
+from orders.base.cart_texts import CodedText, cart_text, dump_text, load_text, with_code
 from orders.core.fees import Fee, charged, fees_in
 from orders.core.line_items import with_options
+from orders.currencies import format_amount
 
 # Fields that release 0.3.0 cannot load. They are stored inside `reference`, which it passes on.
 _ADDED_FIELDS = {
@@ -127,21 +130,37 @@ class Message:
     message: str
 
 
+def dump_codes(messages: Iterable[Message]) -> list[dict[str, Any]]:
+    """Codes are stored beside the messages, whose own fields are the API's."""
+    return [dump_text(each.message) for each in messages if isinstance(each.message, CodedText)]
+
+
+def load_messages(stored: Mapping[str, Any] | None) -> list[Message]:
+    """Return the messages of a checkout's `pricing`, with the codes of their texts."""
+    stored = stored or {}
+    coded = {each["text"]: load_text(each) for each in stored.get("message_codes", ())}
+    return [
+        Message(**fields | {"message": coded.get(fields["message"], fields["message"])})
+        for fields in stored.get("messages", ())
+    ]
+
+
+def amount_text(amount: int, currency: str) -> CodedText:
+    return with_code(format_amount(amount, currency), "amount", amount=amount, currency=currency)
+
+
 def address_required() -> Message:
-    message = "Add a shipping address, so that the store can calculate shipping and tax."
+    message = cart_text("address_required")
     return Message(type="error", code="address_required", field="shipping_address", message=message)
 
 
-def address_undeliverable(message: str = "The store does not ship to this address.") -> Message:
+def address_undeliverable(message: str = cart_text("undeliverable")) -> Message:
     code = "address_undeliverable"
     return Message(type="error", code=code, field="shipping_address", message=message)
 
 
 def pickup_only() -> Message:
-    return address_undeliverable(
-        "The store does not ship to this address. To collect the items instead, choose a pickup"
-        " from shipping_options."
-    )
+    return address_undeliverable(cart_text("pickup_only"))
 
 
 def shipping_option_unavailable(option: str) -> Message:
@@ -155,11 +174,11 @@ def item_unavailable(message: str) -> Message:
     return Message(type="error", code="item_unavailable", field="line_items", message=message)
 
 
-CODE_NEEDS_EMAIL = "It needs the buyer's email."
+CODE_NEEDS_EMAIL = cart_text("code_needs_email")
 
 
 def discount_code_invalid(code: str, reason: str) -> Message:
-    message = f"The discount code {code!r} was not applied. {reason}"
+    message = cart_text("code_rejected", code=repr(code), reason=reason)
     return Message(
         type="warning", code="discount_code_invalid", field="discount_codes", message=message
     )
@@ -221,6 +240,8 @@ class Quote:
         } | {name: stored.pop(name) for name in ("prices_include_tax", "tax_lines")}
         if required := stored.pop("required_fields"):
             stored["reference"][_ADDED]["required_fields"] = required
+        if codes := dump_codes(self.messages):
+            stored["reference"][_ADDED]["message_codes"] = codes
         # Earlier releases reject an unknown field of a line, but ignore one beside the lines.
         if any(options := [line.pop("options") for line in stored["lines"]]):
             stored["reference"][_ADDED]["line_options"] = options
@@ -243,7 +264,6 @@ class Quote:
                 ("lines", QuotedLine),
                 ("shipping_options", ShippingRate),
                 ("discounts", AppliedDiscount),
-                ("messages", Message),
             )
         }
         if options := added.get("line_options"):
@@ -252,6 +272,7 @@ class Quote:
         if shop_skus := added.get("shop_skus"):
             pairs = zip(nested["lines"], shop_skus, strict=True)
             nested["lines"] = tuple(replace(line, shop_sku=sku) for line, sku in pairs)
+        nested["messages"] = tuple(load_messages(stored | added))
         taxes = stored | added
         nested["prices_include_tax"] = taxes.get("prices_include_tax")
         nested["tax_lines"] = tuple(TaxLine(**values) for values in taxes.get("tax_lines", ()))

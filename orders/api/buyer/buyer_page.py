@@ -29,7 +29,7 @@ from orders.models import CheckoutSession, Order
 from orders.printing.contents import Dates, parcel_rows, refund_rows
 from orders.printing.receipt import receipt_context, unpaid_notice
 from orders.purchases.buyer_status import buyer_status
-from orders.stores.quotes import Message
+from orders.stores.quotes import load_messages
 
 REFRESH_SECONDS = 10
 CHALLENGE_POLICY = dict.fromkeys(("script-src", "connect-src", "form-action"), ("'self'",))
@@ -92,13 +92,13 @@ def _purchase_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
         return _missing_page(link)
     choose_language(request, checkout.merchant, checkout)
     status = buyer_status(checkout, link, now=timezone.now())
-    messages = checkout.pricing["messages"] if checkout.pricing and status.is_open else []
+    messages = load_messages(checkout.pricing) if status.is_open else []
     context = {
         **shop_context(checkout.merchant),
         "status": status,
         "contact": shop_of(checkout.merchant_id).texts.get("contact"),
         "link_path": link.path,
-        "problems": [problem_text(Message(**message), checkout) for message in messages],
+        "problems": [problem_text(message, checkout) for message in messages],
         **(requests_context(status.order, link) if status.order else {}),
         **(_order_details(status.order, link) if status.order else {}),
         **price_context(checkout, order=status.order),

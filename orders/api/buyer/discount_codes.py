@@ -14,9 +14,15 @@ from orders.api.buyer.delivery import change_purchase
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.protocols import guest_limits
 from orders.api.validation.cart_inputs import MAX_CODES
+from orders.base.cart_texts import cart_text
 from orders.core.responses import done
 from orders.models import CheckoutSession
-from orders.stores.quotes import CODE_NEEDS_EMAIL, Message, discount_code_invalid
+from orders.stores.quotes import (
+    CODE_NEEDS_EMAIL,
+    Message,
+    discount_code_invalid,
+    load_messages,
+)
 
 
 class CodeRejected(Exception):
@@ -79,15 +85,14 @@ def _worse_swap(before: CheckoutSession, after: CheckoutSession, code: str) -> M
     if after.amount_total > before.amount_total:
         for other in _codes(before):
             if _rejection(after, other) and not _rejection(before, other):
-                return discount_code_invalid(code, f"It cannot be combined with {other}.")
+                return discount_code_invalid(code, cart_text("code_conflict", code=other))
     return None
 
 
 def _rejection(checkout: CheckoutSession, code: str) -> Message | None:
     """An error counts for any code: the store spells that one differently."""
     rejection = discount_code_invalid(code, "")
-    for stored in (checkout.pricing or {}).get("messages", ()):
-        message = Message(**stored)
+    for message in load_messages(checkout.pricing):
         names_it = message.message.casefold().startswith(rejection.message.casefold())
         if message.code == rejection.code and (names_it or message.type == "error"):
             return message

@@ -29,7 +29,11 @@ from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel
 from orders.core.wording import address_lines
 from orders.handlers.payment_forms import CardFields
 from orders.models import CheckoutSession
-from orders.stores.quotes import Message, Quote, address_required
+from orders.stores.quotes import (
+    Quote,
+    address_required,
+    load_messages,
+)
 
 NO_RECIPIENT = replace(
     address_required(),
@@ -56,7 +60,7 @@ def payment_page(
     code_error: str = "",
 ) -> HttpResponse:
     checkout = purchase.checkout
-    messages = [Message(**message) for message in (checkout.pricing or {}).get("messages", ())]
+    messages = load_messages(checkout.pricing)
     # Every payment attempt includes an email address.
     messages = [message for message in messages if message.code != EMAIL_REQUIRED.code]
     if purchase.forms:  # the merchant may have added a provider since the cart was priced

@@ -8,7 +8,7 @@ from typing import Any
 from orders.api.protocols.pay import REPEAT_ADVICE
 from orders.checkouts.repeats import Repeat
 from orders.models import CheckoutSession
-from orders.stores.quotes import Message, Quote, QuotedLine
+from orders.stores.quotes import Message, Quote, QuotedLine, load_messages
 
 Status = CheckoutSession.Status
 
@@ -71,7 +71,7 @@ class Session:
         """The store's errors and warnings, and any repeat, while the checkout is open."""
         if self.status != Status.OPEN:
             return []
-        messages = [Message(**each) for each in (self.checkout.pricing or {}).get("messages", ())]
+        messages = load_messages(self.checkout.pricing)
         return [*messages, self.repeat.warning(REPEAT_ADVICE)] if self.repeat else messages
 
     @property

@@ -12,6 +12,7 @@ from datetime import datetime
 from itertools import starmap
 
 from orders import currencies
+from orders.base.cart_texts import cart_text
 from orders.base.shares import portion, spread
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.stores import quotes
@@ -125,8 +126,10 @@ def _missing_rate(products: Sequence[Product], rates: Mapping[str, TaxRate]) -> 
     if rates and "" not in rates:
         for product in products:
             if product.taxable and product.tax_class not in rates:
-                reason = "The store has not set its tax rate for this address."
-                return quotes.item_unavailable(f"{product.sku}: {reason}")
+                reason = cart_text("tax_rate_missing")
+                return quotes.item_unavailable(
+                    cart_text("item", product=product.sku, reason=reason)
+                )
     return None
 
 
@@ -159,11 +162,7 @@ def _region(cart: Cart, prices: PriceList, products: Sequence[Product]) -> _Regi
         return _Region(options=pickups, problem=quotes.address_required() if is_needed else None)
     country, state = regions.locate(cart.address, rates, options)
     if state is None:  # the country's rate or postage could be the wrong one
-        message = (
-            "Set the address's state to the ISO 3166-2 code of its state or province, such as NY"
-            " for New York, so that the store can calculate shipping and tax."
-        )
-        problem = replace(quotes.address_required(), message=message)
+        problem = replace(quotes.address_required(), message=cart_text("state_required"))
         return _Region(options=pickups if is_collected else (), problem=problem)
     return _Region(
         rates=regions.tax_rates(country, state, rates),
@@ -197,14 +196,14 @@ def _usable_codes(
     for normal, typed in {normal_code(typed): typed for typed in cart.discount_codes}.items():
         code = prices.discount_codes.get(normal)
         if code is None:
-            reason = "It does not exist."
+            reason = cart_text("code_unknown")
         elif code.expires_at and code.expires_at <= now:
-            reason = "It has expired."
+            reason = cart_text("code_expired")
         elif code.minimum_subtotal and subtotal < code.minimum_subtotal:
-            minimum = currencies.format_amount(code.minimum_subtotal, prices.currency)
-            reason = f"It requires a subtotal of at least {minimum}."
+            minimum = quotes.amount_text(code.minimum_subtotal, prices.currency)
+            reason = cart_text("code_minimum", amount=minimum)
         elif usable and not (code.combinable and usable[0].combinable):
-            reason = f"It cannot be combined with {usable[0].code}."
+            reason = cart_text("code_conflict", code=usable[0].code)
         else:
             usable.append(code)
             continue

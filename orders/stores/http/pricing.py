@@ -6,6 +6,7 @@ import re
 from contextlib import suppress
 from typing import Any
 
+from orders.base.cart_texts import cart_text
 from orders.currencies import MAX_AMOUNT
 from orders.stores import quotes
 from orders.stores.catalogue.fields import clean
@@ -186,7 +187,7 @@ def _error(error: Fields) -> Message:
         return quotes.address_required()
     if code == "address_undeliverable":
         return quotes.address_undeliverable(message) if message else quotes.address_undeliverable()
-    return quotes.item_unavailable(message or "The store cannot sell these items.")
+    return quotes.item_unavailable(message or cart_text("items_unavailable"))
 
 
 def _unapplied_codes(
@@ -197,7 +198,7 @@ def _unapplied_codes(
         rejection.key("code", most=100).casefold(): rejection.text("message", most=300)
         for rejection in body.objects("rejected_discounts", required=False)
     }
-    default = "The store does not accept it."
+    default = cart_text("code_not_accepted")
     return [
         quotes.discount_code_invalid(code, reasons.get(code.casefold(), default))
         for code in cart.discount_codes

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from orders.base.cart_texts import cart_text
 from orders.stores import quotes
 from orders.stores.quotes import AppliedDiscount, Cart, Message, QuotedLine
 from orders.stores.woocommerce.carts import ADDRESS, COUPON, ITEM, StoreCart, is_pickup
@@ -31,8 +32,8 @@ def item_messages(
         is_short = line.stock is not None and line.stock < line.quantity
         if quantity != line.quantity and not is_short:
             error = store_cart.errors.get((ITEM, line.sku))
-            reason = error.message if error else f"The store allows a quantity of {quantity}."
-            yield quotes.item_unavailable(f"{line.sku}: {reason}")
+            reason = error.message if error else cart_text("quantity_limit", count=quantity)
+            yield quotes.item_unavailable(cart_text("item", product=line.sku, reason=reason))
     for problem in store_cart.contents["errors"]:
         if "coupon" not in str(problem["code"]):
             yield quotes.item_unavailable(plain_text(problem["message"]))
@@ -43,7 +44,8 @@ def backorder_messages(
 ) -> Iterator[Message]:
     for sku, entry in entries.items():
         if count := backordered(products[sku], entry):
-            text = f"{sku}: {count} of {entry['quantity']} on backorder, so delivery takes longer."
+            reason = cart_text("backordered", count=count, quantity=entry["quantity"])
+            text = cart_text("item", product=sku, reason=reason)
             yield Message(type="warning", code="item_backordered", field="line_items", message=text)
 
 
@@ -52,14 +54,13 @@ def shipping_messages(
 ) -> Iterator[Message]:
     packages = store_cart.packages
     if error := store_cart.errors.get((ADDRESS, "")):
-        yield quotes.address_undeliverable(f"The store rejected the address. {error.message}")
+        yield quotes.address_undeliverable(cart_text("address_rejected", reason=error.message))
     elif store_cart.lacks_address:
         yield quotes.address_required()
     elif not store_cart.contents["needs_shipping"]:
         return
     elif not packages:
-        message = "The store needs the city, state and postal code to calculate shipping."
-        yield quotes.address_undeliverable(message)
+        yield quotes.address_undeliverable(cart_text("address_too_short"))
     elif len(chosen) < len(packages):
         can_collect = all(any(map(is_pickup, pack["shipping_rates"])) for pack in packages)
         yield quotes.pickup_only() if can_collect else quotes.address_undeliverable()
@@ -74,5 +75,5 @@ def coupon_messages(
     for code in cart.discount_codes:
         if code_key(code) not in applied:
             error = store_cart.errors.get((COUPON, code))
-            reason = error.message if error else "It cannot be combined with the other codes."
+            reason = error.message if error else cart_text("code_exclusive")
             yield quotes.discount_code_invalid(code, reason)

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from orders.base.cart_texts import cart_text
 from orders.stores.quotes import CODE_NEEDS_EMAIL, Cart
 from orders.stores.woocommerce.client import Client, as_list
 from orders.stores.woocommerce.values import plain_name
@@ -55,13 +56,13 @@ def read_limits(client: Client, cart: Cart) -> dict[str, Limits]:
 
 def unusable_codes(cart: Cart, limits: Mapping[str, Limits]) -> dict[str, str]:
     """Return the reason for each code that this buyer cannot use."""
-    reasons = {}
+    reasons: dict[str, str] = {}
     for code in cart.discount_codes:
         left = limits.get(code_key(code), Limits()).buyer_uses_left
         if left is not None and not cart.email:
             reasons[code] = CODE_NEEDS_EMAIL
         elif left == 0:
-            reasons[code] = "The buyer has used it up."
+            reasons[code] = cart_text("code_used_by_buyer")
     return reasons
 
 

@@ -1,5 +1,6 @@
-"""Problems are recognised by their text, so each case comes from the code that writes it."""
+"""A cart's messages reach the buyer translated, after they have been stored."""
 
+import json
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -8,6 +9,7 @@ from django.utils import timezone
 
 from orders.api.buyer.cart_problems import buyer_sentence, problem_text
 from orders.api.buyer.error_messages import message_for
+from orders.base.cart_texts import cart_text, with_code
 from orders.base.locales import use_locale
 from orders.checkouts import chargeable_totals, guest_holds
 from orders.checkouts.delivery import check_delivery
@@ -34,6 +36,8 @@ def german():
 
 
 def shown(messages):
+    stored = json.dumps(replace(QUOTE, messages=tuple(messages)).dump())
+    messages = Quote.load(json.loads(stored)).messages
     checkout = CheckoutSession(line_items=[{"sku": "MUG", "name": "Tasse"}])
     return " ".join(problem_text(message, checkout) for message in messages).replace("\xa0", " ")
 
@@ -110,10 +114,14 @@ def test_totals_that_cannot_be_charged(monkeypatch, handlers, total, currency, e
 
 @pytest.mark.parametrize("counts", [(99, 0, 0, 99), (1, 1, 1, 1), (1, 0, 1, 1)])
 def test_limits_on_guests(counts):
-    assert "den Code TEN" in buyer_sentence(guest_holds._why_too_many("the code TEN", *counts))
+    code = cart_text("discount_code", code="TEN")
+
+    assert "den Code TEN" in buyer_sentence(guest_holds._why_too_many(code, *counts))
 
 
-@pytest.mark.parametrize("words", ["Only 100% cotton.", "Our gift wrap is out of stock."])
+@pytest.mark.parametrize(
+    "words", ["Only 100% cotton.", "Our gift wrap is out of stock.", "It has expired."]
+)
 def test_a_stores_own_words_stay(words):
     assert shown([quotes.item_unavailable(words)]) == words
     assert shown([quotes.discount_code_invalid("A", words)]).endswith(f"eingelöst. {words}")
@@ -127,3 +135,15 @@ def test_every_api_error_has_a_translated_sentence():
 
         assert "buyer" not in english
         assert message_for(error) != english
+
+
+def test_a_reworded_english_message_is_still_translated():
+    text = with_code("MUG has sold out.", "out_of_stock", product="MUG")
+
+    assert shown([quotes.item_unavailable(text)]) == "Tasse ist ausverkauft."
+
+
+def test_a_message_of_an_earlier_release_is_shown_without_its_code():
+    stored = {"type": "error", "code": "address_required", "field": "", "message": "Add `line1`."}
+
+    assert shown(quotes.load_messages({"messages": [stored]})) == "Add street address."
