@@ -6,7 +6,198 @@ code moves or is renamed. Sarvex's own code uses only current paths.
 
 ALIASES: dict[str, str] = {
     # Paths of 0.5.0
+    "orders.api.buyer.address_confirmation": "orders.api.buyer.order_requests.address_confirmation",
+    "orders.api.buyer.attempts": "orders.api.buyer.payment.attempts",
+    "orders.api.buyer.budget_box": "orders.api.buyer.budgets.budget_box",
+    "orders.api.buyer.budget_confirmation": "orders.api.buyer.budgets.budget_confirmation",
+    "orders.api.buyer.budget_limits": "orders.api.buyer.budgets.budget_limits",
+    "orders.api.buyer.budget_reasons": "orders.api.buyer.budgets.budget_reasons",
+    "orders.api.buyer.budget_summaries": "orders.api.buyer.budgets.budget_summaries",
+    "orders.api.buyer.buy_again": "orders.api.buyer.payment.buy_again",
+    "orders.api.buyer.card_fields": "orders.api.buyer.payment.card_fields",
+    "orders.api.buyer.challenges": "orders.api.buyer.payment.challenges",
+    "orders.api.buyer.delivery": "orders.api.buyer.payment.delivery",
+    "orders.api.buyer.discount_codes": "orders.api.buyer.payment.discount_codes",
+    "orders.api.buyer.guest_accounts": "orders.api.buyer.payment.guest_accounts",
+    "orders.api.buyer.hand_offs": "orders.api.buyer.payment.hand_offs",
+    "orders.api.buyer.mandate_fallback": "orders.api.buyer.payment.mandate_fallback",
+    "orders.api.buyer.one_tap": "orders.api.buyer.payment.one_tap",
+    "orders.api.buyer.open_purchases": "orders.api.buyer.payment.open_purchases",
+    "orders.api.buyer.order_terms": "orders.api.buyer.payment.order_terms",
+    "orders.api.buyer.page_locale": "orders.api.buyer.payment.page_locale",
+    "orders.api.buyer.payment_choices": "orders.api.buyer.payment.payment_choices",
+    "orders.api.buyer.payment_page": "orders.api.buyer.payment.payment_page",
+    "orders.api.buyer.payment_views": "orders.api.buyer.payment.payment_views",
+    "orders.api.buyer.request_forms": "orders.api.buyer.order_requests.request_forms",
+    "orders.api.buyer.request_view": "orders.api.buyer.order_requests.request_view",
+    "orders.api.buyer.tickets": "orders.api.buyer.payment.tickets",
+    "orders.api.buyer.withdrawal_form": "orders.api.buyer.order_requests.withdrawal_form",
+    "orders.api.buyer.withdrawal_view": "orders.api.buyer.order_requests.withdrawal_view",
+    "orders.base.addresses": "orders.base.geography.addresses",
+    "orders.base.communities": "orders.base.geography.communities",
+    "orders.base.countries": "orders.base.geography.countries",
+    "orders.base.country_names": "orders.base.geography.country_names",
+    "orders.base.local_countries": "orders.base.geography.local_countries",
+    "orders.base.places": "orders.base.geography.places",
+    "orders.base.postal_areas": "orders.base.geography.postal_areas",
+    "orders.base.regions": "orders.base.geography.regions",
+    "orders.base.spreadsheet": "orders.base.spreadsheets.spreadsheet",
+    "orders.base.spreadsheet_damage": "orders.base.spreadsheets.spreadsheet_damage",
+    "orders.base.territories": "orders.base.geography.territories",
+    "orders.base.workbook": "orders.base.spreadsheets.workbook",
+    "orders.base.workbook_cells": "orders.base.spreadsheets.workbook_cells",
+    "orders.base.workbook_reader": "orders.base.spreadsheets.workbook_reader",
+    "orders.core.address_books": "orders.core.buyers.address_books",
+    "orders.core.address_confirmations": "orders.core.buyers.address_confirmations",
+    "orders.core.budget_events": "orders.payments.effects.budget_events",
+    "orders.core.budget_pauses": "orders.core.spending.budget_pauses",
+    "orders.core.buyer_declines": "orders.purchases.buyer_declines",
+    "orders.core.buyer_links": "orders.core.buyers.buyer_links",
+    "orders.core.charged_prices": "orders.accounting.charged_prices",
+    "orders.core.confirmations": "orders.core.spending.confirmations",
+    "orders.core.connection_buyers": "orders.core.buyers.connection_buyers",
+    "orders.core.dashboards": "orders.core.messages.dashboards",
+    "orders.core.destinations": "orders.core.messages.destinations",
+    "orders.core.eu_purchases": "orders.core.buyers.eu_purchases",
+    "orders.core.fees": "orders.accounting.fees",
+    "orders.core.limit_history": "orders.core.spending.limit_history",
+    "orders.core.line_items": "orders.accounting.line_items",
+    "orders.core.lost_spends": "orders.core.spending.lost_spends",
+    "orders.core.mandate_requirement": "orders.core.spending.mandate_requirement",
+    "orders.core.mandate_usage": "orders.core.spending.mandate_usage",
+    "orders.core.mode_events": "orders.payments.effects.mode_events",
+    "orders.core.operation_messages": "orders.core.messages.operation_messages",
+    "orders.core.order_account": "orders.accounting.order_account",
+    "orders.core.order_units": "orders.accounting.order_units",
+    "orders.core.owed_units": "orders.accounting.owed_units",
+    "orders.core.paid_amounts": "orders.accounting.paid_amounts",
+    "orders.core.payment_approvals": "orders.core.spending.payment_approvals",
+    "orders.core.price_rows": "orders.accounting.price_rows",
+    "orders.core.refund_failures": "orders.core.messages.refund_failures",
+    "orders.core.refund_records": "orders.accounting.refund_records",
+    "orders.core.refunds_owed": "orders.accounting.refunds_owed",
+    "orders.core.replacements": "orders.accounting.replacements",
+    "orders.core.rules.unassigned_rules": "orders.refunds.unassigned_rules",
+    "orders.core.shipments": "orders.accounting.shipments",
+    "orders.core.shipped_refunds": "orders.accounting.shipped_refunds",
+    "orders.core.shipping_holds": "orders.accounting.shipping_holds",
+    "orders.core.store_changes": "orders.accounting.store_changes",
+    "orders.core.tax_by_rate": "orders.accounting.tax_by_rate",
+    "orders.core.wording": "orders.core.messages.wording",
     "orders.pages.setup.store_step:connect_store": "orders.pages.setup.store_views:connect_store",
+    "orders.stores.catalogue.cells": "orders.stores.catalogue.product_import.cells",
+    "orders.stores.catalogue.column_questions": (
+        "orders.stores.catalogue.product_import.column_questions"
+    ),
+    "orders.stores.catalogue.column_samples": (
+        "orders.stores.catalogue.product_import.column_samples"
+    ),
+    "orders.stores.catalogue.columns": "orders.stores.catalogue.product_import.columns",
+    "orders.stores.catalogue.dates": "orders.stores.catalogue.product_import.dates",
+    "orders.stores.catalogue.imported_sales": (
+        "orders.stores.catalogue.product_import.imported_sales"
+    ),
+    "orders.stores.catalogue.importer": "orders.stores.catalogue.product_import.importer",
+    "orders.stores.catalogue.layout": "orders.stores.catalogue.product_import.layout",
+    "orders.stores.catalogue.missing_counts": (
+        "orders.stores.catalogue.product_import.missing_counts"
+    ),
+    "orders.stores.catalogue.preview": "orders.stores.catalogue.product_import.preview",
+    "orders.stores.catalogue.product_file": "orders.stores.catalogue.product_import.product_file",
+    "orders.stores.catalogue.product_workbook": (
+        "orders.stores.catalogue.product_import.product_workbook"
+    ),
+    "orders.stores.catalogue.questions": "orders.stores.catalogue.product_import.questions",
+    "orders.stores.catalogue.row_notes": "orders.stores.catalogue.product_import.row_notes",
+    "orders.stores.catalogue.row_values": "orders.stores.catalogue.product_import.row_values",
+    "orders.stores.catalogue.shared_skus": "orders.stores.catalogue.shop_formats.shared_skus",
+    "orders.stores.catalogue.shop_exports": "orders.stores.catalogue.shop_formats.shop_exports",
+    "orders.stores.catalogue.shopify_counts": "orders.stores.catalogue.shop_formats.shopify_counts",
+    "orders.stores.catalogue.shopify_export": "orders.stores.catalogue.shop_formats.shopify_export",
+    "orders.stores.catalogue.shopify_inventory": (
+        "orders.stores.catalogue.shop_formats.shopify_inventory"
+    ),
+    "orders.stores.catalogue.spool": "orders.stores.catalogue.product_import.spool",
+    "orders.stores.catalogue.stored_batches": (
+        "orders.stores.catalogue.product_import.stored_batches"
+    ),
+    "orders.stores.catalogue.stored_products": (
+        "orders.stores.catalogue.product_import.stored_products"
+    ),
+    "orders.stores.catalogue.unlisted": "orders.stores.catalogue.product_import.unlisted",
+    "orders.stores.catalogue.variants": "orders.stores.catalogue.shop_formats.variants",
+    "orders.stores.catalogue.woocommerce_columns": (
+        "orders.stores.catalogue.shop_formats.woocommerce_columns"
+    ),
+    "orders.stores.catalogue.woocommerce_export": (
+        "orders.stores.catalogue.shop_formats.woocommerce_export"
+    ),
+    "orders.stores.catalogue.woocommerce_headings": (
+        "orders.stores.catalogue.shop_formats.woocommerce_headings"
+    ),
+    "orders.stores.catalogue.woocommerce_updates": (
+        "orders.stores.catalogue.shop_formats.woocommerce_updates"
+    ),
+    "orders.stores.catalogue.woocommerce_variations": (
+        "orders.stores.catalogue.shop_formats.woocommerce_variations"
+    ),
+    "orders.stores.woocommerce.accounts": "orders.stores.woocommerce.order_sync.accounts",
+    "orders.stores.woocommerce.address_edits": "orders.stores.woocommerce.order_sync.address_edits",
+    "orders.stores.woocommerce.cart_messages": "orders.stores.woocommerce.pricing.cart_messages",
+    "orders.stores.woocommerce.cart_taxes": "orders.stores.woocommerce.pricing.cart_taxes",
+    "orders.stores.woocommerce.carts": "orders.stores.woocommerce.pricing.carts",
+    "orders.stores.woocommerce.checkout_fields": (
+        "orders.stores.woocommerce.pricing.checkout_fields"
+    ),
+    "orders.stores.woocommerce.copies": "orders.stores.woocommerce.order_sync.copies",
+    "orders.stores.woocommerce.corrections": "orders.stores.woocommerce.order_sync.corrections",
+    "orders.stores.woocommerce.coupons": "orders.stores.woocommerce.pricing.coupons",
+    "orders.stores.woocommerce.downloads": "orders.stores.woocommerce.order_sync.downloads",
+    "orders.stores.woocommerce.fee_classes": "orders.stores.woocommerce.order_sync.fee_classes",
+    "orders.stores.woocommerce.fee_credits": "orders.stores.woocommerce.order_sync.fee_credits",
+    "orders.stores.woocommerce.fee_refunds": "orders.stores.woocommerce.refunds.fee_refunds",
+    "orders.stores.woocommerce.fulfilments": "orders.stores.woocommerce.order_sync.fulfilments",
+    "orders.stores.woocommerce.hold_status": "orders.stores.woocommerce.order_sync.hold_status",
+    "orders.stores.woocommerce.known_products": (
+        "orders.stores.woocommerce.catalogue.known_products"
+    ),
+    "orders.stores.woocommerce.lines": "orders.stores.woocommerce.order_sync.lines",
+    "orders.stores.woocommerce.listed_products": (
+        "orders.stores.woocommerce.catalogue.listed_products"
+    ),
+    "orders.stores.woocommerce.listing": "orders.stores.woocommerce.order_sync.listing",
+    "orders.stores.woocommerce.locations": "orders.stores.woocommerce.pricing.locations",
+    "orders.stores.woocommerce.new_orders": "orders.stores.woocommerce.order_sync.new_orders",
+    "orders.stores.woocommerce.order_writer": "orders.stores.woocommerce.order_sync.order_writer",
+    "orders.stores.woocommerce.pickup": "orders.stores.woocommerce.order_sync.pickup",
+    "orders.stores.woocommerce.product_list": "orders.stores.woocommerce.catalogue.product_list",
+    "orders.stores.woocommerce.product_search": (
+        "orders.stores.woocommerce.catalogue.product_search"
+    ),
+    "orders.stores.woocommerce.products": "orders.stores.woocommerce.catalogue.products",
+    "orders.stores.woocommerce.quoting": "orders.stores.woocommerce.pricing.quoting",
+    "orders.stores.woocommerce.read_ahead": "orders.stores.woocommerce.pricing.read_ahead",
+    "orders.stores.woocommerce.refund_lines": "orders.stores.woocommerce.refunds.refund_lines",
+    "orders.stores.woocommerce.refund_markers": "orders.stores.woocommerce.refunds.refund_markers",
+    "orders.stores.woocommerce.rounding": "orders.stores.woocommerce.order_sync.rounding",
+    "orders.stores.woocommerce.shipping": "orders.stores.woocommerce.order_sync.shipping",
+    "orders.stores.woocommerce.skus": "orders.stores.woocommerce.catalogue.skus",
+    "orders.stores.woocommerce.staff_edits": "orders.stores.woocommerce.refunds.staff_edits",
+    "orders.stores.woocommerce.statuses": "orders.stores.woocommerce.order_sync.statuses",
+    "orders.stores.woocommerce.stock": "orders.stores.woocommerce.order_sync.stock",
+    "orders.stores.woocommerce.tracking_notes": (
+        "orders.stores.woocommerce.order_sync.tracking_notes"
+    ),
+    "orders.stores.woocommerce.variation_links": (
+        "orders.stores.woocommerce.catalogue.variation_links"
+    ),
+    "sarvex.dev.assistant": "sarvex.dev.demos.assistant",
+    "sarvex.dev.assistant_seeding": "sarvex.dev.demos.assistant_seeding",
+    "sarvex.dev.demo_agents": "sarvex.dev.demos.demo_agents",
+    "sarvex.dev.demo_buyers": "sarvex.dev.demos.demo_buyers",
+    "sarvex.dev.demo_catalogue": "sarvex.dev.demos.demo_catalogue",
+    "sarvex.dev.demo_providers": "sarvex.dev.demos.demo_providers",
+    "sarvex.dev.demo_stores": "sarvex.dev.demos.demo_stores",
     # Paths of 0.3.0
     "idempotency.answers": "idempotency.responses",
     "idempotency.arrivals": "idempotency.request_log",
@@ -40,7 +231,7 @@ ALIASES: dict[str, str] = {
     "orders.api.endpoints:OPERATOR": "orders.api.authentication:OPERATOR",
     "orders.api.evidence": "orders.api.rest.evidence",
     "orders.api.examples": "orders.api.openapi.examples",
-    "orders.api.hand_offs": "orders.api.buyer.hand_offs",
+    "orders.api.hand_offs": "orders.api.buyer.payment.hand_offs",
     "orders.api.idempotency_keys": "orders.api.rest.idempotency_keys",
     "orders.api.inputs": "orders.api.validation.inputs",
     "orders.api.inputs:Address": "orders.api.validation.checkout_inputs:Address",
@@ -329,28 +520,36 @@ ALIASES: dict[str, str] = {
     ),
     "orders.stores.results:MAX_BACKOFF": "orders.stores.retry_schedule:MAX_BACKOFF",
     "orders.stores.woocommerce.carts:MAX_TAX_PAGES": (
-        "orders.stores.woocommerce.locations:MAX_TAX_PAGES"
+        "orders.stores.woocommerce.pricing.locations:MAX_TAX_PAGES"
     ),
     "orders.stores.woocommerce.carts:TAX_PAGE_SIZE": (
-        "orders.stores.woocommerce.locations:TAX_PAGE_SIZE"
+        "orders.stores.woocommerce.pricing.locations:TAX_PAGE_SIZE"
     ),
-    "orders.stores.woocommerce.connector:FINAL": "orders.stores.woocommerce.order_writer:FINAL",
-    "orders.stores.woocommerce.connector:PAYABLE": "orders.stores.woocommerce.order_writer:PAYABLE",
-    "orders.stores.woocommerce.connector:Record": "orders.stores.woocommerce.order_writer:Record",
+    "orders.stores.woocommerce.connector:FINAL": (
+        "orders.stores.woocommerce.order_sync.order_writer:FINAL"
+    ),
+    "orders.stores.woocommerce.connector:PAYABLE": (
+        "orders.stores.woocommerce.order_sync.order_writer:PAYABLE"
+    ),
+    "orders.stores.woocommerce.connector:Record": (
+        "orders.stores.woocommerce.order_sync.order_writer:Record"
+    ),
     "orders.stores.woocommerce.copies:REFUND_REASON": (
-        "orders.stores.woocommerce.refund_markers:VISIBLE_MARKER"
+        "orders.stores.woocommerce.refunds.refund_markers:VISIBLE_MARKER"
     ),
     "orders.stores.woocommerce.copies:refund_reason": (
-        "orders.stores.woocommerce.refund_markers:refund_reason"
+        "orders.stores.woocommerce.refunds.refund_markers:refund_reason"
     ),
     "orders.stores.woocommerce.corrections:PRECISION": "orders.retired:PRECISION",
     "orders.stores.woocommerce.products:LIST_FIELDS": (
-        "orders.stores.woocommerce.product_list:LIST_FIELDS"
+        "orders.stores.woocommerce.catalogue.product_list:LIST_FIELDS"
     ),
     "orders.stores.woocommerce.products:MAX_VARIABLE_PRODUCTS": (
-        "orders.stores.woocommerce.product_list:MAX_VARIABLE_PRODUCTS"
+        "orders.stores.woocommerce.catalogue.product_list:MAX_VARIABLE_PRODUCTS"
     ),
-    "orders.stores.woocommerce.products:find": "orders.stores.woocommerce.product_list:find",
+    "orders.stores.woocommerce.products:find": (
+        "orders.stores.woocommerce.catalogue.product_list:find"
+    ),
     "orders.subscribers.guardian": "orders.subscribers.recovery",
     "orders.subscribers.postman": "orders.subscribers.mailer",
     "orders.webhooks.address_guard": "orders.outbound.address_guard",
@@ -436,7 +635,7 @@ ALIASES: dict[str, str] = {
     "orders.actions.webhook_endpoints": "orders.webhooks.webhook_endpoints",
     "orders.actor_names": "orders.base.actor_names",
     "orders.answers": "orders.core.responses",
-    "orders.api.ucp.addresses:COUNTRIES": "orders.base.countries:COUNTRY_ALIASES",
+    "orders.api.ucp.addresses:COUNTRIES": "orders.base.geography.countries:COUNTRY_ALIASES",
     "orders.api.ucp.fulfillment:MAX_ESTIMATES": "orders.retired:MAX_ESTIMATES",
     "orders.reconciliation.restored_mandates:ROUTE": "orders.retired:SUSPEND_ROUTE",
     "orders.api.ucp.fulfillment:estimate_options": "orders.retired:estimate_options",
@@ -456,7 +655,7 @@ ALIASES: dict[str, str] = {
     "orders.events": "orders.core.events",
     "orders.json_documents": "orders.base.json_documents",
     "orders.locks": "orders.core.locks",
-    "orders.mails.receipts:BRANDS": "orders.core.operation_messages:BRANDS",
+    "orders.mails.receipts:BRANDS": "orders.core.messages.operation_messages:BRANDS",
     "orders.models.search:checkout_search": "orders.search.searchable_fields:checkout_search",
     "orders.models.search:order_search": "orders.search.searchable_fields:order_search",
     "orders.models.search:shipping_search": "orders.search.searchable_fields:shipping_search",
@@ -469,7 +668,7 @@ ALIASES: dict[str, str] = {
     "orders.people.fields": "orders.ui.forms.fields",
     "orders.people.lost_purchase": "orders.ui.purchases.lost_purchase",
     "orders.people.movements": "orders.ui.purchases.movements",
-    "orders.people.movements:BRANDS": "orders.core.operation_messages:BRANDS",
+    "orders.people.movements:BRANDS": "orders.core.messages.operation_messages:BRANDS",
     "orders.people.movements:CAME_BACK": "orders.ui.purchases.movements:REFUND_FAILED",
     "orders.people.order_offers": "orders.ui.forms.order_offers",
     "orders.people.order_steps": "orders.ui.forms.order_steps",
@@ -522,9 +721,7 @@ ALIASES: dict[str, str] = {
     "orders.queries.likely_duplicates:doubt_about": (
         "orders.anomalies.possible_duplicates:doubt_about"
     ),
-    "orders.queries.likely_duplicates:lost_like": (
-        "orders.anomalies.possible_duplicates:lost_like"
-    ),
+    "orders.queries.likely_duplicates:lost_like": "orders.anomalies.possible_duplicates:lost_like",
     "orders.queries.likely_duplicates:unsettled_like": (
         "orders.anomalies.possible_duplicates:unsettled_like"
     ),
@@ -534,7 +731,7 @@ ALIASES: dict[str, str] = {
     "orders.queries.money_movements": "orders.reports.money_movements",
     "orders.queries.named_orders": "orders.search.named_orders",
     "orders.queries.operation_anomalies": "orders.anomalies.operation_anomalies",
-    "orders.queries.operation_messages": "orders.core.operation_messages",
+    "orders.queries.operation_messages": "orders.core.messages.operation_messages",
     "orders.queries.order_lists": "orders.search.order_lists",
     "orders.queries.order_records": "orders.purchases.order_records",
     "orders.queries.paging": "orders.core.paging",
@@ -545,7 +742,7 @@ ALIASES: dict[str, str] = {
     "orders.queries.purchase_lists": "orders.purchases.purchase_lists",
     "orders.queries.purchases": "orders.purchases.purchases",
     "orders.queries.readings": "orders.search.parse",
-    "orders.queries.refunds_owed": "orders.core.refunds_owed",
+    "orders.queries.refunds_owed": "orders.accounting.refunds_owed",
     "orders.queries.request_status": "orders.purchases.request_status",
     "orders.queries.search": "orders.search.search",
     "orders.queries.shapes": "orders.base.id_formats",
@@ -554,16 +751,14 @@ ALIASES: dict[str, str] = {
     "orders.queries.timeline": "orders.purchases.timeline",
     "orders.queries.totals": "orders.reports.totals",
     "orders.queries.verdicts": "orders.purchases.verdicts",
-    "orders.queries.wording": "orders.core.wording",
+    "orders.queries.wording": "orders.core.messages.wording",
     "orders.queries.work_queues": "orders.purchases.work_queues",
     "orders.purchases.purchase_lists:NOT_SENT": "orders.purchases.charge_kinds:NOT_SENT",
     "orders.purchases.purchase_lists:REFUSED": "orders.purchases.charge_kinds:REFUSED",
     "orders.purchases.purchase_lists:UNDER_WAY": "orders.purchases.charge_kinds:UNDER_WAY",
     "orders.purchases.purchase_lists:UNKNOWN": "orders.purchases.charge_kinds:UNKNOWN",
     "orders.purchases.work_queues:RARE": "orders.purchases.order_states:RARE",
-    "orders.purchases.work_queues:count_orders_in": (
-        "orders.purchases.order_states:count_orders_in"
-    ),
+    "orders.purchases.work_queues:count_orders_in": "orders.purchases.order_states:count_orders_in",
     "orders.purchases.work_queues:restoring_merchants": (
         "orders.purchases.order_states:restoring_merchants"
     ),

@@ -13,6 +13,7 @@ from typing import Any
 from django.db import connection
 
 from idempotency.responses import Answer, Claim
+from orders.accounting.shipping_holds import HOLDS, Code
 from orders.anomalies.current_holds import holds_of
 from orders.api.capacity import slow_request
 from orders.api.mcp import checkout_results
@@ -27,7 +28,6 @@ from orders.checkouts.offers import QUOTE_TIMEOUT
 from orders.checkouts.pricing import changed_cart
 from orders.checkouts.terms import default_mandate
 from orders.core.purchase_status.flags import Sign
-from orders.core.shipping_holds import HOLDS, Code
 from orders.fulfilment.overrides import refuse_if_held
 from orders.models import CheckoutSession, Merchant, Order
 from orders.models.compiled import fetch

@@ -26,7 +26,7 @@ def _preload() -> None:
 
     collect_less_often()
     django.setup()
-    from orders.base.countries import countries
+    from orders.base.geography.countries import countries
     from orders.handlers.stripe.client import client_for
 
     # Otherwise each thread of the first burst parses the address rules, in 20 MiB that it keeps.

@@ -9,7 +9,7 @@ from drf_spectacular.views import SpectacularSwaggerSplitView
 
 from orders.admin.office import back_office
 from orders.api import urls as api_urls
-from orders.api.buyer.hand_offs import hand_off
+from orders.api.buyer.payment.hand_offs import hand_off
 from orders.api.mcp import urls as mcp_urls
 from orders.api.problems import refusal_response
 from orders.pages import errors as pages

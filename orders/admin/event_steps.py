@@ -10,7 +10,7 @@ from idempotency.models import OutboxEvent
 from idempotency.responses import Answer, Claim
 from orders.admin.showing import moment
 from orders.admin.steps import RowStep
-from orders.core import wording
+from orders.core.messages import wording
 from orders.webhooks.redeliver_event import redeliver_event
 
 

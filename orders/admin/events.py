@@ -12,7 +12,7 @@ from orders.admin.event_steps import EVENT_STEPS
 from orders.admin.lists import Column, Filters, one_of
 from orders.admin.showing import link_to_subject, merchant_link, moment
 from orders.admin.steps import ListWithActions
-from orders.core import wording
+from orders.core.messages import wording
 
 # The column filters for each delivery status.
 DELIVERY: dict[str, dict[str, Any]] = {

@@ -20,7 +20,7 @@ from orders.admin.showing import (
     moment,
     state,
 )
-from orders.core import wording
+from orders.core.messages import wording
 from orders.core.request_log import STORED_RESPONSE
 from orders.core.sent_keys import sent_as, uses_of
 

@@ -27,8 +27,8 @@ from django.utils.html import format_html
 from django.utils.text import capfirst
 
 from orders.admin.showing import NOTHING, as_json, link_to
+from orders.core.messages.wording import status_label
 from orders.core.paging import page_of
-from orders.core.wording import status_label
 from orders.errors import Invalid
 
 Row = TypeVar("Row", bound=Model)

@@ -10,8 +10,8 @@ from django.utils import timezone
 from idempotency.responses import Answer, Claim
 from orders.admin.operation_steps import OperationStep
 from orders.clock import database_now
+from orders.core.messages.wording import operation_name
 from orders.core.rules.mandate_rules import why_unusable
-from orders.core.wording import operation_name
 from orders.handlers.registry import label_of
 from orders.models import Operation
 from orders.payouts.repeat_payout import ROUTE, repeat_payout, why_not_repeatable

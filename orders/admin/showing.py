@@ -14,7 +14,7 @@ from django.utils.safestring import SafeString
 
 from audit.models import MutationAttempt
 from orders.anomalies.current_holds import holds_of
-from orders.core.wording import status_label
+from orders.core.messages.wording import status_label
 from orders.currencies import format_amount
 from orders.models import Operation, Order
 from orders.purchases.actors import buyer_side_name

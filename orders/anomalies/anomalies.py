@@ -56,10 +56,10 @@ from orders.anomalies.spending_anomalies import (
 from orders.anomalies.store_anomalies import negative_stock, stores_not_syncing, unsynced_orders
 from orders.anomalies.unconfirmed_events import unconfirmed_events
 from orders.base.inline import Inline
+from orders.core.messages.wording import provider_name
 from orders.core.mode_filters import IS_COUNTED
 from orders.core.pending import amounts_unfunded, unfunded_refunds
 from orders.core.purchase_status.warnings import top_up
-from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Finding, Operation, Order, OrphanCharge
 from orders.models.compiled import rows_of, time_parameter

@@ -9,18 +9,24 @@ from typing import Any
 
 from django.db.models import Exists, F, OuterRef, Q, QuerySet, Value, prefetch_related_objects
 
+from orders.accounting.order_account import account_of
+from orders.accounting.owed_units import may_be_for_goods
+from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.shipments import item_names
+from orders.accounting.shipping_holds import (
+    MAY_BE_REPAID,
+    REQUEST_HOLDS,
+    Code,
+    Hold,
+    shipping_holds,
+)
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.inline import Inline
-from orders.core.order_account import account_of
-from orders.core.owed_units import may_be_for_goods
+from orders.core.messages.wording import provider_name
 from orders.core.pending import IS_UNKNOWN
 from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
-from orders.core.refunds_owed import amounts_owed
 from orders.core.rules.order_rules import WAITING_DISPUTE
 from orders.core.rules.request_rules import is_open, order_closure
-from orders.core.shipments import item_names
-from orders.core.shipping_holds import MAY_BE_REPAID, REQUEST_HOLDS, Code, Hold, shipping_holds
-from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.models import (
     ExternalMovement,

@@ -8,14 +8,14 @@ from dataclasses import dataclass
 
 from orders.base.verbs import VERBS
 from orders.core.error_charges import error_charge_of, error_charges_among
-from orders.core.money import is_settling
-from orders.core.operation_messages import (
+from orders.core.messages.operation_messages import (
     RELEASED_UNCONFIRMED,
     failure_cause,
     is_released_unconfirmed,
     pending_message,
     public_error,
 )
+from orders.core.money import is_settling
 from orders.core.purchase_status.labels import BANKS_TAKE
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS

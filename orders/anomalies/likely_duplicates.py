@@ -30,7 +30,7 @@ from orders.anomalies.matching_orders import (
 from orders.anomalies.same_buyer import same_buyer
 from orders.base.erased import is_known_address
 from orders.base.inline import Inline, sql_of
-from orders.core.compared_purchases import read_compared
+from orders.core.buyers.compared_purchases import read_compared
 from orders.core.mode_filters import IS_COUNTED
 from orders.core.rules.repeat_rules import are_duplicates, why_intended
 from orders.models import (

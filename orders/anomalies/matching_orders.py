@@ -20,7 +20,7 @@ from psycopg.types.json import Jsonb
 
 from orders.anomalies.same_buyer import INDEXED_KEYS, RULES, Identity, PaymentMethod
 from orders.base.inline import sql_of
-from orders.core.compared_purchases import read_compared
+from orders.core.buyers.compared_purchases import read_compared
 from orders.core.mode_filters import IS_COUNTED
 from orders.core.rules.repeat_rules import WINDOW, are_duplicates
 from orders.models import Order

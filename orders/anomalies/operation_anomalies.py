@@ -19,9 +19,9 @@ from orders.anomalies.anomaly_kinds import (
     Page,
 )
 from orders.base.inline import Inline
-from orders.core.operation_messages import MAY_COMPLETE_LATE, pending_message
+from orders.core.messages.operation_messages import MAY_COMPLETE_LATE, pending_message
+from orders.core.messages.wording import operation_name
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
-from orders.core.wording import operation_name
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, KEY_TAKEN_ELSEWHERE
 from orders.models import Operation, Order

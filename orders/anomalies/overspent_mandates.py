@@ -12,8 +12,8 @@ from django.db.models.functions import Coalesce, Greatest
 from idempotency.statements import fetch_all
 from orders.anomalies.anomaly_kinds import MANDATE_OVER_LIMIT, MOST_OTHERS, Anomaly, Page
 from orders.base.mandate_terms import PERIODIC_LIMITS
-from orders.core.limit_history import exceeded_limit, limit_at
-from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, TOTAL
+from orders.core.spending.limit_history import exceeded_limit, limit_at
+from orders.core.spending.mandate_usage import PER_PURCHASE, PURCHASES, TOTAL
 from orders.currencies import format_amount
 from orders.models import Finding, Mandate, Reservation
 from orders.models.reservations import UNCHECKED

@@ -18,7 +18,7 @@ from orders.anomalies.anomaly_kinds import (
 )
 from orders.anomalies.operation_anomalies import about_operation
 from orders.base.inline import Inline
-from orders.core.wording import operation_name
+from orders.core.messages.wording import operation_name
 from orders.currencies import format_amount
 from orders.models import Card, CardAuthorization, Operation, OrphanPayout, Reservation
 from orders.models.operations import WITHOUT_AMOUNT

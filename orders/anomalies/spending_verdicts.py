@@ -12,8 +12,8 @@ from orders.anomalies.double_charge_rules import (
     ONCE,
     UNDER_WAY,
 )
-from orders.core.operation_messages import RELEASED_UNCONFIRMED, is_released_unconfirmed
-from orders.core.wording import operation_name
+from orders.core.messages.operation_messages import RELEASED_UNCONFIRMED, is_released_unconfirmed
+from orders.core.messages.wording import operation_name
 from orders.handlers.base import BY_HAND
 from orders.models import Operation
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 
 from orders.anomalies.anomaly_kinds import EVENT_NOT_CONFIRMED, Anomaly, Page
-from orders.core.wording import provider_name
+from orders.core.messages.wording import provider_name
 from orders.models import Finding, Order, ProviderEvent
 
 MAX_LAG = timedelta(days=1)

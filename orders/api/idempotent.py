@@ -14,7 +14,7 @@ from idempotency.responses import Answer, Claim
 from orders.api.problems import request_id_of
 from orders.base.json_documents import time_text
 from orders.core.access import Principal
-from orders.core.confirmations import HEADER, Confirmation
+from orders.core.spending.confirmations import HEADER, Confirmation
 from orders.errors import Invalid, Refusal
 
 RESERVED = "sarvex:"

@@ -34,7 +34,7 @@ class Parcel(TypedDict):
     stored_version: NotRequired[str]
     # Whether the store completed the order with this as its last such parcel. It is not shown.
     is_final: NotRequired[bool]
-    # See `orders.core.shipped_refunds`. The API does not show it either.
+    # See `orders.accounting.shipped_refunds`. The API does not show it either.
     despite_refund: NotRequired[bool]
     # The id of the parcel that this one sends again. Its units are not counted twice.
     replaces: NotRequired[str]

@@ -8,8 +8,8 @@ from django.db import transaction
 from django.utils.translation import gettext as _
 
 from audit.record import record
-from orders.core.address_books import changing_book
 from orders.core.audit_lines import noted
+from orders.core.buyers.address_books import changing_book
 from orders.core.revocation_log import Kind, hints, log_revocation
 from orders.errors import NotFound
 from orders.models import Buyer

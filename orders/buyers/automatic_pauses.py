@@ -9,14 +9,14 @@ from idempotency.models import OutboxEvent
 from idempotency.rows import write
 from orders.buyers.budgets import claim_of, lock_owned
 from orders.clock import database_now
-from orders.core.budget_pauses import (
+from orders.core.rules.decline_limits import NOT_DECLINES
+from orders.core.spending.budget_pauses import (
     DECLINES,
     DISPUTE_FOR_BUYER,
     DISPUTE_FOR_MERCHANT,
     FINAL_DECLINE,
     pauses_of,
 )
-from orders.core.rules.decline_limits import NOT_DECLINES
 from orders.handlers.base import PAYMENT_METHOD_UNUSABLE
 from orders.mails import pause_notices
 from orders.mandates.change_mandate import SUSPEND, apply_change

@@ -14,8 +14,8 @@ from django.utils.translation import gettext as _
 from idempotency.responses import Claim
 from idempotency.rows import remembered
 from orders.core import locks
-from orders.core.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses, pauses_of
-from orders.core.mandate_usage import read_usage
+from orders.core.spending.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses, pauses_of
+from orders.core.spending.mandate_usage import read_usage
 from orders.errors import Invalid, NotFound
 from orders.mandates.change_limits import apply_limits, is_wider, why_ended
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, apply_change

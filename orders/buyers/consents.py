@@ -22,7 +22,8 @@ from orders.buyers.inherited_limits import inherited_limits, used_up_limits
 from orders.buyers.succession import KEEP_OTHERS, Succession
 from orders.core import mail_events
 from orders.core.audit_lines import noted
-from orders.core.budget_pauses import (
+from orders.core.revocation_log import Kind, log_revocation, muted
+from orders.core.spending.budget_pauses import (
     DISPUTE_FOR_MERCHANT,
     LIFTED_BY_CONSENT,
     LIFTED_BY_MERCHANT,
@@ -30,8 +31,7 @@ from orders.core.budget_pauses import (
     UNCOUNTED,
     pauses_of,
 )
-from orders.core.mandate_usage import read_usage
-from orders.core.revocation_log import Kind, log_revocation, muted
+from orders.core.spending.mandate_usage import read_usage
 from orders.currencies import format_amount
 from orders.errors import Invalid
 from orders.handlers.modes import livemode_of

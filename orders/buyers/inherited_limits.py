@@ -7,8 +7,8 @@ from datetime import datetime
 from orders.base.mandate_terms import LIMITS
 from orders.buyers.budgets import MONTHLY
 from orders.buyers.succession import Succession
-from orders.core.budget_pauses import MERCHANT, side_that_did
-from orders.core.mandate_usage import PURCHASES, TOTAL, read_usage
+from orders.core.spending.budget_pauses import MERCHANT, side_that_did
+from orders.core.spending.mandate_usage import PURCHASES, TOTAL, read_usage
 from orders.mandates.change_limits import current_limits
 from orders.models import Mandate
 

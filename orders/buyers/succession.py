@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from django.utils.functional import cached_property
 
-from orders.core.budget_pauses import LIFTED_BY_MERCHANT, pauses_of
+from orders.core.spending.budget_pauses import LIFTED_BY_MERCHANT, pauses_of
 from orders.models import Connection, Mandate
 
 # In `Consent.replaces`: the other assistants keep their budgets.

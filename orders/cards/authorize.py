@@ -13,8 +13,8 @@ from idempotency.rows import Rows, later, remembered, write
 from orders.cards.authorizations import FIRST_READ, lock_authorization, new_authorization
 from orders.cards.internal_keys import internal_claim
 from orders.core import audit_lines, locks
-from orders.core.mandate_usage import read_usage
 from orders.core.rules.mandate_rules import MandateError, Spend, refuse_over_limit, usable_mandate
+from orders.core.spending.mandate_usage import read_usage
 from orders.errors import Refusal
 from orders.handlers.issuing import AuthorizationRequest
 from orders.models import Card, CardAuthorization, Mandate, Merchant, Operation

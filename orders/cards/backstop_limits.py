@@ -13,7 +13,7 @@ from zoneinfo import ZoneInfo
 from django.db.models import Q, Sum
 
 from orders.base.mandate_terms import PERIODIC_LIMITS
-from orders.core.mandate_usage import periods
+from orders.core.spending.mandate_usage import periods
 from orders.currencies import MOST
 from orders.models import Card, Mandate, Reservation
 

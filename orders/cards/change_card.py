@@ -15,9 +15,9 @@ from orders.cards.responses import (
     card_response,
     note_refusal,
 )
-from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.rules.mandate_rules import usable_mandate
+from orders.core.spending.confirmations import Confirmation, use_confirmation
 from orders.errors import Refusal, first_or_404
 from orders.mails.security_notices import spending_notice
 from orders.models import Card, Operation

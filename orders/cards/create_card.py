@@ -20,8 +20,8 @@ from orders.cards.responses import (
     note_refusal,
 )
 from orders.cards.system_writes import start_write
-from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.rules.mandate_rules import Spend, refuse_out_of_scope, usable_mandate
+from orders.core.spending.confirmations import Confirmation, use_confirmation
 from orders.errors import Invalid, Refusal
 from orders.handlers.issuing import can_set_limits
 from orders.mails.security_notices import spending_notice

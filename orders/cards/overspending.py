@@ -9,9 +9,15 @@ import structlog
 
 from idempotency.rows import Rows
 from orders.core import audit_lines
-from orders.core.limit_history import limit_at
-from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, limits_of, periods, read_usage
 from orders.core.rules.mandate_rules import PERIODS
+from orders.core.spending.limit_history import limit_at
+from orders.core.spending.mandate_usage import (
+    PER_PURCHASE,
+    PURCHASES,
+    limits_of,
+    periods,
+    read_usage,
+)
 from orders.currencies import format_amount
 from orders.models import Card, CardAuthorization, Mandate
 from orders.payments.movements import card_status

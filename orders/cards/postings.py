@@ -13,8 +13,8 @@ from orders.cards import amounts, backstop, overspending
 from orders.cards.authorizations import lock_authorization, next_read_at
 from orders.cards.internal_keys import internal_claim
 from orders.clock import database_now
-from orders.core.mandate_usage import day_of
 from orders.core.rules.mandate_rules import Spend
+from orders.core.spending.mandate_usage import day_of
 from orders.errors import Refusal
 from orders.handlers.issuing import ProviderTransaction
 from orders.models import Card, CardAuthorization, Operation

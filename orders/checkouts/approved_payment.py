@@ -5,7 +5,7 @@ from __future__ import annotations
 from orders.base.actor_names import connection_id_of
 from orders.checkouts.saved_payment import CHANGED, BuyerRequired
 from orders.core import locks
-from orders.core.budget_pauses import BUYER, DECLINES, MERCHANT, pauses_of
+from orders.core.spending.budget_pauses import BUYER, DECLINES, MERCHANT, pauses_of
 from orders.handlers.modes import is_in_current_mode
 from orders.models import Consent, Merchant
 

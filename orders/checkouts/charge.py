@@ -24,7 +24,6 @@ from orders.checkouts.unlocked_checkout import read_unlocked_checkout
 from orders.core import access, locks
 from orders.core.charge_details import Payment, describe
 from orders.core.checkouts import read_checkout
-from orders.core.mandate_requirement import is_enforced
 from orders.core.rules.checkout_rules import (
     PASSED,
     CheckoutSeen,
@@ -36,6 +35,7 @@ from orders.core.rules.checkout_rules import (
 )
 from orders.core.rules.decline_limits import refuse_after_declines
 from orders.core.rules.mandate_rules import Spend, refuse_without_mandate, why_unusable
+from orders.core.spending.mandate_requirement import is_enforced
 from orders.errors import Refusal
 from orders.models import CheckoutSession, Mandate, Operation
 from orders.models.orders import Order, derive_order_id

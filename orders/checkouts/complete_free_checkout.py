@@ -16,7 +16,6 @@ from orders.checkouts.terms import refuse_other_total
 from orders.core import access, audit_lines, locks
 from orders.core.api_objects.order_documents import order_document
 from orders.core.checkouts import read_checkout
-from orders.core.mandate_requirement import is_enforced
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import (
     PASSED,
@@ -31,6 +30,7 @@ from orders.core.rules.mandate_rules import (
     usable_mandate,
 )
 from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.spending.mandate_requirement import is_enforced
 from orders.errors import Invalid, Refusal
 from orders.models import Order
 from orders.models.orders import derive_order_id

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from orders.base.actor_names import CONNECTIONS, GUESTS
-from orders.base.addresses import POSTAL_FIELDS, blank_fields
+from orders.base.geography.addresses import POSTAL_FIELDS, blank_fields
 from orders.checkouts.delivery import incomplete_address, is_parcel
 from orders.checkouts.quoter import DatedQuote
 from orders.models import CheckoutSession

@@ -6,7 +6,8 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from orders.base.addresses import (
+from orders.base.cart_texts import cart_text, with_code
+from orders.base.geography.addresses import (
     POSTAL_FIELDS,
     blank_fields,
     missing_fields,
@@ -14,8 +15,7 @@ from orders.base.addresses import (
     store_address,
     wrong_fields,
 )
-from orders.base.cart_texts import cart_text, with_code
-from orders.core.destinations import destinations as destinations  # the released name
+from orders.core.messages.destinations import destinations as destinations  # the released name
 from orders.models import CheckoutSession
 from orders.stores import quotes
 from orders.stores.quotes import Cart, Message, Quote

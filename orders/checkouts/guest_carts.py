@@ -12,7 +12,7 @@ from orders.base.actor_names import is_guest
 from orders.base.emails import is_same_email
 from orders.checkouts.seen_totals import mark_seen, seen_by
 from orders.core import audit_lines, locks
-from orders.core.buyer_links import BuyerLink
+from orders.core.buyers.buyer_links import BuyerLink
 from orders.models import CheckoutSession
 
 

@@ -16,14 +16,14 @@ from django.db import transaction
 
 from idempotency.responses import Claim
 from idempotency.rows import write
+from orders.accounting.line_items import line_name
 from orders.base.actor_names import CONNECTIONS, GUESTS, PEOPLE, connection_id_of
-from orders.base.places import Street
+from orders.base.geography.places import Street
 from orders.checkouts.repeat_search import Candidate, Search
 from orders.checkouts.saved_payment import REPEAT_LIMIT, BuyerRequired
 from orders.core import access
-from orders.core.compared_purchases import read_compared
-from orders.core.connection_buyers import buyer_id_of
-from orders.core.line_items import line_name
+from orders.core.buyers.compared_purchases import read_compared
+from orders.core.buyers.connection_buyers import buyer_id_of
 from orders.core.rules.repeat_rules import (
     WINDOW,
     ComparedPurchase,

@@ -11,9 +11,9 @@ from django.db.models import F, QuerySet
 from orders.base.actor_names import connection_id_of
 from orders.base.emails import spellings
 from orders.checkouts.delivery import lacks_recipient
-from orders.core.address_books import read_book
+from orders.core.buyers.address_books import read_book
+from orders.core.buyers.connection_buyers import buyer_id_of
 from orders.core.charge_details import SAVED, Payment
-from orders.core.connection_buyers import buyer_id_of
 from orders.core.rules.mandate_rules import MandateError
 from orders.handlers.modes import is_in_current_mode
 from orders.handlers.registry import default_method_of

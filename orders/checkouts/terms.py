@@ -19,8 +19,8 @@ from orders.checkouts.seen_totals import Seen, seen_by
 from orders.core import access
 from orders.core.access import Principal
 from orders.core.charge_details import SAVED
-from orders.core.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
 from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
+from orders.core.spending.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
 from orders.currencies import format_amount
 from orders.errors import NotFound, Refusal, ServiceUnavailable
 from orders.models import CheckoutSession, Mandate, Operation

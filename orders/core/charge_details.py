@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from orders.base.addresses import provider_address
-from orders.core.fees import charged, fees_of
-from orders.core.line_items import line_name
+from orders.accounting.fees import charged, fees_of
+from orders.accounting.line_items import line_name
+from orders.base.geography.addresses import provider_address
 from orders.handlers.payment_forms import Browser, OrderDetails
 from orders.models import CheckoutSession
 

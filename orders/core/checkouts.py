@@ -9,7 +9,7 @@ from idempotency.models import Arrival, IdempotencyRecord
 from orders.core import access
 from orders.core.access import Principal
 from orders.core.api_objects.checkout_documents import CompleteAttemptDocument, checkout_document
-from orders.core.buyer_links import short_buyer_url
+from orders.core.buyers.buyer_links import short_buyer_url
 from orders.core.request_log import first_request
 from orders.core.rules.checkout_rules import CheckoutSeen
 from orders.core.rules.restore_rules import refuse_after_restore

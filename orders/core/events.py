@@ -14,12 +14,12 @@ from django.db.models import Max
 
 from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, deferred, later
+from orders.accounting.shipping_holds import shipping_holds
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.api_objects.order_documents import order_document
 from orders.core.api_objects.provider_documents import ExternalMovementWithOrderDocument
 from orders.core.audit_lines import Origin
 from orders.core.purchase_status.flags import Sign
-from orders.core.shipping_holds import shipping_holds
 from orders.models import Beneficiary, Card, ExternalMovement, Mandate, Operation, Order, Payout
 
 # Providers report time in whole seconds. Without this margin, a look-up could run before the

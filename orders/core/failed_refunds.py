@@ -7,8 +7,8 @@ from datetime import datetime
 
 from django.db.models import Q
 
+from orders.accounting.order_units import units_of
 from orders.base.order_items import BOUNCED, ItemRefund, money_of, price_of
-from orders.core.order_units import units_of
 from orders.core.rules.item_rules import ItemChoice
 from orders.models import ExternalMovement, Operation, Order
 

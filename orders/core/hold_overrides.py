@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 
 from idempotency.rows import Rows
+from orders.accounting.shipping_holds import Hold
 from orders.core import audit_lines
 from orders.core.audit_lines import Origin
-from orders.core.shipping_holds import Hold
 from orders.models import Order
 
 

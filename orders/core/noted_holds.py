@@ -12,10 +12,10 @@ from django.db.models import F, Func, JSONField, QuerySet, Value
 from django.db.models.functions import Coalesce
 
 from idempotency.rows import Rows
+from orders.accounting.owed_units import may_be_for_goods
+from orders.accounting.shipping_holds import REQUEST_HOLDS, Code, shipping_holds
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
-from orders.core.owed_units import may_be_for_goods
-from orders.core.shipping_holds import REQUEST_HOLDS, Code, shipping_holds
 from orders.models import Order, OrderRequest
 
 # Not a hold's code, so `announce_holds` finds the order and removes it.

@@ -13,9 +13,11 @@ from django.db.models import F, QuerySet
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from orders.accounting.shipments import item_names
 from orders.base.inline import Inline
 from orders.base.locales import local_time, use_locale
-from orders.core.address_confirmations import can_email_link
+from orders.core.buyers.address_confirmations import can_email_link
+from orders.core.messages.wording import address_lines
 from orders.core.rules.address_request_rules import needs_buyer
 from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.request_rules import (
@@ -26,8 +28,6 @@ from orders.core.rules.request_rules import (
     units_to_return,
 )
 from orders.core.rules.withdrawal_rules import units_to_send_back
-from orders.core.shipments import item_names
-from orders.core.wording import address_lines
 from orders.currencies import local_amount
 from orders.models import Operation, Order, OrderRequest
 

@@ -13,7 +13,7 @@ from orders.base.emails import is_same_email, spellings
 from orders.buyers.connections import disconnect
 from orders.checkouts.create_checkout import MAX_LIFETIME
 from orders.core.access import orders_of_buyer
-from orders.core.wording import provider_name
+from orders.core.messages.wording import provider_name
 from orders.erasure.purchases import Purchases, locked, rewrite
 from orders.erasure.redaction import without_digits
 from orders.erasure.selection import Selection

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from orders.core.address_books import buyers_of, changing_book
+from orders.core.buyers.address_books import buyers_of, changing_book
 from orders.erasure.accounts import Accounts
 from orders.erasure.purchases import Purchases
 from orders.models.address_books import address_id_of

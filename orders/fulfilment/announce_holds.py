@@ -10,6 +10,7 @@ from django.db.models.fields.json import KT
 from django.utils import timezone
 
 from idempotency.rows import write
+from orders.accounting.shipping_holds import Code
 from orders.anomalies.current_holds import find_holds, hold_sources
 from orders.anomalies.likely_duplicates import known_repeats
 from orders.base.inline import Inline
@@ -17,7 +18,6 @@ from orders.clock import Stopwatch
 from orders.core import locks
 from orders.core.audit_lines import Origin
 from orders.core.noted_holds import note_holds
-from orders.core.shipping_holds import Code
 from orders.models import Order
 from orders.search.merchant_scope import is_among
 

@@ -6,9 +6,9 @@ from datetime import datetime
 
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from orders.accounting.store_changes import CANCELLED, is_cancelled_in_store
 from orders.core.rules.item_rules import ItemChoice, amount_to_capture
 from orders.core.rules.order_rules import InvalidTransition, all_reserved, refuse_unless_allowed
-from orders.core.store_changes import CANCELLED, is_cancelled_in_store
 from orders.models import Operation, Order
 from orders.payments.accept import move_money
 from orders.payments.modify import Modification

@@ -7,11 +7,11 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import write
+from orders.accounting.shipping_holds import shipping_holds
 from orders.core.api_objects.order_documents import order_document
 from orders.core.responses import done
 from orders.core.rules.order_rules import refuse_unless_allowed, refuse_while_settling
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.core.shipping_holds import shipping_holds
 from orders.errors import Refusal
 from orders.payments.effects import balance
 from orders.payments.modify import note_refusal, order_of

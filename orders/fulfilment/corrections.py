@@ -6,12 +6,12 @@ from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any, cast
 
-from orders.base.addresses import missing_fields, state_conflict, wrong_fields
+from orders.accounting.order_units import digital_lines
+from orders.accounting.shipments import paid_option, shipments_of
+from orders.base.geography.addresses import missing_fields, state_conflict, wrong_fields
 from orders.base.json_documents import time_text
 from orders.base.order_items import Parcel
 from orders.base.tracking_links import custom_link, with_link
-from orders.core.order_units import digital_lines
-from orders.core.shipments import paid_option, shipments_of
 from orders.errors import Invalid
 from orders.models import Order
 

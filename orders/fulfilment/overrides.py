@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
+from orders.accounting.shipping_holds import Code, Hold
+from orders.accounting.store_changes import amount_unpaid
 from orders.core.rules.order_rules import BeingRefunded, InvalidTransition
-from orders.core.shipping_holds import Code, Hold
-from orders.core.store_changes import amount_unpaid
 from orders.models import Order
 
 # The holds that always stop the API: their released preconditions and flags.

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from orders.core.line_items import line_name
-from orders.core.order_units import units_of
-from orders.core.owed_units import is_only_owed, owed_units
+from orders.accounting.line_items import line_name
+from orders.accounting.order_units import units_of
+from orders.accounting.owed_units import is_only_owed, owed_units
 from orders.core.rules.item_rules import require_lines
 from orders.core.rules.order_rules import BeingRefunded, InvalidTransition, OrderRefusal
 from orders.errors import Invalid

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from orders.core.line_items import line_name
-from orders.core.order_units import parcels_of
-from orders.core.replacements import resendable_units
+from orders.accounting.line_items import line_name
+from orders.accounting.order_units import parcels_of
+from orders.accounting.replacements import resendable_units
 from orders.errors import Invalid
 from orders.fulfilment.parcel_contents import require_units, shipping_error
 from orders.models import Order

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from orders.accounting.order_account import account_of
+from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.shipping_holds import HOLDS, Code, Hold
 from orders.anomalies.current_holds import holds_of
 from orders.base.erased import ERASED
-from orders.core.order_account import account_of
-from orders.core.refunds_owed import amounts_owed
-from orders.core.shipping_holds import HOLDS, Code, Hold
 from orders.models import Order
 
 

@@ -8,14 +8,15 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from orders.accounting.order_account import account_of
+from orders.accounting.owed_units import is_only_owed, owed_units
+from orders.accounting.shipping_holds import HOLDS, Code, Hold, shipping_holds
 from orders.anomalies.current_holds import holds_of
 from orders.base.order_items import PlannedParcel
 from orders.base.tracking_links import carrier_link
 from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_lines import Origin
 from orders.core.hold_overrides import override_entries
-from orders.core.order_account import account_of
-from orders.core.owed_units import is_only_owed, owed_units
 from orders.core.responses import done
 from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.order_rules import (
@@ -23,7 +24,6 @@ from orders.core.rules.order_rules import (
     refuse_unless_allowed,
 )
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.core.shipping_holds import HOLDS, Code, Hold, shipping_holds
 from orders.errors import Refusal
 from orders.fulfilment.overrides import refuse_if_held
 from orders.fulfilment.parcel_contents import CHANGED, left_to_ship, parcel_contents, shipping_error

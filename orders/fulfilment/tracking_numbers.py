@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from orders.base.spreadsheet_damage import damage, may_be_rounded
+from orders.base.spreadsheets.spreadsheet_damage import damage, may_be_rounded
 from orders.errors import Invalid
 
 

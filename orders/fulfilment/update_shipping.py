@@ -11,14 +11,14 @@ from typing import Any
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from orders.accounting.order_units import parcels_of
+from orders.accounting.shipping_holds import shipping_holds
 from orders.core import audit_lines
-from orders.core.address_books import correct_address, redirect_address
 from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_lines import Origin
-from orders.core.order_units import parcels_of
+from orders.core.buyers.address_books import correct_address, redirect_address
 from orders.core.responses import done
 from orders.core.rules.order_rules import InvalidTransition
-from orders.core.shipping_holds import shipping_holds
 from orders.errors import Invalid, Refusal
 from orders.fulfilment.corrections import (
     SHIPMENT_FIELDS,

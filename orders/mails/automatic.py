@@ -15,7 +15,7 @@ from idempotency.rows import Rows, write
 from orders.base.emails import is_same_email
 from orders.base.locales import use_locale
 from orders.core import locks, mail_events
-from orders.core.address_confirmations import confirmation_email
+from orders.core.buyers.address_confirmations import confirmation_email
 from orders.mails import budget_notices, card_notices, order_notices, payment_notices
 from orders.mails.approval_notices import approval_requested
 from orders.mails.batches import can_lead_batch, write_batch

@@ -9,9 +9,9 @@ from django.utils.translation import gettext as _
 
 from orders.base.locales import local_time
 from orders.clock import database_now
-from orders.core.buyer_links import account_path
-from orders.core.mandate_usage import amount_left, read_usage
-from orders.core.operation_messages import saved_method_name
+from orders.core.buyers.buyer_links import account_path
+from orders.core.messages.operation_messages import saved_method_name
+from orders.core.spending.mandate_usage import amount_left, read_usage
 from orders.currencies import local_amount
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter, link

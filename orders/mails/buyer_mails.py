@@ -11,12 +11,12 @@ from django.utils import timezone
 from django.utils.module_loading import import_string
 from django.utils.translation import gettext_noop
 
+from orders.accounting.order_units import parcels_of
+from orders.accounting.shipments import shipments_of
 from orders.base.order_items import BOUNCED, ItemRefund, Parcel
-from orders.core.destinations import destinations
-from orders.core.eu_purchases import withdrawal_path
-from orders.core.order_units import parcels_of
+from orders.core.buyers.eu_purchases import withdrawal_path
+from orders.core.messages.destinations import destinations
 from orders.core.rules import request_rules
-from orders.core.shipments import shipments_of
 from orders.mails import order_updates, request_updates
 from orders.mails.order_facts import store_kind
 from orders.mails.order_links import with_order_links

@@ -11,7 +11,7 @@ from idempotency.models import OutboxEvent
 from idempotency.rows import Rows
 from orders.clock import database_now
 from orders.core import locks, mail_events
-from orders.core.wording import provider_name
+from orders.core.messages.wording import provider_name
 from orders.currencies import format_amount
 from orders.mails.notices import manager_emails
 from orders.mails.write import ACTOR, Letter, link, write_mail

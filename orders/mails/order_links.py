@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from orders.core.buyer_links import buyer_url
-from orders.core.eu_purchases import withdrawal_path
+from orders.core.buyers.buyer_links import buyer_url
+from orders.core.buyers.eu_purchases import withdrawal_path
 from orders.mails.shop_profile import stored_profile
 from orders.mails.write import Letter, link
 from orders.models import Mail, Order

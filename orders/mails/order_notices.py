@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from orders.core.price_rows import price_rows
+from orders.accounting.price_rows import price_rows
 from orders.core.request_results import RequestResult
 from orders.mails.payment_notices import order_notice
 from orders.mails.write import Letter

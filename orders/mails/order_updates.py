@@ -8,11 +8,11 @@ from typing import Any
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from orders.accounting.fees import shipping_rows
+from orders.accounting.order_units import digital_lines, parcels_of, units_of
+from orders.accounting.owed_units import owed_units
+from orders.accounting.shipments import is_pickup, item_names
 from orders.base.order_items import RELEASED, ItemQuantity, ItemRefund, Parcel, price_of
-from orders.core.fees import shipping_rows
-from orders.core.order_units import digital_lines, parcels_of, units_of
-from orders.core.owed_units import owed_units
-from orders.core.shipments import is_pickup, item_names
 from orders.currencies import local_amount
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter

@@ -11,9 +11,9 @@ from django.utils.translation import gettext_noop
 
 from idempotency.rows import Rows
 from orders.base.locales import use_locale
-from orders.core.budget_pauses import explain_pauses
-from orders.core.buyer_links import account_path
-from orders.core.operation_messages import saved_method_name
+from orders.core.buyers.buyer_links import account_path
+from orders.core.messages.operation_messages import saved_method_name
+from orders.core.spending.budget_pauses import explain_pauses
 from orders.mails.notice_letter import notice_letter
 from orders.mails.notices import manager_emails
 from orders.mails.write import ACTOR, Letter, link, write_mail

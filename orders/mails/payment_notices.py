@@ -6,11 +6,11 @@ from zoneinfo import ZoneInfo
 
 from django.urls import reverse
 
-from orders.core.refund_failures import failure_reason
-from orders.core.refunds_owed import amounts_owed
-from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
-from orders.core.shipping_holds import Code, shipping_holds
-from orders.core.wording import provider_name
+from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
+from orders.accounting.shipping_holds import Code, shipping_holds
+from orders.core.messages.refund_failures import failure_reason
+from orders.core.messages.wording import provider_name
 from orders.currencies import format_amount
 from orders.mails.notice_letter import notice_letter
 from orders.mails.write import Letter, link

@@ -7,13 +7,13 @@ from zoneinfo import ZoneInfo
 
 from django.utils.translation import gettext as _
 
+from orders.accounting.charged_prices import charged_prices
+from orders.accounting.fees import charged, credited, fees_of
+from orders.accounting.line_items import line_name, line_subtotal
 from orders.base.locales import local_date
-from orders.core.charged_prices import charged_prices
-from orders.core.destinations import destinations
-from orders.core.fees import charged, credited, fees_of
-from orders.core.line_items import line_name, line_subtotal
+from orders.core.messages.destinations import destinations
+from orders.core.messages.operation_messages import local_method_name
 from orders.core.money import money_position
-from orders.core.operation_messages import local_method_name
 from orders.core.purchase_status.labels import FREE_ORDER
 from orders.currencies import local_amount
 from orders.mails.order_facts import payment_method

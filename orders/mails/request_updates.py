@@ -7,7 +7,7 @@ from typing import Any
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from orders.core.address_confirmations import can_email_link, confirmation_path
+from orders.core.buyers.address_confirmations import can_email_link, confirmation_path
 from orders.core.request_results import RequestResult
 from orders.mails.write import Letter, link
 from orders.models import Mail, OrderRequest

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from idempotency.rows import Rows
+from orders.accounting.store_changes import StoreChanges, amount_unpaid
 from orders.core.rules.item_rules import ItemChoice
-from orders.core.store_changes import StoreChanges, amount_unpaid
 from orders.currencies import format_amount
 from orders.mails.notices import manager_emails
 from orders.mails.payment_notices import order_notice

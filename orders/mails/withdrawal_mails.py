@@ -5,9 +5,9 @@ from __future__ import annotations
 from django.utils.translation import gettext as _
 
 from idempotency.rows import Rows
-from orders.core.address_confirmations import confirmation_email
 from orders.core.audit_lines import Origin
-from orders.core.buyer_links import BuyerLink
+from orders.core.buyers.address_confirmations import confirmation_email
+from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.request_results import RequestResult
 from orders.mails.write import Letter, link, write_mail
 from orders.models import Mail, OrderRequest

@@ -15,7 +15,7 @@ from django.utils.translation import gettext as _
 from idempotency.models import URGENT, OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
 from orders.base.locales import active_locale, use_locale
-from orders.core.connection_buyers import buyer_locale_of
+from orders.core.buyers.connection_buyers import buyer_locale_of
 from orders.mails.shop_profile import shop_profile
 from orders.models import Mail, Merchant, Order
 from orders.models.mails import new_mail_id

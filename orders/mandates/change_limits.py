@@ -20,10 +20,10 @@ from orders.cards.backstop import follow_limits
 from orders.clock import database_now
 from orders.core import audit_lines, events, locks
 from orders.core.api_objects.mandate_documents import mandate_document
-from orders.core.confirmations import Confirmation, use_confirmation
-from orders.core.mandate_usage import Usage, limits_of, read_usage
 from orders.core.responses import done
 from orders.core.revocation_log import Kind, log_revocation
+from orders.core.spending.confirmations import Confirmation, use_confirmation
+from orders.core.spending.mandate_usage import Usage, limits_of, read_usage
 from orders.errors import NotFound, Refusal
 from orders.mails.security_notices import spending_notice
 from orders.models import LimitChange, Mandate

@@ -23,19 +23,19 @@ from orders.clock import database_now
 from orders.core import audit_lines, events, locks
 from orders.core.api_objects.mandate_documents import MandateChangeDocument, mandate_document
 from orders.core.api_objects.operation_documents import operation_document
-from orders.core.budget_pauses import (
+from orders.core.pending import WAITS_FOR_BUYER
+from orders.core.responses import done
+from orders.core.revocation_log import Kind, log_revocation
+from orders.core.rules.mandate_rules import why_unusable
+from orders.core.spending.budget_pauses import (
     LIFTED_BY_MERCHANT,
     can_lift,
     explain_pauses,
     pause_by,
     pauses_of,
 )
-from orders.core.confirmations import Confirmation, use_confirmation
-from orders.core.mandate_usage import read_usage
-from orders.core.pending import WAITS_FOR_BUYER
-from orders.core.responses import done
-from orders.core.revocation_log import Kind, log_revocation
-from orders.core.rules.mandate_rules import why_unusable
+from orders.core.spending.confirmations import Confirmation, use_confirmation
+from orders.core.spending.mandate_usage import read_usage
 from orders.errors import NotFound, Refusal
 from orders.mails.security_notices import spending_notice
 from orders.mandates.change_limits import why_ended

@@ -10,9 +10,9 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import remembered
 from orders.base.actor_names import PEOPLE
 from orders.core import audit_lines
-from orders.core.confirmations import Confirmation, audit_facts, new_intent
-from orders.core.payment_approvals import deadline_of, why_not_payable
 from orders.core.responses import created, done
+from orders.core.spending.confirmations import Confirmation, audit_facts, new_intent
+from orders.core.spending.payment_approvals import deadline_of, why_not_payable
 from orders.errors import Invalid, NotFound, Refusal
 from orders.mails.security_notices import notify_managers
 from orders.mandates.confirmation_documents import confirmation_document

@@ -15,10 +15,10 @@ from orders.base.actor_names import is_one_line
 from orders.base.mandate_terms import Terms
 from orders.core import audit_lines, events, locks
 from orders.core.api_objects.mandate_documents import mandate_document
-from orders.core.confirmations import Confirmation, use_confirmation
-from orders.core.mandate_requirement import apply_requirement
-from orders.core.mandate_usage import Usage, read_usage
 from orders.core.responses import created
+from orders.core.spending.confirmations import Confirmation, use_confirmation
+from orders.core.spending.mandate_requirement import apply_requirement
+from orders.core.spending.mandate_usage import Usage, read_usage
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
 from orders.mails.security_notices import spending_notice

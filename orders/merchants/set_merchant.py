@@ -11,9 +11,9 @@ from django.core.exceptions import ValidationError
 from django.db import transaction
 
 from audit.record import record
+from orders.accounting.shipping_holds import LACKS_OPTIONAL_ADDRESS
 from orders.core.audit_lines import noted
 from orders.core.noted_holds import announce_later
-from orders.core.shipping_holds import LACKS_OPTIONAL_ADDRESS
 from orders.currencies import row_of
 from orders.mails.security_notices import notify_managers
 from orders.merchants.credential_change import Accounts as Accounts

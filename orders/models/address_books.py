@@ -10,7 +10,7 @@ from typing import Any
 import orjson
 from django.db import models
 
-from orders.base.addresses import address_words, normalized, place_of
+from orders.base.geography.addresses import address_words, normalized, place_of
 from orders.models.buyer_accounts import Buyer
 
 

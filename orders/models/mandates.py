@@ -49,7 +49,7 @@ class Mandate(ConcurrentTransitionMixin, models.Model):
     )
     # The ended budgets whose spending counts towards this one's daily, weekly and monthly limits.
     predecessors = models.JSONField(default=list, db_default=[])
-    # Why a budget is suspended. Read it with `orders.core.budget_pauses`.
+    # Why a budget is suspended. Read it with `orders.core.spending.budget_pauses`.
     pauses = models.JSONField(default=list, db_default=[])
     description = models.CharField(max_length=200, blank=True, default="")
     status = FSMField(max_length=10, choices=Status, default=Status.ACTIVE)

@@ -144,18 +144,18 @@ class Order(QuickTransitions, QuickInit):
     line_items = models.JSONField()
     buyer = models.JSONField(default=dict)
     shipping_address = models.JSONField(null=True)
-    # Read both through `orders.core.order_units`. Null if there are none.
+    # Read both through `orders.accounting.order_units`. Null if there are none.
     parcels: models.JSONField[list[Parcel] | None, list[Parcel] | None] = models.JSONField(
         null=True
     )
     item_refunds: models.JSONField[list[ItemRefund] | None, list[ItemRefund] | None] = (
         models.JSONField(null=True)
     )
-    # One count for each line, after a refund by item has failed: see `orders.core.owed_units`.
+    # One count for each line, after a refund by item has failed: see `accounting.owed_units`.
     units_to_refund = models.JSONField(null=True)
     # The codes of the shipping holds from other tables, as last announced. Null if none.
     noted_holds = models.JSONField(null=True)
-    # The refunds and cancellation of its store's staff: see `orders.core.store_changes`.
+    # The refunds and cancellation of its store's staff: see `orders.accounting.store_changes`.
     store_changes = models.JSONField(null=True)
     # Those of the newest parcel.
     carrier = models.CharField(max_length=100, null=True)  # noqa: DJ001 (null in the API)

@@ -10,9 +10,9 @@ from django.db import transaction
 from idempotency.fingerprints import fingerprint
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, write
+from orders.accounting.order_account import OFFLINE
+from orders.accounting.refund_records import read_account
 from orders.core.api_objects.request_documents import request_document
-from orders.core.order_account import OFFLINE
-from orders.core.refund_records import read_account
 from orders.core.request_results import (
     PaymentAction,
     RequestResult,
@@ -23,7 +23,6 @@ from orders.core.responses import done
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import AmountRefundedChanged, all_reserved
 from orders.core.rules.request_rules import units_to_return
-from orders.core.rules.unassigned_rules import doubt_about
 from orders.currencies import format_amount
 from orders.errors import Invalid, first_or_404
 from orders.fulfilment.update_shipping import change_address
@@ -42,6 +41,7 @@ from orders.payments.modify import Modification, Refund, order_of
 from orders.refunds.refund_by_person import MARK, AboveLimit, left_within_limit
 from orders.refunds.refund_order import hold_refund
 from orders.refunds.refund_request_rules import Seen, refuse_unseen_offline_refund
+from orders.refunds.unassigned_rules import doubt_about
 
 REFUND, VOID = Operation.Type.REFUND, Operation.Type.VOID
 

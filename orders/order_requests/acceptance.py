@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from orders.core.order_account import UNCAPTURED
-from orders.core.order_units import units_of
-from orders.core.refund_records import read_account
-from orders.core.refunds_owed import amounts_owed
+from orders.accounting.order_account import UNCAPTURED
+from orders.accounting.order_units import units_of
+from orders.accounting.refund_records import read_account
+from orders.accounting.refunds_owed import amounts_owed
 from orders.core.request_results import PaymentAction
 from orders.core.rules.address_request_rules import address_obstacle, needs_buyer
 from orders.core.rules.item_rules import (

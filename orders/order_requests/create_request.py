@@ -11,13 +11,13 @@ from django.utils.translation import gettext_noop
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
+from orders.accounting.line_items import line_name
+from orders.accounting.order_units import units_of
 from orders.base.actor_names import connection_id_of
-from orders.base.addresses import store_address
-from orders.core.address_books import buyers_of, read_book
+from orders.base.geography.addresses import store_address
 from orders.core.api_objects.request_documents import request_document
 from orders.core.audit_lines import Origin
-from orders.core.line_items import line_name
-from orders.core.order_units import units_of
+from orders.core.buyers.address_books import buyers_of, read_book
 from orders.core.request_results import RequestResult, results_of
 from orders.core.responses import created, done
 from orders.core.rules.address_request_rules import address_obstacle, needs_buyer, recipient_of

@@ -13,10 +13,10 @@ from django.db import transaction
 from django.utils.translation import gettext_noop
 
 from idempotency.rows import remembered, write
+from orders.accounting.order_units import parcels_of, units_of
 from orders.core import locks
 from orders.core.audit_lines import Origin
-from orders.core.eu_purchases import withdrawable_units
-from orders.core.order_units import parcels_of, units_of
+from orders.core.buyers.eu_purchases import withdrawable_units
 from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.request_rules import is_open
 from orders.core.rules.withdrawal_rules import unrefunded_units, withdrawn_units

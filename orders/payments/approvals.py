@@ -16,9 +16,9 @@ from idempotency.responses import Claim
 from idempotency.rows import Rows, remembered, write
 from orders.base.json_documents import time_text
 from orders.core import audit_lines, locks, mail_events
-from orders.core.confirmations import Confirmation, audit_facts, new_intent, record_use
-from orders.core.payment_approvals import deadline_of
 from orders.core.rules.mandate_rules import ApprovalRejected, ApprovalRequired, Spend
+from orders.core.spending.confirmations import Confirmation, audit_facts, new_intent, record_use
+from orders.core.spending.payment_approvals import deadline_of
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, ConfirmationIntent, Mandate, Operation
 from orders.models.confirmations import APPROVAL_PATH, PAYMENT_LIFETIME, REJECTION_LIFETIME

@@ -14,9 +14,9 @@ from idempotency.responses import Answer, Claim
 from orders.base.id_formats import ORDER_ID
 from orders.core.api_objects.provider_documents import OrphanChargeDocument
 from orders.core.locks import CheckoutToPay
-from orders.core.lost_spends import release_lost
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import CheckoutInProgress, paid_and_lost
+from orders.core.spending.lost_spends import release_lost
 from orders.errors import Invalid, NotFound, Refusal, ServiceUnavailable, first_or_404
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge

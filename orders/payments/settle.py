@@ -27,13 +27,13 @@ from orders.base.constraints import violated_rule
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.core import audit_lines, events, locks
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
-from orders.core.mode_events import wrong_mode
-from orders.core.operation_messages import CAUSES
+from orders.core.messages.operation_messages import CAUSES
 from orders.core.responses import declined, done, nothing_was_sent
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
 from orders.models import Operation, Order
 from orders.payments.effects import reservations, saved_methods
+from orders.payments.effects.mode_events import wrong_mode
 from orders.payments.effects.payment_details import without_sending_details
 from orders.payments.movements import MOVEMENTS
 from orders.payments.outcomes import mismatches

@@ -14,9 +14,9 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core import audit_lines
 from orders.core.api_objects.payout_documents import beneficiary_changed, beneficiary_document
-from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.responses import done
 from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.spending.confirmations import Confirmation, use_confirmation
 from orders.errors import Refusal, invalid
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import (

@@ -21,8 +21,8 @@ from idempotency.responses import Answer, Claim
 from orders.base.json_documents import time_text
 from orders.core import audit_lines
 from orders.core.api_objects.payout_documents import beneficiary_document
-from orders.core.confirmations import Confirmation, needs_confirmation, use_confirmation
 from orders.core.responses import done
+from orders.core.spending.confirmations import Confirmation, needs_confirmation, use_confirmation
 from orders.errors import Invalid
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import OnboardingLink, provider_class, provider_for

@@ -12,7 +12,7 @@ from orders.base.id_formats import OPERATION_ID
 from orders.clock import database_now
 from orders.core import audit_lines, locks
 from orders.core.api_objects.payout_documents import payout_changed
-from orders.core.lost_spends import count_lost, hand_over, release_lost
+from orders.core.spending.lost_spends import count_lost, hand_over, release_lost
 from orders.handlers.base import BY_HAND, CHECK_PREFIX, KEYS_TAKEN, PROVIDER, Outcome, Result
 from orders.handlers.modes import provider_mode
 from orders.handlers.payouts import PayoutState, ProviderPayout, provider_for

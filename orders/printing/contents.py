@@ -8,15 +8,15 @@ from zoneinfo import ZoneInfo
 
 from django.utils.translation import gettext as _
 
+from orders.accounting.fees import shipping_rows
+from orders.accounting.line_items import line_name
+from orders.accounting.order_account import SplitRefund
+from orders.accounting.refund_records import read_account
+from orders.accounting.replacements import parcel_note
+from orders.accounting.shipments import is_pickup, item_names, shipments_of
 from orders.base.locales import local_date
 from orders.base.order_items import Parcel
-from orders.core.fees import shipping_rows
-from orders.core.line_items import line_name
-from orders.core.operation_messages import local_method_name
-from orders.core.order_account import SplitRefund
-from orders.core.refund_records import read_account
-from orders.core.replacements import parcel_note
-from orders.core.shipments import is_pickup, item_names, shipments_of
+from orders.core.messages.operation_messages import local_method_name
 from orders.currencies import local_amount
 from orders.models import Operation, Order
 

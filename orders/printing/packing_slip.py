@@ -6,11 +6,11 @@ from typing import Any
 
 from django.utils.translation import gettext_noop
 
+from orders.accounting.line_items import line_name, shop_sku
+from orders.accounting.order_units import digital_lines, parcels_of
+from orders.accounting.shipments import paid_option
 from orders.base.locales import active_locale
-from orders.core.destinations import destinations
-from orders.core.line_items import line_name, shop_sku
-from orders.core.order_units import digital_lines, parcels_of
-from orders.core.shipments import paid_option
+from orders.core.messages.destinations import destinations
 from orders.errors import NotFound
 from orders.fulfilment.parcel_contents import left_to_ship
 from orders.models import Order

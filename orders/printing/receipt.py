@@ -7,9 +7,9 @@ from typing import Any
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from orders.accounting.charged_prices import charged_prices, charged_rates, rate_labels
 from orders.base.locales import active_locale
-from orders.core.charged_prices import charged_prices, charged_rates, rate_labels
-from orders.core.destinations import destinations
+from orders.core.messages.destinations import destinations
 from orders.currencies import local_amount
 from orders.handlers.registry import label_of
 from orders.mails.receipts import receipt

@@ -12,8 +12,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from orders.clock import database_now
-from orders.core.buyer_declines import failure_text
-from orders.core.buyer_links import BuyerLink
+from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.purchase_status import labels as words
 from orders.core.purchase_status.flags import IN_DOUBT, PurchaseFacts, Sign
 from orders.core.purchase_status.states import IN_ERROR, state_of
@@ -21,6 +20,7 @@ from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import CAPTURE_FAILED
 from orders.payments.end_hand_off import why_cannot_end
 from orders.payments.outcomes import hand_offs
+from orders.purchases.buyer_declines import failure_text
 from orders.purchases.purchase_facts import facts_of_checkouts, facts_of_orders
 from orders.purchases.purchases import order_of_checkout
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.db.models import QuerySet
 
-from orders.core.limit_history import limit_at
+from orders.core.spending.limit_history import limit_at
 from orders.models import Consent, Mail, Operation
 
 

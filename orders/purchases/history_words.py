@@ -9,20 +9,20 @@ import re
 from typing import Any, NamedTuple
 
 from audit.models import MutationAttempt
+from orders.accounting.shipments import is_pickup
 from orders.base.actor_names import PEOPLE
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.base.verbs import VERBS
-from orders.core.dashboards import dashboard_name
 from orders.core.error_charges import ErrorCharge
-from orders.core.operation_messages import (
+from orders.core.messages.dashboards import dashboard_name
+from orders.core.messages.operation_messages import (
     CAUSES,
     MISCONFIGURED,
     RELEASED_UNCONFIRMED,
     pending_message,
 )
+from orders.core.messages.wording import provider_name
 from orders.core.purchase_status.labels import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
-from orders.core.shipments import is_pickup
-from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.handlers.base import BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
 from orders.models import CheckoutSession, Operation, Order

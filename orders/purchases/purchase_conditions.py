@@ -6,12 +6,12 @@ from django.db.models import Exists, F, OuterRef, Q, QuerySet
 from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan, GreaterThanOrEqual
 
+from orders.accounting.refunds_owed import AMOUNT_KEPT, AMOUNT_OWED, UncoveredRefunds
 from orders.base.inline import Inline
 from orders.core.mode_filters import IS_TEST
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.progress import HAS_NOTHING_TO_SHIP
-from orders.core.refunds_owed import AMOUNT_KEPT, AMOUNT_OWED, UncoveredRefunds
 from orders.handlers.base import BY_HAND
 from orders.models import (
     CheckoutSession,

@@ -27,28 +27,28 @@ from django.db.models import (
     prefetch_related_objects,
 )
 
+from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.shipping_holds import Code
+from orders.accounting.store_changes import is_cancelled_in_store, store_notice
 from orders.anomalies.current_holds import current_holds
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.inline import sql_of
-from orders.core.dashboards import dashboard_name
 from orders.core.error_charges import error_charges_among
-from orders.core.mode_filters import IS_TEST, MERCHANT_IS_LIVE
-from orders.core.operation_messages import (
+from orders.core.messages.dashboards import dashboard_name
+from orders.core.messages.operation_messages import (
     failure_cause,
     is_released_unconfirmed,
     private_error,
     public_error,
 )
+from orders.core.messages.refund_failures import latest_failures
+from orders.core.messages.wording import provider_name
+from orders.core.mode_filters import IS_TEST, MERCHANT_IS_LIVE
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_status.flags import PurchaseFacts, Release, Sign
 from orders.core.purchase_status.progress import progress_of
 from orders.core.purchase_status.states import UTC, PurchaseState, state_of
 from orders.core.purchase_status.warnings import duplicate_warning
-from orders.core.refund_failures import latest_failures
-from orders.core.refunds_owed import amounts_owed
-from orders.core.shipping_holds import Code
-from orders.core.store_changes import is_cancelled_in_store, store_notice
-from orders.core.wording import provider_name
 from orders.handlers.base import AMOUNT_MISMATCH
 from orders.models import (
     CheckoutSession,

@@ -8,11 +8,11 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from audit.queries import lines_of_order
+from orders.accounting.shipping_holds import Hold
 from orders.anomalies.current_holds import holds_of
 from orders.core.api_objects.checkout_documents import PurchaseDocument
 from orders.core.api_objects.order_documents import order_document
 from orders.core.purchase_status.states import UTC, PurchaseState
-from orders.core.shipping_holds import Hold
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases.purchase_facts import full_state_of, states_of_checkouts, states_of_orders
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from audit.models import MutationAttempt
+from orders.accounting.fees import shipping_rows
+from orders.accounting.shipments import item_names
 from orders.base.order_items import restocked
-from orders.core.fees import shipping_rows
 from orders.core.purchase_status.progress import count_items
 from orders.core.rules.item_rules import ItemChoice
-from orders.core.shipments import item_names
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
 

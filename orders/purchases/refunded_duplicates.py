@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from orders.accounting.refunds_owed import amounts_owed
 from orders.anomalies.likely_duplicates import is_money_back
 from orders.core.purchase_status.warnings import order_names
-from orders.core.refunds_owed import amounts_owed
 from orders.currencies import format_amount
 from orders.models import Operation, Order
 

@@ -14,7 +14,7 @@ from orders.anomalies.double_charge_rules import (
     with_lost_charge,
 )
 from orders.base.id_formats import EMAIL, KEY, unquoted
-from orders.core import wording
+from orders.core.messages import wording
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
 from orders.purchases.history_words import actor_name

@@ -8,10 +8,10 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from audit.models import MutationAttempt
-from orders.core.order_units import parcels_of
-from orders.core.replacements import parcel_purpose
-from orders.core.shipments import item_names
-from orders.core.wording import address_lines
+from orders.accounting.order_units import parcels_of
+from orders.accounting.replacements import parcel_purpose
+from orders.accounting.shipments import item_names
+from orders.core.messages.wording import address_lines
 from orders.models import Order, ShippingCorrection
 
 LABELS = {

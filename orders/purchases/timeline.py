@@ -13,8 +13,8 @@ from typing import Any
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.anomalies.likely_duplicates import can_be_compared, intended_repeats_of
-from orders.core import wording
 from orders.core.events import FOR_MERCHANTS
+from orders.core.messages import wording
 from orders.mails import history as mail_history
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases import history_words

@@ -32,7 +32,7 @@ from orders.anomalies.likely_duplicates import (
 )
 from orders.anomalies.possible_duplicates import doubt_about, erased_like, unsettled_like
 from orders.anomalies.spending_verdicts import spending_verdict
-from orders.core.operation_messages import (
+from orders.core.messages.operation_messages import (
     pending_message,
 )
 from orders.core.pending import IS_WAITING

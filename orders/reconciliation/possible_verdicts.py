@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from orders.clock import database_now
-from orders.core.dashboards import dashboard_name
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
+from orders.core.messages.dashboards import dashboard_name
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.handlers.base import NO_SUCH_ID, PROVIDER, Outcome, Result

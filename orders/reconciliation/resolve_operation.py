@@ -18,9 +18,9 @@ from orders.base.constraints import violated_rule
 from orders.core import audit_lines, events, locks
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
-from orders.core.operation_messages import RELEASED_UNCONFIRMED
+from orders.core.messages.operation_messages import RELEASED_UNCONFIRMED
+from orders.core.messages.wording import status_label
 from orders.core.responses import done
-from orders.core.wording import status_label
 from orders.currencies import format_amount
 from orders.errors import Invalid, NotFound, Refusal
 from orders.handlers.base import BUYER, BY_HAND, NO_SUCH_ID, OTHER_PAYMENT, Outcome, Result

@@ -10,10 +10,10 @@ from django.db import transaction
 from idempotency.rows import write
 from orders.buyers.budgets import claim_of, lock_budgets
 from orders.clock import database_now
-from orders.core.budget_pauses import EARLIER, RESTORE, REVIEW, UNCOUNTED, pauses_of
-from orders.core.lost_spends import Orphan, mandate_of
-from orders.core.mandate_usage import read_usages
 from orders.core.revocation_log import muted
+from orders.core.spending.budget_pauses import EARLIER, RESTORE, REVIEW, UNCOUNTED, pauses_of
+from orders.core.spending.lost_spends import Orphan, mandate_of
+from orders.core.spending.mandate_usage import read_usages
 from orders.currencies import format_amount
 from orders.mandates.change_mandate import RESUME, SUSPEND, apply_change
 from orders.models import ConfirmationIntent, Consent, Mandate, Merchant, OrphanCharge, OrphanPayout

@@ -8,16 +8,15 @@ from datetime import datetime
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
+from orders.accounting.order_account import SplitRefund
+from orders.accounting.refund_records import read_account
+from orders.accounting.shipping_holds import shipping_holds
 from orders.core import audit_lines, mail_events
 from orders.core.api_objects.order_documents import order_document
 from orders.core.failed_refunds import failed_refunds_of
-from orders.core.order_account import SplitRefund
-from orders.core.refund_records import read_account
 from orders.core.responses import done
 from orders.core.rules.item_rules import ItemChoice, are_free, plan_item_refund, value_of
 from orders.core.rules.order_rules import InvalidTransition, refuse_unless_allowed
-from orders.core.rules.unassigned_rules import describe_unassigned
-from orders.core.shipping_holds import shipping_holds
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.models import Order
@@ -26,6 +25,7 @@ from orders.payments.effects import balance, refunded_items
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
+from orders.refunds.unassigned_rules import describe_unassigned
 
 NOTHING_UNASSIGNED = "The order has no unassigned money."
 CHANGED = "The order's unassigned amount has changed. Check the order, and assign it again."

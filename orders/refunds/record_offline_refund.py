@@ -9,15 +9,15 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from orders.accounting.order_account import OFFLINE
+from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.store_changes import StoreChanges
 from orders.clock import database_now
 from orders.core import audit_lines, events, locks
 from orders.core.noted_holds import note_refund_request
-from orders.core.order_account import OFFLINE
-from orders.core.refunds_owed import amounts_owed
 from orders.core.responses import done
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import InvalidTransition
-from orders.core.store_changes import StoreChanges
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.models import OfflineRefund, Order, RefundRequest

@@ -11,17 +11,17 @@ from django.db.models import Q
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from orders.accounting.fees import fees_of
+from orders.accounting.line_items import line_name
+from orders.accounting.order_account import Account
+from orders.accounting.refund_records import read_account
+from orders.accounting.store_changes import StoreChanges, rounding_of
 from orders.base.digests import Record, digest_of
 from orders.base.shares import spread
-from orders.core.fees import fees_of
-from orders.core.line_items import line_name
-from orders.core.order_account import Account
-from orders.core.refund_records import read_account
 from orders.core.request_results import units_in_open_return
 from orders.core.rules.fee_rules import name_fees
 from orders.core.rules.item_rules import ItemChoice, amounts_left, plan_item_refund
 from orders.core.rules.order_rules import AmountRefundedChanged
-from orders.core.store_changes import StoreChanges, rounding_of
 from orders.currencies import format_amount, row_of
 from orders.errors import Invalid
 from orders.models import Operation, Order

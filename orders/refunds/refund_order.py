@@ -14,7 +14,6 @@ from orders.core.rules.order_rules import (
     refuse_other_refunded,
     refuse_other_refunded_offline,
 )
-from orders.core.rules.unassigned_rules import refuse_if_perhaps_paid
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order
 from orders.payments.accept import move_money
@@ -24,6 +23,7 @@ from orders.payments.movements.base import origin_of
 from orders.payments.movements.refund import no_longer_external
 from orders.payments.retries.keys import KeyReused
 from orders.refunds.refund_request_rules import PaidMeanwhile
+from orders.refunds.unassigned_rules import refuse_if_perhaps_paid
 
 
 def refund_order(

@@ -9,10 +9,10 @@ from django.db import transaction
 
 from idempotency.responses import Claim
 from idempotency.rows import write
+from orders.accounting.store_changes import StoreChanges
 from orders.core import audit_lines, locks
 from orders.core.events import order_updated
 from orders.core.noted_holds import note_refund_request
-from orders.core.store_changes import StoreChanges
 from orders.errors import NotFound
 from orders.mails.notices import refund_decided
 from orders.models import RefundRequest

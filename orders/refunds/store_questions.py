@@ -9,14 +9,14 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from orders.core.line_items import line_name
-from orders.core.order_account import Account
+from orders.accounting.line_items import line_name
+from orders.accounting.order_account import Account
+from orders.accounting.store_changes import rounding_of
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.core.rules.order_rules import InvalidTransition
-from orders.core.rules.unassigned_rules import doubt_about
-from orders.core.store_changes import rounding_of
 from orders.currencies import format_amount
 from orders.models import Order
+from orders.refunds.unassigned_rules import doubt_about
 
 # The line's index and quantity, and then its returned and unshipped units.
 UNITS_ANSWER = re.compile(r"units:([0-9]+):([0-9]+):([0-9]+):([0-9]+)")

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from orders.accounting.store_changes import amount_unpaid
 from orders.core.rules.order_rules import InvalidTransition
-from orders.core.store_changes import amount_unpaid
 from orders.models import Order, RefundRequest, StoreOrder
 from orders.stores.base import StoreError
 from orders.stores.staff_changes import has_changed_again

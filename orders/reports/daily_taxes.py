@@ -15,8 +15,8 @@ from django.db.models import Case, Count, F, Q, QuerySet, Sum, TextField, Value,
 from django.db.models.fields.json import KT
 from django.db.models.functions import Coalesce
 
-from orders.core.refund_records import orders_with_accounts
-from orders.core.tax_by_rate import UNTAXED, ByRate, Taxed, stated_rates, tax_by_rate
+from orders.accounting.refund_records import orders_with_accounts
+from orders.accounting.tax_by_rate import UNTAXED, ByRate, Taxed, stated_rates, tax_by_rate
 from orders.models import Order
 from orders.purchases.purchase_dates import dated_disputes
 from orders.reports.dispute_taxes import dispute_taxes

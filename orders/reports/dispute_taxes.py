@@ -7,8 +7,8 @@ from operator import itemgetter
 from typing import Any
 
 from orders import currencies
-from orders.core.order_account import Account, SplitRefund
-from orders.core.tax_by_rate import ByRate, OrderRates, Taxed, less, share_of
+from orders.accounting.order_account import Account, SplitRefund
+from orders.accounting.tax_by_rate import ByRate, OrderRates, Taxed, less, share_of
 from orders.models import ExternalMovement, Order
 from orders.reports.sales_tax import TaxBalance
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from orders.core.destinations import destinations
-from orders.core.operation_messages import payment_method_name
-from orders.core.price_rows import price_rows
+from orders.accounting.price_rows import price_rows
+from orders.core.messages.destinations import destinations
+from orders.core.messages.operation_messages import payment_method_name
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.models import Order

@@ -26,7 +26,7 @@ from django.db import connection, transaction
 from django.db.models import QuerySet
 
 from audit.models import MutationAttempt
-from orders.core.line_items import line_name, shop_sku
+from orders.accounting.line_items import line_name, shop_sku
 from orders.core.paging import place_of, rows_after
 from orders.core.purchase_status.states import UTC
 from orders.currencies import decimal_text

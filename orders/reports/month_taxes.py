@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from decimal import Decimal
 
-from orders.core.tax_by_rate import UNSTATED, UNTAXED
+from orders.accounting.tax_by_rate import UNSTATED, UNTAXED
 from orders.reports.daily_sums import Entry
 from orders.reports.daily_taxes import RateSum
 from orders.reports.offline_taxes import OFFLINE_REFUND

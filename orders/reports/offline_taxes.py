@@ -6,9 +6,9 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator
 from datetime import UTC, datetime
 
-from orders.core.order_account import OFFLINE, SplitRefund, account_of
-from orders.core.refund_records import orders_with_accounts
-from orders.core.tax_by_rate import ByRate, less, tax_by_rate
+from orders.accounting.order_account import OFFLINE, SplitRefund, account_of
+from orders.accounting.refund_records import orders_with_accounts
+from orders.accounting.tax_by_rate import ByRate, less, tax_by_rate
 from orders.models import OfflineRefund
 
 OFFLINE_REFUND = "offline_refund"

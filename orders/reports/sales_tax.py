@@ -6,10 +6,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
+from orders.accounting.order_account import Account, SplitRefund
+from orders.accounting.refund_records import read_accounts
 from orders.base.inline import Inline
 from orders.base.shares import portion
-from orders.core.order_account import Account, SplitRefund
-from orders.core.refund_records import read_accounts
 from orders.models import BalanceTransaction, Order
 
 Kind = BalanceTransaction.Kind

@@ -5,9 +5,9 @@ from __future__ import annotations
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
+from orders.accounting.replacements import deliveries, parcel_purpose
+from orders.accounting.shipments import item_names, paid_option, shipments_of
 from orders.base.order_items import Parcel
-from orders.core.replacements import deliveries, parcel_purpose
-from orders.core.shipments import item_names, paid_option, shipments_of
 from orders.models import Order
 from orders.purchases.purchase_lists import ListedPurchase
 

@@ -9,7 +9,7 @@ from django.db import transaction
 
 from orders.buyers.connections import disconnect
 from orders.buyers.shared_orders import set_sharing
-from orders.core.address_books import changing_book
+from orders.core.buyers.address_books import changing_book
 from orders.core.revocation_log import hints
 from orders.erasure.accounts import erase_accounts, lock_accounts
 from orders.erasure.erase_buyer import erase_buyer

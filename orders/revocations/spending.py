@@ -7,10 +7,10 @@ from datetime import datetime
 
 from idempotency.rows import write
 from orders.buyers.budgets import claim_of, lock_budgets, lock_owned
-from orders.core.budget_pauses import DECLINE_PAUSES, EARLIER
-from orders.core.lost_spends import count_lost, mandate_of, predecessor_of_lost
-from orders.core.mandate_usage import read_usage
 from orders.core.revocation_log import Kind
+from orders.core.spending.budget_pauses import DECLINE_PAUSES, EARLIER
+from orders.core.spending.lost_spends import count_lost, mandate_of, predecessor_of_lost
+from orders.core.spending.mandate_usage import read_usage
 from orders.mandates.change_limits import apply_limits, is_wider
 from orders.mandates.change_mandate import REVOKE, SUSPEND, apply_change
 from orders.models import Beneficiary, Card, Consent, LostSpend, Mandate, OrphanCharge, Revocation

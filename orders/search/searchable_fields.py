@@ -8,7 +8,7 @@ from typing import Any
 
 import structlog
 
-from orders.core.order_units import parcels_of
+from orders.accounting.order_units import parcels_of
 from orders.models.checkouts import CheckoutSession
 from orders.models.operations import Operation
 from orders.models.orders import Order

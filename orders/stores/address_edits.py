@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from idempotency.rows import write
+from orders.accounting.shipments import is_pickup
 from orders.base.erased import may_be_erased
-from orders.base.places import is_reformatted
+from orders.base.geography.places import is_reformatted
 from orders.core.audit_lines import Origin
-from orders.core.shipments import is_pickup
 from orders.models import Order
 from orders.payments.effects.shipping_corrections import record_correction
 from orders.stores.records import StoredOrder, StoredStatus

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import replace
 
+from orders.accounting.order_account import RefundPart
 from orders.base.order_items import ItemQuantity, Parcel
-from orders.core.order_account import RefundPart
 from orders.stores.records import OrderSnapshot, Progress, Refund, StoredOrder, StoredStatus
 
 CODES = "codes"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from orders.base.actor_names import connection_id_of, is_guest
-from orders.core.address_books import buyers_of
+from orders.core.buyers.address_books import buyers_of
 from orders.models import Buyer, Connection, Order
 from orders.stores.records import OrderSnapshot
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from orders.accounting.store_changes import rounding_of
 from orders.base.digests import digest_of
-from orders.core.store_changes import rounding_of
 from orders.currencies import format_amount, is_currency
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
 from orders.stores.refund_matching import Matching, listed_offline

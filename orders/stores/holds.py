@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import replace
 from secrets import token_hex
 
-from orders.core.order_units import units_of
-from orders.core.owed_units import owed_units
+from orders.accounting.order_units import units_of
+from orders.accounting.owed_units import owed_units
 from orders.models import Order, StoreOrder
 from orders.stores.leases import Lease
 from orders.stores.records import HoldStatus, HoldsUpdate, StoredOrder

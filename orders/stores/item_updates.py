@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections import Counter
 from copy import copy
 
+from orders.accounting.order_account import OFFLINE, RefundPart, uncaptured_reference
+from orders.accounting.refund_records import read_account
 from orders.base.order_items import PENDING, ItemRefund, restocked
-from orders.core.order_account import OFFLINE, RefundPart, uncaptured_reference
-from orders.core.refund_records import read_account
 from orders.models import Operation, Order
 from orders.models.refund_requests import STORE
 from orders.stores.records import ItemsUpdate, Refund, Removal, RemovedUnits

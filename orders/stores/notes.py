@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from orders.accounting.line_items import line_name
+from orders.accounting.replacements import parcel_purpose
 from orders.base.order_items import ItemQuantity, Parcel
-from orders.core.line_items import line_name
-from orders.core.replacements import parcel_purpose
 from orders.currencies import format_amount, row_of
 from orders.stores import adjustments
 from orders.stores.compare import is_repaid

@@ -9,9 +9,9 @@ from typing import Any
 
 import orjson
 
+from orders.accounting.fees import Fee, charged, fees_in
+from orders.accounting.line_items import with_options
 from orders.base.cart_texts import CodedText, cart_text, dump_text, load_text, with_code
-from orders.core.fees import Fee, charged, fees_in
-from orders.core.line_items import with_options
 from orders.currencies import format_amount
 
 # Fields that release 0.3.0 cannot load. They are stored inside `reference`, which it passes on.

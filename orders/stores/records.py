@@ -7,11 +7,11 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any
 
+from orders.accounting.order_account import RefundPart
+from orders.accounting.shipping_holds import Hold
+from orders.accounting.store_changes import StoreChanges
 from orders.base.digests import digest_of
 from orders.base.order_items import Parcel
-from orders.core.order_account import RefundPart
-from orders.core.shipping_holds import Hold
-from orders.core.store_changes import StoreChanges
 from orders.stores.quotes import Quote
 
 # Stores have their own codes for states and territories, so those are not compared.

@@ -11,8 +11,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from itertools import accumulate
 
-from orders.core.order_account import OFFLINE, RefundPart
-from orders.core.store_changes import (
+from orders.accounting.order_account import OFFLINE, RefundPart
+from orders.accounting.store_changes import (
     BOUNCED,
     entry_of,
     line_of,

@@ -13,8 +13,8 @@ from django.utils import timezone
 from idempotency.rows import write
 from orders.base import storable
 from orders.core import audit_lines, events, locks
-from orders.core.address_books import note_stored_address
 from orders.core.audit_lines import Origin
+from orders.core.buyers.address_books import note_stored_address
 from orders.models import Order, StockHold, StoreOrder
 from orders.models.refund_requests import STORE
 from orders.search.searchable_fields import order_number_search

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.db.models import Q
 
-from orders.core.order_units import parcels_of
+from orders.accounting.order_units import parcels_of
 from orders.core.request_results import RequestResult
 from orders.models import Order, OrderRequest
 from orders.stores.records import Note

@@ -8,16 +8,16 @@ from dataclasses import replace
 from typing import Any, cast
 
 from idempotency.rows import Rows, write
+from orders.accounting.order_units import digital_lines, parcels_of, units_of
+from orders.accounting.owed_units import owed_units
+from orders.accounting.shipping_holds import shipping_holds
 from orders.base import storable
 from orders.base.erased import may_be_erased
 from orders.base.order_items import Parcel
 from orders.core import audit_lines, events
 from orders.core.audit_lines import Origin
 from orders.core.hold_overrides import override_entries
-from orders.core.order_units import digital_lines, parcels_of, units_of
-from orders.core.owed_units import owed_units
 from orders.core.rules.item_rules import quantities_of
-from orders.core.shipping_holds import shipping_holds
 from orders.models import Order, StoreOrder
 from orders.models.orders import is_captured
 from orders.payments.effects import balance

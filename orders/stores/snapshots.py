@@ -6,12 +6,12 @@ from datetime import datetime
 
 from django.urls import reverse
 
+from orders.accounting.order_units import parcels_of, units_of
+from orders.accounting.owed_units import owed_units
+from orders.accounting.replacements import last_shipped_at
+from orders.accounting.shipments import is_pickup
+from orders.accounting.store_changes import StoreChanges
 from orders.base.erased import ERASED
-from orders.core.order_units import parcels_of, units_of
-from orders.core.owed_units import owed_units
-from orders.core.replacements import last_shipped_at
-from orders.core.shipments import is_pickup
-from orders.core.store_changes import StoreChanges
 from orders.mails.write import link
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured

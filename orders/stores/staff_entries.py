@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from orders.core.store_changes import part_key, rounding_of
+from orders.accounting.store_changes import part_key, rounding_of
 from orders.currencies import row_of
 from orders.stores.records import OrderSnapshot, StoredOrder
 

@@ -7,21 +7,21 @@ from dataclasses import replace
 from math import ceil
 
 from idempotency.rows import remembered, write
-from orders.core import audit_lines
-from orders.core.audit_lines import Origin
-from orders.core.order_account import account_of
-from orders.core.order_units import parcels_of, units_of
-from orders.core.refunds_owed import amounts_owed
-from orders.core.request_results import units_in_open_return
-from orders.core.rules.fee_rules import name_fees
-from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
-from orders.core.shipping_holds import Code, Hold, shipping_holds
-from orders.core.store_changes import (
+from orders.accounting.order_account import account_of
+from orders.accounting.order_units import parcels_of, units_of
+from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.shipping_holds import Code, Hold, shipping_holds
+from orders.accounting.store_changes import (
     StoreChanges,
     amount_unpaid,
     on_line,
     rounding_of,
 )
+from orders.core import audit_lines
+from orders.core.audit_lines import Origin
+from orders.core.request_results import units_in_open_return
+from orders.core.rules.fee_rules import name_fees
+from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import STORE, new_refund_request_id
 from orders.stores.records import StaffEdits, StoredOrder

@@ -15,7 +15,7 @@ from django.http import HttpRequest, HttpResponseBase
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
-from orders.base.countries import countries
+from orders.base.geography.countries import countries
 from orders.currencies import format_amount
 from orders.models import Merchant, Payout
 from orders.reconciliation.read_balances import read_balance

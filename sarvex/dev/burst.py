@@ -18,7 +18,7 @@ from urllib.parse import urlencode
 from sarvex.dev import demo
 from sarvex.dev.client import Answer, Api, Failed, is_retryable, keyed_headers
 from sarvex.dev.console import say, show
-from sarvex.dev.demo_buyers import NAMES, contact_of
+from sarvex.dev.demos.demo_buyers import NAMES, contact_of
 
 REQUESTS = 50
 AMOUNT = 3500

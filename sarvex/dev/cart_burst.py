@@ -12,7 +12,7 @@ from orders.currencies import decimal_text, format_amount
 from sarvex.dev import demo
 from sarvex.dev.burst import BUSY, PAYMENT, Row, at_once, count_charges, orders_of
 from sarvex.dev.client import Answer, Api, is_retryable, keyed_headers
-from sarvex.dev.demo_buyers import NAMES, contact_of
+from sarvex.dev.demos.demo_buyers import NAMES, contact_of
 
 LIMIT = 10_000  # the mandate's, in cents
 ITEMS = [{"sku": "TEE-M", "quantity": 2}]

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from orders.sandbox.faults import SAMPLE_ACCOUNT
 from sarvex.dev.console import show
-from sarvex.dev.demo_buyers import BUDGET_BUYER, email_of
+from sarvex.dev.demos.demo_buyers import BUDGET_BUYER, email_of
 from sarvex.dev.private import write_private
 from sarvex.dev.supervisor import Supervisor
 

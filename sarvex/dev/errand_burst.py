@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from sarvex.dev.assistant import SAVED, Assistant
 from sarvex.dev.burst import Row, at_once
 from sarvex.dev.cart_burst import PAID, outcome_of, result_of
 from sarvex.dev.client import Answer, Api
+from sarvex.dev.demos.assistant import SAVED, Assistant
 
 FIRST_SKU, ERRAND_SKU = SKUS = ("MUG", "COFFEE")
 LIMIT = "2000.00"  # covers all fifty, so the budget is not what prevents a second charge

@@ -17,7 +17,7 @@ from aiosmtpd.smtp import SMTP, Envelope, Session
 
 from sarvex.dev.console import show
 from sarvex.dev.demo import GALLERY_MEMBER
-from sarvex.dev.demo_buyers import ERRAND_DOMAIN, NAMES, email_of
+from sarvex.dev.demos.demo_buyers import ERRAND_DOMAIN, NAMES, email_of
 from sarvex.dev.samples.baskets import basket
 from sarvex.dev.samples.stories import STORIES
 

@@ -6,11 +6,11 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 from sarvex.dev import burst, demo, errand_burst
-from sarvex.dev.assistant import Assistant
 from sarvex.dev.burst import Row
 from sarvex.dev.cart_burst import CartResult, buy_cart
 from sarvex.dev.client import Api, Failed
 from sarvex.dev.console import say, show
+from sarvex.dev.demos.assistant import Assistant
 from sarvex.dev.servers import default_home
 
 

@@ -98,8 +98,8 @@ def _service_url() -> str:
 
 def _connect(demonstration: Demo, handlers: list[str]) -> None:
     # Both import models.
-    from sarvex.dev.demo_agents import seed_agent_settings, seed_public_keys
-    from sarvex.dev.demo_providers import connect, prepare_spending
+    from sarvex.dev.demos.demo_agents import seed_agent_settings, seed_public_keys
+    from sarvex.dev.demos.demo_providers import connect, prepare_spending
 
     sandbox, service_url = _sandbox(), _service_url()
     demonstration.handlers = [
@@ -115,7 +115,12 @@ def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:
     """Each part is created once, also in a home from before stores existed."""
     # Both import models.
     from orders.models import Merchant
-    from sarvex.dev.demo_stores import connect_shop, seed_catalogue, seed_details, seed_pictures
+    from sarvex.dev.demos.demo_stores import (
+        connect_shop,
+        seed_catalogue,
+        seed_details,
+        seed_pictures,
+    )
 
     merchant = Merchant.objects.get(id=MERCHANT)
     demonstration.has_remote_store = merchant.store is not None
@@ -143,7 +148,7 @@ def _prepare_samples(home: Path, demonstration: Demo) -> None:
     # All import models.
     from orders.models import Merchant
     from orders.reconciliation.read_balances import read_balance
-    from sarvex.dev.demo_providers import connect_stripe
+    from sarvex.dev.demos.demo_providers import connect_stripe
 
     gallery = demonstration.gallery
     if not gallery.api_keys and not demonstration.has_samples:
@@ -160,8 +165,8 @@ def _prepare_samples(home: Path, demonstration: Demo) -> None:
 def _prepare_errand(home: Path, demonstration: Demo) -> None:
     """Each start needs a new buyer: for the previous one, all fifty carts would be repeats."""
     # Both import models.
-    from sarvex.dev.assistant_seeding import connect_new_buyer, open_to_buyers
-    from sarvex.dev.demo_providers import connect_stripe
+    from sarvex.dev.demos.assistant_seeding import connect_new_buyer, open_to_buyers
+    from sarvex.dev.demos.demo_providers import connect_stripe
 
     shop, merchant_id = demonstration.errand, demo.ERRAND_MERCHANT
     if not shop.api_keys:

@@ -17,7 +17,7 @@ from standardwebhooks import Webhook, WebhookVerificationError
 from sarvex.dev import demo
 from sarvex.dev.client import Api, Failed
 from sarvex.dev.console import show
-from sarvex.dev.demo_buyers import BUDGET_BUYER, contact_of
+from sarvex.dev.demos.demo_buyers import BUDGET_BUYER, contact_of
 
 PATH = "/demo-shop"
 CART = {

@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.core.price_rows import price_rows
+from orders.accounting.price_rows import price_rows
 from orders.models import Order
 from tests.conformance.woocommerce_cases import load, set_up
 from tests.orders.stores.woocommerce.fee_shop import buy, connected

@@ -7,7 +7,7 @@ from operator import itemgetter
 
 import pytest
 
-from orders.core.order_account import RefundPart
+from orders.accounting.order_account import RefundPart
 from orders.stores.compare import differences
 from orders.stores.quotes import Cart, CartItem
 from orders.stores.records import Refund

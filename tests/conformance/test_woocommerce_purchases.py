@@ -6,7 +6,7 @@ from decimal import Decimal
 import pytest
 from django.utils import timezone
 
-from orders.core.price_rows import price_rows
+from orders.accounting.price_rows import price_rows
 from orders.currencies import row_of
 from orders.models import CheckoutSession, Merchant, Store
 from orders.stores.connect import set_store

@@ -7,10 +7,10 @@ from django.db import transaction
 
 from orders.models import Mandate
 from sarvex.dev import burst, client, demo, spending_burst
-from sarvex.dev.assistant import Assistant
-from sarvex.dev.assistant_seeding import connect_new_buyer, open_to_buyers
 from sarvex.dev.burst import Api, Row, at_once
 from sarvex.dev.cart_burst import ALREADY_COMPLETED, PAID, buy_cart
+from sarvex.dev.demos.assistant import Assistant
+from sarvex.dev.demos.assistant_seeding import connect_new_buyer, open_to_buyers
 from sarvex.dev.errand_burst import SKUS, run_errand
 from sarvex.dev.spending_burst import Spender
 from tests.protocols.ucp import Ucp

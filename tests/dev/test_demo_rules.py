@@ -10,8 +10,8 @@ from django.contrib.auth.password_validation import validate_password
 from sarvex.dev import burst, client, console, demo
 from sarvex.dev.cart_burst import asks_for_retry, contradicts
 from sarvex.dev.client import Answer, Api, Failed, backoff, is_retryable
-from sarvex.dev.demo_buyers import NAMES, email_of
-from sarvex.dev.demo_catalogue import CATALOGUE
+from sarvex.dev.demos.demo_buyers import NAMES, email_of
+from sarvex.dev.demos.demo_catalogue import CATALOGUE
 from sarvex.dev.mailbox import is_background_mail
 from sarvex.installation import RESOURCES
 from tests.support.runner.timeouts import eventually

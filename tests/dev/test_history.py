@@ -19,7 +19,7 @@ from orders.sandbox.client import SandboxControl, SandboxRefused
 from orders.sandbox.faults import SAMPLE_ACCOUNT
 from orders.stores.connect import set_store
 from sarvex.dev.client import Api
-from sarvex.dev.demo_buyers import BUDGET_BUYER, contact_of
+from sarvex.dev.demos.demo_buyers import BUDGET_BUYER, contact_of
 from sarvex.dev.samples.history import add_history
 from sarvex.dev.samples.past_purchase import PastPurchase
 from tests.support.buyers.budgets import Assistant

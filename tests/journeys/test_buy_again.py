@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.models import AgentSettings
 from tests.journeys.test_assistant import buyer as buyer
 from tests.support.buyers.budgets import Assistant, stocked

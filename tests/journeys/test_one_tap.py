@@ -6,7 +6,7 @@ import pytest
 from django.http import HttpResponse
 
 from orders.api.buyer.account.sessions import start_session
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from tests.journeys.test_assistant import buyer as buyer
 from tests.orders.buyers.test_budgets import ELSEWHERE
 from tests.support.buyers.budgets import Assistant, stocked

@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.stores.sender import sync_due
 from tests.support.shops.http_store import http_store  # noqa: F401
 from tests.support.shops.shop import new_key

@@ -1,6 +1,6 @@
 """A buyer requests an address change and a partial return."""
 
-from orders.core.address_confirmations import confirmation_path
+from orders.core.buyers.address_confirmations import confirmation_path
 from tests.journeys.browser import PHONE
 from tests.orders.order_requests.test_pages import link_of, requests_of
 from tests.support.buyers.order_requests import requested

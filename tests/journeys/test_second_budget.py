@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from tests.journeys.test_assistant import buyer, pay_and_save  # noqa: F401 (a fixture)
 from tests.journeys.test_paying import GOOD, enter_card
 from tests.support.buyers.budgets import Assistant, stocked, sync_consents

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from orders.base.addresses import (
+from orders.base.geography.addresses import (
     address_lines,
     missing_fields,
     normalized,
     store_address,
     wrong_fields,
 )
-from orders.base.countries import countries, country_code, state_code, states
+from orders.base.geography.countries import countries, country_code, state_code, states
 
 
 def address(text: str) -> dict[str, str]:

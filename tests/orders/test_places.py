@@ -1,6 +1,6 @@
 import pytest
 
-from orders.base.places import Street, abbreviated, is_reformatted
+from orders.base.geography.places import Street, abbreviated, is_reformatted
 from tests.support.buyers.buyer import ADDRESS
 
 HOME = ADDRESS | {"line2": "Apartment 2"}

@@ -3,15 +3,15 @@
 import pytest
 from django.utils import timezone
 
-from orders.base.addresses import place_of, region_of, store_address, wrong_fields
-from orders.base.countries import country_code
+from orders.base.geography.addresses import place_of, region_of, store_address, wrong_fields
+from orders.base.geography.countries import country_code
 from orders.core.charge_details import shipping_details
 from orders.models import AddressBook, CheckoutSession, ShippingOption, TaxRate
 from orders.models.address_books import address_id_of
 from orders.stores.catalogue import regions
 from orders.stores.http.copies import address_document
 from orders.stores.woocommerce.addresses import address_fields
-from orders.stores.woocommerce.locations import cart_address
+from orders.stores.woocommerce.pricing.locations import cart_address
 
 
 def address(text):
@@ -164,7 +164,9 @@ def test_an_approval_ignores_only_a_state_that_adds_nothing(first, second, is_sa
 def test_woocommerce_gets_its_own_province(monkeypatch, text, code):
     names = {"A": "Alicante", "PM": "Baleares", "V": "Valencia"}
     listed = [{"code": key, "name": name} for key, name in names.items()]
-    monkeypatch.setattr("orders.stores.woocommerce.locations.read_states", lambda *_: listed)
+    monkeypatch.setattr(
+        "orders.stores.woocommerce.pricing.locations.read_states", lambda *_: listed
+    )
 
     assert cart_address(None, address(text), needs_state=True)["state"] == code
 

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 from django.http import HttpRequest
 
-from orders.api.buyer import request_view
+from orders.api.buyer.order_requests import request_view
 from orders.base.digests import digest_of
 from orders.models import Order
 from orders.order_requests.create_request import NewRequest

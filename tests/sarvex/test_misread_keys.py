@@ -12,7 +12,7 @@ from django.core.management import call_command
 from audit.chain import seal_trail
 from audit.signatures import is_genuine, sign
 from audit.verify import findings
-from orders.core.buyer_links import buyer_url, read_link
+from orders.core.buyers.buyer_links import buyer_url, read_link
 from orders.models import ProviderCredential
 from orders.models.secrets import decrypt, encrypt, needs_former_key
 from tests.audit.factories import a_saved_entry, days_ago

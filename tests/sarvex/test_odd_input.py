@@ -18,7 +18,7 @@ from django.test import Client
 
 from orders.admin.lists import Looking
 from orders.admin.office import back_office
-from orders.core.buyer_links import BuyerLink
+from orders.core.buyers.buyer_links import BuyerLink
 from orders.models import ProviderEvent
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_roles import M

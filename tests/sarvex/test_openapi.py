@@ -16,7 +16,7 @@ from drf_spectacular.generators import SchemaGenerator
 from hypothesis import HealthCheck, Phase, given
 from hypothesis import settings as fuzzing
 
-from orders.core.shipping_holds import Code
+from orders.accounting.shipping_holds import Code
 from orders.errors import PROBLEM_TYPE, REFUSALS
 from orders.models import ConfirmationIntent
 from orders.sandbox.client import SandboxControl

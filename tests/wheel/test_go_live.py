@@ -13,7 +13,7 @@ from urllib.parse import urlencode, urljoin
 
 import pytest
 
-from orders.base.spreadsheet import MAX_FILE_SIZE
+from orders.base.spreadsheets.spreadsheet import MAX_FILE_SIZE
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.burst import PAYMENT, SESSION
 from sarvex.home import read_env

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.base.countries import country_code
+from orders.base.geography.countries import country_code
 
 Fields = dict[str, Any]
 

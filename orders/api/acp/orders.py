@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from orders.accounting.fees import credited
+from orders.accounting.order_units import units_of
 from orders.api.acp.contacts import render_details
 from orders.api.protocols.orders import (
     COMPLETED,
@@ -16,8 +18,6 @@ from orders.api.protocols.orders import (
 )
 from orders.base.json_documents import time_text
 from orders.checkouts.delivery import delivery_method
-from orders.core.fees import credited
-from orders.core.order_units import units_of
 from orders.models import Order
 from orders.stores.quotes import QuotedLine
 

@@ -7,6 +7,7 @@ from typing import Any
 
 import orjson
 
+from orders.accounting.fees import credited
 from orders.api.acp.contacts import Fields, render_buyer, render_details
 from orders.api.acp.discovery import DISCOUNT_EXTENSION, VERSION
 from orders.api.acp.fulfillment import render_options
@@ -17,7 +18,6 @@ from orders.api.protocols.sessions import Session, Status
 from orders.api.protocols.shops import Shop
 from orders.base.json_documents import time_text
 from orders.checkouts import contact_details
-from orders.core.fees import credited
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Message, Quote, QuotedLine
 

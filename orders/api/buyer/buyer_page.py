@@ -9,20 +9,20 @@ from django.utils import timezone
 from django.views.decorators.http import require_safe
 
 from audit.snapshot import one_moment
-from orders.api.buyer.budget_confirmation import budget_confirmation
+from orders.accounting.shipments import removed_names
+from orders.api.buyer.budgets.budget_confirmation import budget_confirmation
 from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
 from orders.api.buyer.buyer_responses import failure_page, page, shop_context
-from orders.api.buyer.challenges import follow_challenge
 from orders.api.buyer.error_messages import problem_text
 from orders.api.buyer.languages import choose_language, translated
-from orders.api.buyer.open_purchases import read_open_purchase
+from orders.api.buyer.order_requests.request_forms import FORM_POLICY, requests_context
+from orders.api.buyer.payment.challenges import follow_challenge
+from orders.api.buyer.payment.open_purchases import read_open_purchase
+from orders.api.buyer.payment.tickets import begin_visit
 from orders.api.buyer.prices import price_context
-from orders.api.buyer.request_forms import FORM_POLICY, requests_context
-from orders.api.buyer.tickets import begin_visit
 from orders.api.protocols.shops import shop_of
 from orders.base.actor_names import connection_id_of
-from orders.core.buyer_links import BuyerLink, account_path, read_link
-from orders.core.shipments import removed_names
+from orders.core.buyers.buyer_links import BuyerLink, account_path, read_link
 from orders.erasure.abandoned_carts import may_be_pruned
 from orders.mails.receipts import receipt
 from orders.models import CheckoutSession, Order

@@ -8,10 +8,10 @@ from babel.lists import format_list
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from orders.accounting.line_items import line_name
 from orders.base.cart_texts import TEMPLATES, CodedText
 from orders.base.locales import active_formats
 from orders.checkouts.delivery import rename_fields
-from orders.core.line_items import line_name
 from orders.currencies import local_amount
 from orders.models import CheckoutSession
 from orders.stores.quotes import Message

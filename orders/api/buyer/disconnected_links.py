@@ -13,7 +13,7 @@ from orders.api.buyer.buyer_responses import failure_page, page, redirect, shop_
 from orders.api.buyer.languages import choose_language
 from orders.base.actor_names import connection_id_of
 from orders.checkouts.guest_carts import current_link
-from orders.core.buyer_links import BuyerLink, read_link
+from orders.core.buyers.buyer_links import BuyerLink, read_link
 from orders.models import CheckoutSession, Connection
 
 

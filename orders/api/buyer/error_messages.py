@@ -7,7 +7,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 from rest_framework.exceptions import ValidationError
 
-from orders.api.buyer.budget_box import BudgetInvalid
+from orders.api.buyer.budgets.budget_box import BudgetInvalid
 from orders.api.buyer.cart_problems import FIELD_NAMES as FIELD_NAMES
 from orders.api.buyer.cart_problems import buyer_sentence
 from orders.api.buyer.cart_problems import problem_text as problem_text

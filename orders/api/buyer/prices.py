@@ -7,9 +7,9 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
+from orders.accounting.charged_prices import charged_prices
+from orders.accounting.price_rows import PriceRows, price_rows
 from orders.api.protocols.option_amounts import option_amount
-from orders.core.charged_prices import charged_prices
-from orders.core.price_rows import PriceRows, price_rows
 from orders.currencies import local_amount
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Quote, ShippingRate

@@ -11,11 +11,11 @@ from django.views.decorators.http import require_GET, require_POST, require_safe
 
 from orders.api.bodies import read_body
 from orders.api.buyer.account.browsers import browser_of
-from orders.api.buyer.attempts import AttemptInput
 from orders.api.buyer.buyer_responses import HEADERS, page, redirect
-from orders.api.buyer.card_fields import fields_context
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, message_for
-from orders.api.buyer.payment_page import POLICY
+from orders.api.buyer.payment.attempts import AttemptInput
+from orders.api.buyer.payment.card_fields import fields_context
+from orders.api.buyer.payment.payment_page import POLICY
 from orders.api.validation.checkout_inputs import CompleteInput
 from orders.api.validation.inputs import validated
 from orders.handlers.payment_forms import CardFields

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from orders.api.buyer.open_purchases import OpenPurchase
-from orders.base.addresses import address_lines
-from orders.core.address_books import read_book
+from orders.api.buyer.payment.open_purchases import OpenPurchase
+from orders.base.geography.addresses import address_lines
+from orders.core.buyers.address_books import read_book
 from orders.models import Buyer
 
 

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from django.urls import re_path
 
-from orders.api.buyer import payment_views, provider_check
-from orders.api.buyer.address_confirmation import address_confirmation
+from orders.api.buyer import provider_check
 from orders.api.buyer.buyer_page import buyer_page, buyer_receipt
-from orders.api.buyer.challenges import end_challenge
 from orders.api.buyer.disconnected_links import unless_disconnected
 from orders.api.buyer.languages import translated
-from orders.api.buyer.request_view import send_request
-from orders.api.buyer.withdrawal_view import withdrawal
+from orders.api.buyer.order_requests.address_confirmation import address_confirmation
+from orders.api.buyer.order_requests.request_view import send_request
+from orders.api.buyer.order_requests.withdrawal_view import withdrawal
+from orders.api.buyer.payment import payment_views
+from orders.api.buyer.payment.challenges import end_challenge
 
 VISIT = r"^buyer/pay/(?P<checkout_id>\w+)/visit_secret_(?P<secret>[0-9a-f]+)"
 CHECK = r"^buyer/check/run_secret_(?P<secret>[0-9a-f]+)"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from orders.api.mcp_server.jsonrpc import HTTP_ADVICE
-from orders.core.buyer_links import ID_PREFIX
+from orders.core.buyers.buyer_links import ID_PREFIX
 from orders.errors import Refusal
 
 HTTP_FIELDS = frozenset({"type", "title", "status", "detail", "operation"})

@@ -20,11 +20,11 @@ from orders.checkouts.repeats import AGENT, Purchaser
 from orders.checkouts.saved_payment import BuyerRequired
 from orders.core import access
 from orders.core.api_objects.mandate_documents import saved_method_document
-from orders.core.budget_pauses import DECLINE_PAUSES, pauses_of
 from orders.core.charge_details import SAVED
-from orders.core.mandate_usage import amount_left, read_usage
 from orders.core.rules import mandate_rules
 from orders.core.rules.mandate_rules import MandateError, Spend
+from orders.core.spending.budget_pauses import DECLINE_PAUSES, pauses_of
+from orders.core.spending.mandate_usage import amount_left, read_usage
 from orders.handlers.base import Result
 from orders.models import Mandate, Operation
 from orders.models.compiled import next_object, one_row

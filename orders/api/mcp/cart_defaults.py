@@ -8,10 +8,10 @@ import orjson
 from django.db.models import Exists, OuterRef, QuerySet
 
 from orders.api.mcp.budgets import BY_REASON
-from orders.base.addresses import POSTAL_FIELDS
-from orders.base.places import abbreviated
+from orders.base.geography.addresses import POSTAL_FIELDS
+from orders.base.geography.places import abbreviated
 from orders.checkouts.saved_payment import NO_ADDRESS
-from orders.core.address_books import create_book
+from orders.core.buyers.address_books import create_book
 from orders.models import Connection, Consent
 from orders.models.address_books import entry_id
 from orders.models.compiled import all_rows

@@ -34,7 +34,7 @@ from orders.base.actor_names import connection_id_of
 from orders.checkouts.terms import TotalNotSeen
 from orders.core import access
 from orders.core.api_objects.order_documents import order_document
-from orders.core.buyer_links import SEPARATOR
+from orders.core.buyers.buyer_links import SEPARATOR
 from orders.core.charge_details import SAVED
 from orders.core.checkouts import checkout_as_seen_by
 from orders.core.request_results import results_by_order

@@ -16,7 +16,7 @@ from orders.api.mcp.cards.guest_keys import guest_of_card
 from orders.api.mcp.cart_defaults import account_email
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.checkouts.guest_carts import join_account
-from orders.core.buyer_links import SEPARATOR, buyer_url, read_link
+from orders.core.buyers.buyer_links import SEPARATOR, buyer_url, read_link
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Connection, Order
 

@@ -31,11 +31,11 @@ from orders.core import access
 from orders.core.access import Principal
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.api_objects.order_documents import order_document
-from orders.core.mandate_usage import read_usage, read_usages
 from orders.core.paging import page
 from orders.core.purchase_status.flags import Sign
 from orders.core.request_results import results_by_order
 from orders.core.sent_keys import uses_of
+from orders.core.spending.mandate_usage import read_usage, read_usages
 from orders.errors import NotFound, invalid
 from orders.models import CheckoutSession, Operation
 from orders.purchases.keys import key_as_seen_by

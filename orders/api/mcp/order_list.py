@@ -15,7 +15,7 @@ from orders.api.validation.inputs import validated
 from orders.base.actor_names import connection_id_of
 from orders.core import access
 from orders.core.api_objects.order_documents import order_document
-from orders.core.connection_buyers import buyer_id_of
+from orders.core.buyers.connection_buyers import buyer_id_of
 from orders.core.paging import page
 from orders.core.request_results import results_by_order
 from orders.models import Operation, Order

@@ -15,7 +15,7 @@ from orders.api.mcp.shared_orders import shared_with
 from orders.base.actor_names import connection_id_of
 from orders.core import access
 from orders.core.access import Principal
-from orders.core.buyer_links import ID_PREFIX, SEPARATOR
+from orders.core.buyers.buyer_links import ID_PREFIX, SEPARATOR
 from orders.errors import Invalid, NotFound, invalid
 from orders.models import Order
 from orders.search.labels import without_id_label

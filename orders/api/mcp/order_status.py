@@ -5,18 +5,18 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
+from orders.accounting.shipments import removed_names
+from orders.accounting.store_changes import store_notice
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
 from orders.api.mcp.order_details import number_step
 from orders.api.protocols.shops import shop_of
 from orders.api.public_url import optional_public_url
 from orders.core.access import Principal
-from orders.core.buyer_links import buyer_url
-from orders.core.eu_purchases import withdrawal_path
+from orders.core.buyers.buyer_links import buyer_url
+from orders.core.buyers.eu_purchases import withdrawal_path
 from orders.core.purchase_status.flags import PurchaseFacts, Sign
 from orders.core.purchase_status.states import state_of
-from orders.core.shipments import removed_names
-from orders.core.store_changes import store_notice
 from orders.models import Order
 from orders.purchases.buyer_status import order_status
 from orders.purchases.purchase_facts import facts_of_orders

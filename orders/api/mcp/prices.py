@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from orders.accounting.charged_prices import charged_prices
+from orders.accounting.price_rows import PriceRows, PriceSum, price_rows
 from orders.api.protocols.option_amounts import option_amount
-from orders.core.charged_prices import charged_prices
-from orders.core.price_rows import PriceRows, PriceSum, price_rows
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Quote
 

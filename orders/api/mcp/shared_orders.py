@@ -11,7 +11,7 @@ from orders.api.public_url import optional_public_url
 from orders.base.actor_names import connection_id_of
 from orders.buyers.shared_orders import orders_of_email
 from orders.core import access
-from orders.core.buyer_links import account_path
+from orders.core.buyers.buyer_links import account_path
 from orders.errors import NotFound, first_or_404
 from orders.models import Buyer, Connection, Order
 

@@ -24,7 +24,7 @@ from oauthlib.common import add_params_to_uri
 from orders.api.bodies import read_raw
 from orders.api.buyer.account import sessions
 from orders.api.buyer.account.languages import choose_account_language, remember_language
-from orders.api.buyer.budget_summaries import summaries_of
+from orders.api.buyer.budgets.budget_summaries import summaries_of
 from orders.api.buyer.buyer_responses import page, redirect, shop_context
 from orders.api.buyer.languages import translated
 from orders.api.oauth import resources

@@ -14,7 +14,7 @@ from orders.api import authentication, rate_limits
 from orders.api.oauth.resources import metadata_url
 from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.core.access import Principal
-from orders.core.mandate_requirement import is_required
+from orders.core.spending.mandate_requirement import is_required
 from orders.errors import Unauthenticated
 from orders.models import ApiKey, Connection, Merchant, OAuthAccessToken
 from orders.models.compiled import next_object, one_row

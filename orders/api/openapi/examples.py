@@ -25,7 +25,6 @@ from orders.core.api_objects.operation_documents import (
     operation_document,
 )
 from orders.core.api_objects.order_documents import order_document
-from orders.core.mandate_usage import Sums, Usage
 from orders.core.purchase_status.flags import Sign
 from orders.core.rules.mandate_rules import (
     MandateError,
@@ -36,6 +35,7 @@ from orders.core.rules.mandate_rules import (
     refuse_over_limit,
     usable_mandate,
 )
+from orders.core.spending.mandate_usage import Sums, Usage
 from orders.errors import Refusal, problem
 from orders.models import CheckoutSession, Mandate, Merchant, Operation, Order
 from orders.payouts.execute_mandate import NOTHING_PAID

@@ -17,8 +17,8 @@ from orders.core.api_objects.mandate_documents import (
     ReservationDocument,
     mandate_document,
 )
-from orders.core.confirmations import HEADER
-from orders.core.mandate_usage import Sums, Usage
+from orders.core.spending.confirmations import HEADER
+from orders.core.spending.mandate_usage import Sums, Usage
 from orders.models import Mandate
 
 CONFIRMATION = OpenApiParameter(

@@ -12,7 +12,7 @@ from orders.api.openapi.mandate_schemas import MANDATE_ID, TERMS
 from orders.base.json_documents import time_text
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.events import ORDER_CREATED
-from orders.core.mandate_usage import Usage
+from orders.core.spending.mandate_usage import Usage
 from orders.models import Mandate, MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.webhook_documents import (
     DeletedWebhookEndpointDocument,

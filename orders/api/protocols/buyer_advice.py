@@ -16,7 +16,7 @@ from orders.base.actor_names import connection_id_of
 from orders.checkouts.repeats import RepeatedPurchase
 from orders.core import access
 from orders.core.access import Principal
-from orders.core.buyer_links import buyer_url, short_buyer_url
+from orders.core.buyers.buyer_links import buyer_url, short_buyer_url
 from orders.core.rules.checkout_rules import NotYourCart, refuse_others_cart
 from orders.errors import Invalid, NotFound
 

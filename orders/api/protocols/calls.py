@@ -20,7 +20,7 @@ from orders.api.protocols.sessions import Session
 from orders.api.public_url import public_url
 from orders.checkouts.repeats import AGENT, find_repeat
 from orders.core.access import Principal
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.core.responses import done
 from orders.models import CheckoutSession
 

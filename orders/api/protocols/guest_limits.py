@@ -21,7 +21,7 @@ from orders.api.protocols.caches import ExpiringCache
 from orders.base.actor_names import CONNECTIONS, GUESTS, connection_id_of, is_guest
 from orders.base.client_address import SITE, counted_address, subscriber_address
 from orders.core.access import Principal
-from orders.core.connection_buyers import buyer_id_of
+from orders.core.buyers.connection_buyers import buyer_id_of
 from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.errors import RateLimited
 from orders.models import CheckoutSession

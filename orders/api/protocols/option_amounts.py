@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from orders.core.price_rows import PriceRows
+from orders.accounting.price_rows import PriceRows
 from orders.stores.quotes import Quote, ShippingRate
 
 

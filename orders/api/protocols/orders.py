@@ -14,16 +14,16 @@ from urllib.parse import quote
 
 from audit.models import MutationAttempt
 from audit.snapshot import one_moment
+from orders.accounting.order_account import Account, uncaptured_reference
+from orders.accounting.order_units import units_of
+from orders.accounting.refund_records import read_account
+from orders.accounting.replacements import parcel_purpose
+from orders.accounting.shipments import shipments_of
 from orders.api.protocols.sessions import Session
 from orders.base.json_documents import time_text
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.base.tracking_links import custom_link
-from orders.core.buyer_links import buyer_url
-from orders.core.order_account import Account, uncaptured_reference
-from orders.core.order_units import units_of
-from orders.core.refund_records import read_account
-from orders.core.replacements import parcel_purpose
-from orders.core.shipments import shipments_of
+from orders.core.buyers.buyer_links import buyer_url
 from orders.models import ExternalMovement, Operation, Order
 from orders.stores.quotes import Quote
 

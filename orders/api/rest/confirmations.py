@@ -21,7 +21,7 @@ from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.validation.confirmation_inputs import ConfirmationIntentInput, check_body
 from orders.api.validation.inputs import validated
-from orders.core.confirmations import Confirmation
+from orders.core.spending.confirmations import Confirmation
 from orders.errors import first_or_404
 from orders.mandates.confirmation_documents import confirmation_document
 from orders.mandates.confirmations import create_confirmation

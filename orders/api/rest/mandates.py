@@ -25,9 +25,9 @@ from orders.api.validation.mandate_inputs import limits_from, terms_from
 from orders.clock import database_now
 from orders.core import access
 from orders.core.api_objects.mandate_documents import mandate_document, reservation_document
-from orders.core.confirmations import Confirmation
-from orders.core.mandate_usage import read_usage, read_usages
 from orders.core.paging import page
+from orders.core.spending.confirmations import Confirmation
+from orders.core.spending.mandate_usage import read_usage, read_usages
 from orders.mandates.change_limits import CHANGE_MANDATE, change_limits
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_mandate
 from orders.mandates.create_mandate import create_mandate

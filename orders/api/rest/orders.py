@@ -10,6 +10,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from orders.accounting.shipping_holds import shipping_holds
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.endpoints import Endpoint
@@ -17,7 +18,6 @@ from orders.api.rest.lists import list_response
 from orders.core import access
 from orders.core.api_objects.order_documents import order_document
 from orders.core.key_aliases import expand_key
-from orders.core.shipping_holds import shipping_holds
 from orders.errors import Invalid
 from orders.models import Merchant, Order
 from orders.purchases.purchases import merchant_order_document

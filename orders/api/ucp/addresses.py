@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from orders.base.countries import country_code
+from orders.base.geography.countries import country_code
 
 MAX_LENGTHS = {
     "id": 100,

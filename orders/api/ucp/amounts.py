@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from itertools import count
 from typing import Any
 
-from orders.core.fees import credited
+from orders.accounting.fees import credited
 from orders.models import CheckoutSession
 from orders.stores.feeds.short_ids import feed_id
 from orders.stores.quotes import Quote

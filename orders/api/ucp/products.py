@@ -8,7 +8,7 @@ from typing import Any
 
 from django.utils.encoding import iri_to_uri
 
-from orders.core.line_items import with_options
+from orders.accounting.line_items import with_options
 from orders.stores.quotes import ListedProduct
 
 Variants = Sequence[ListedProduct]

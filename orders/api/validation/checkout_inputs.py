@@ -23,7 +23,7 @@ from orders.api.validation.inputs import (
     Seconds,
     Text,
 )
-from orders.base.countries import UNKNOWN_COUNTRY, country_code
+from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
 from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
 from orders.core.charge_details import SAVED
 from orders.handlers.base import PAYMENT_METHODS

@@ -14,8 +14,8 @@ from orders.api.validation.card_inputs import CardInput
 from orders.api.validation.inputs import Choice, Members, Messages, NothingInput, Text, validated
 from orders.api.validation.mandate_inputs import limits_from, terms_from
 from orders.api.validation.payout_inputs import OnboardingLinkInput, beneficiary_details
-from orders.core.confirmations import Confirmation
 from orders.core.rules.mandate_rules import MandateError, Spend, refuse_out_of_scope, usable_mandate
+from orders.core.spending.confirmations import Confirmation
 from orders.errors import Invalid
 from orders.mandates.create_mandate import check_terms
 from orders.models import ConfirmationIntent, Mandate

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from rest_framework import serializers
 
+from orders.accounting.shipping_holds import Code
 from orders.api.validation.checkout_inputs import Address
 from orders.api.validation.inputs import (
     OF_LISTS,
@@ -18,7 +19,6 @@ from orders.api.validation.inputs import (
     Truth,
 )
 from orders.base.tracking_links import MAX_URL_LENGTH
-from orders.core.shipping_holds import Code
 
 
 class ConfirmInput(Members):

@@ -13,8 +13,8 @@ from orders.errors import Invalid, first_or_404
 from orders.models import Order, StoreOrder
 from orders.refunds.refund_from_store import StoreRefund
 from orders.stores.snapshots import snapshot_of
-from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE
-from orders.stores.woocommerce.refund_lines import stored_line
+from orders.stores.woocommerce.order_sync.lines import FEES, ITEMS, SHIPPING, TAX_FEE
+from orders.stores.woocommerce.refunds.refund_lines import stored_line
 from orders.stores.woocommerce.values import decimal, exact_minor, minor, plain_name
 
 MAX_ID = 2**53 - 1

@@ -9,10 +9,10 @@ from typing import NamedTuple
 import orjson
 
 from idempotency.responses import Answer
-from orders.core.rules.unassigned_rules import PerhapsPaid
 from orders.errors import Refusal
 from orders.handlers.base import NOT_SETTLED, REFUND_PENDING
 from orders.refunds.store_questions import AnswersNeeded, Question
+from orders.refunds.unassigned_rules import PerhapsPaid
 
 
 class Result(NamedTuple):

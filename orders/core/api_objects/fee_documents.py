@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
+from orders.accounting.fees import charged, fees_of
 from orders.base.json_documents import Document, source
-from orders.core.fees import charged, fees_of
 from orders.models import CheckoutSession
 
 

@@ -9,7 +9,7 @@ from orders.base.json_documents import GIVEN, Document, source
 from orders.base.mandate_terms import LIMITS, TERMS, Terms
 from orders.core.api_objects.documents import Amount, Currency
 from orders.core.api_objects.operation_documents import OperationDocument, operation_document
-from orders.core.mandate_usage import STATUSES, Usage, amount_left, limits_of, status_of
+from orders.core.spending.mandate_usage import STATUSES, Usage, amount_left, limits_of, status_of
 from orders.models import Consent, Mandate, Reservation
 
 _TERM_TYPES = get_type_hints(Terms, include_extras=True)

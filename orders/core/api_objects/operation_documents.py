@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Annotated, Any, Literal
 
+from orders.accounting.shipping_holds import shipping_holds
 from orders.base.decline_codes import visible_code
 from orders.base.json_documents import GIVEN, OPTIONAL, Document, source, time_text
 from orders.core.api_objects.documents import Amount, Currency, Livemode
@@ -13,7 +14,6 @@ from orders.core.api_objects.order_documents import (
     OrderDocument,
     order_document,
 )
-from orders.core.shipping_holds import shipping_holds
 from orders.models import Operation, Order
 
 

@@ -5,6 +5,9 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Annotated, Any, Literal
 
+from orders.accounting.order_account import Account, account_of
+from orders.accounting.shipments import paid_option, shipments_of
+from orders.accounting.shipping_holds import Code, Hold, shipping_holds
 from orders.base.json_documents import GIVEN, OPTIONAL, SAME_ROW, Document, source
 from orders.core.api_objects.documents import (
     Address,
@@ -17,9 +20,6 @@ from orders.core.api_objects.documents import (
     StatusDetail,
 )
 from orders.core.api_objects.fee_documents import Fees, OptionAmount, fee_fields
-from orders.core.order_account import Account, account_of
-from orders.core.shipments import paid_option, shipments_of
-from orders.core.shipping_holds import Code, Hold, shipping_holds
 from orders.models import Order
 
 

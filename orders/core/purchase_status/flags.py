@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
 
+from orders.accounting.shipping_holds import Hold
 from orders.core.error_charges import ErrorCharge
 from orders.core.purchase_status.progress import Progress
-from orders.core.shipping_holds import Hold
 
 
 class Sign(StrEnum):

@@ -14,11 +14,11 @@ from zoneinfo import ZoneInfo
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop, ngettext
 
+from orders.accounting.shipped_refunds import CHECK_PARCELS
 from orders.base.locales import active_formats, local_date
-from orders.core.operation_messages import NOT_CHARGED
+from orders.core.messages.operation_messages import NOT_CHARGED
 from orders.core.purchase_status.flags import PurchaseFacts, Release, Sign
 from orders.core.purchase_status.progress import count_items
-from orders.core.shipped_refunds import CHECK_PARCELS
 from orders.currencies import local_amount
 from orders.models.orders import CAPTURE_FAILED
 

@@ -8,11 +8,11 @@ from django.db.models import BooleanField, Func, Q
 from django.utils.translation import gettext as _
 from django.utils.translation import ngettext
 
-from orders.core.order_units import units_of
-from orders.core.owed_units import owed_units
-from orders.core.replacements import deliveries
-from orders.core.shipments import is_pickup
-from orders.core.shipped_refunds import has_shipped_despite_refund
+from orders.accounting.order_units import units_of
+from orders.accounting.owed_units import owed_units
+from orders.accounting.replacements import deliveries
+from orders.accounting.shipments import is_pickup
+from orders.accounting.shipped_refunds import has_shipped_despite_refund
 from orders.models import Order
 
 

@@ -20,11 +20,11 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
+from orders.accounting.shipping_holds import Code, Hold
 from orders.core.purchase_status import labels
 from orders.core.purchase_status.flags import NOTHING_TAKEN, PurchaseFacts, Sign
 from orders.core.purchase_status.labels import Words
 from orders.core.purchase_status.warnings import may_be_paid_twice, warnings_of
-from orders.core.shipping_holds import Code, Hold
 
 UTC = ZoneInfo("UTC")
 

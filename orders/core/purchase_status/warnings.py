@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from orders.core.order_units import parcels_of
+from orders.accounting.order_units import parcels_of
 from orders.core.purchase_status.flags import PurchaseFacts, Sign
 from orders.currencies import format_amount
 from orders.models import Order

@@ -6,11 +6,11 @@ from collections.abc import Mapping
 
 from django.utils.translation import gettext_noop
 
-from orders.base.addresses import place_of
-from orders.base.countries import fold
+from orders.accounting.order_units import digital_lines
+from orders.accounting.shipments import paid_option
 from orders.base.erased import is_known_address
-from orders.core.order_units import digital_lines
-from orders.core.shipments import paid_option
+from orders.base.geography.addresses import place_of
+from orders.base.geography.countries import fold
 from orders.models import Order, OrderRequest
 
 OTHER_COUNTRY = gettext_noop(

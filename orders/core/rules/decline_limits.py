@@ -18,8 +18,8 @@ from django.db import transaction
 
 from orders.base.actor_names import GUESTS, is_guest
 from orders.base.client_address import SITE, subscriber_address
-from orders.core.connection_buyers import buyer_id_of
-from orders.core.operation_messages import CAUSES
+from orders.core.buyers.connection_buyers import buyer_id_of
+from orders.core.messages.operation_messages import CAUSES
 from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.errors import RateLimited
 from orders.handlers.base import AUTHORIZATION_GONE, BY_HAND, KEY_SPENT, Outcome, Result

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from orders.core.fees import fees_of
-from orders.core.order_account import account_of
-from orders.core.paid_amounts import shipping_parts
+from orders.accounting.fees import fees_of
+from orders.accounting.order_account import account_of
+from orders.accounting.paid_amounts import shipping_parts
 from orders.core.rules.item_rules import ItemChoice, chosen_parts
 from orders.errors import Invalid
 from orders.models import Order

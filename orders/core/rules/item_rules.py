@@ -11,13 +11,13 @@ from typing import Any
 from django.utils.text import get_text_list
 
 from orders import currencies
+from orders.accounting.fees import fees_of, shipping_rows
+from orders.accounting.line_items import line_name
+from orders.accounting.order_account import Account, account_of
+from orders.accounting.order_units import Units, parcels_of, units_of
+from orders.accounting.paid_amounts import Paid, paid_amounts, shipping_parts
 from orders.base.order_items import PENDING, ItemRefund, RefundedLine, price_of
 from orders.base.shares import portion
-from orders.core.fees import fees_of, shipping_rows
-from orders.core.line_items import line_name
-from orders.core.order_account import Account, account_of
-from orders.core.order_units import Units, parcels_of, units_of
-from orders.core.paid_amounts import Paid, paid_amounts, shipping_parts
 from orders.core.rules.order_rules import InvalidTransition, RefundExceedsCaptured
 from orders.currencies import format_amount
 from orders.errors import Invalid

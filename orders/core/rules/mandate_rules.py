@@ -9,7 +9,14 @@ from typing import Any
 
 from orders.base.json_documents import time_text
 from orders.base.mandate_terms import PERIODIC_LIMITS, TERMS
-from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, TOTAL, Limit, Usage, limits_of
+from orders.core.spending.mandate_usage import (
+    PER_PURCHASE,
+    PURCHASES,
+    TOTAL,
+    Limit,
+    Usage,
+    limits_of,
+)
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.models import Mandate

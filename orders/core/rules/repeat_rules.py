@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Any
 
-from orders.base.places import Street
+from orders.base.geography.places import Street
 
 WINDOW = timedelta(hours=24)
 # A download can be delivered before the model has finished retrying.

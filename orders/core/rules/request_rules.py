@@ -8,11 +8,11 @@ from enum import StrEnum
 
 from django.utils.translation import gettext_noop
 
-from orders.core.order_units import units_of
-from orders.core.replacements import last_shipped_at
+from orders.accounting.order_units import units_of
+from orders.accounting.replacements import last_shipped_at
+from orders.accounting.shipments import is_pickup
 from orders.core.rules.address_request_rules import address_obstacle
 from orders.core.rules.withdrawal_rules import delivery_owed, withdrawn_units
-from orders.core.shipments import is_pickup
 from orders.models import Order, OrderRequest
 
 Type, Status = OrderRequest.Type, OrderRequest.Status

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from orders.core.order_account import account_of
-from orders.core.order_units import digital_lines, units_of
+from orders.accounting.order_account import account_of
+from orders.accounting.order_units import digital_lines, units_of
 from orders.models import Order, OrderRequest
 
 

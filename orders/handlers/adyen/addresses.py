@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from orders.base.addresses import missing_fields
-from orders.base.countries import COUNTRIES, NEEDS_STATE, state_code
+from orders.base.geography.addresses import missing_fields
+from orders.base.geography.countries import COUNTRIES, NEEDS_STATE, state_code
 
 NOT_APPLICABLE = "N/A"  # as Adyen's own form sends it
 MAX_LENGTHS = {

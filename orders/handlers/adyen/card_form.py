@@ -7,7 +7,7 @@ from typing import Any
 
 from django.utils.translation import gettext_noop
 
-from orders.base.countries import COUNTRIES
+from orders.base.geography.countries import COUNTRIES
 from orders.handlers.adyen import account, tokens
 from orders.handlers.adyen.client import Client
 from orders.handlers.amounts import InexactAmount

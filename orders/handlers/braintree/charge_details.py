@@ -13,7 +13,7 @@ from typing import Any
 
 import orjson
 
-from orders.base.countries import COUNTRIES
+from orders.base.geography.countries import COUNTRIES
 from orders.base.text import single_line
 from orders.handlers.base import ChargeRequest
 from orders.handlers.payment_forms import Browser

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Any
 
-from orders.base.countries import is_valid_address
+from orders.base.geography.countries import is_valid_address
 from orders.handlers.base import ChargeRequest
 from orders.handlers.paypal import custom_ids, errors, order_data
 from orders.handlers.paypal.client import Client

@@ -14,7 +14,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
 from idempotency.responses import Claim
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.errors import Invalid, Refusal
 from orders.handlers.modes import offered_handlers
 from orders.handlers.registry import label_of

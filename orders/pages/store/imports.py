@@ -15,21 +15,25 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
-from orders.base.spreadsheet import ACCEPTED_FILES
+from orders.base.spreadsheets.spreadsheet import ACCEPTED_FILES
 from orders.errors import first_or_404
 from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
-from orders.stores.catalogue.importer import (
+from orders.stores.catalogue.product_import.importer import (
     KEEP_IMPORTS,
     apply_import,
     remember_stock_answer,
     save_import,
 )
-from orders.stores.catalogue.layout import clean_shop_url
-from orders.stores.catalogue.preview import MAX_FILE_SIZE, ImportReport, preview_import
-from orders.stores.catalogue.product_file import MAX_PRODUCTS
-from orders.stores.catalogue.questions import MAX_DETAILS
-from orders.stores.catalogue.stored_batches import stored_file
+from orders.stores.catalogue.product_import.layout import clean_shop_url
+from orders.stores.catalogue.product_import.preview import (
+    MAX_FILE_SIZE,
+    ImportReport,
+    preview_import,
+)
+from orders.stores.catalogue.product_import.product_file import MAX_PRODUCTS
+from orders.stores.catalogue.product_import.questions import MAX_DETAILS
+from orders.stores.catalogue.product_import.stored_batches import stored_file
 from orders.ui.forms.steps import UNPROCESSABLE
 from orders.ui.spending.steps import own_merchant
 from orders.ui.viewer import Viewer

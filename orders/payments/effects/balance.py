@@ -14,16 +14,16 @@ from django.db.models import Q
 from django.db.models.functions import Now
 
 from idempotency.rows import Rows, write
+from orders.accounting.order_account import uncaptured_reference
+from orders.accounting.order_units import is_fully_shipped, parcel_id, parcels_of, units_of
+from orders.accounting.shipped_refunds import ships_despite_refund
 from orders.base.json_documents import time_text
 from orders.base.order_items import Parcel
 from orders.core import audit_lines, mail_events
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
-from orders.core.order_account import uncaptured_reference
-from orders.core.order_units import is_fully_shipped, parcel_id, parcels_of, units_of
 from orders.core.rules.item_rules import ItemChoice, released_by
 from orders.core.rules.transitions import ends_refunded, preconditions, step
-from orders.core.shipped_refunds import ships_despite_refund
 from orders.models import (
     CheckoutSession,
     DailyRollup,

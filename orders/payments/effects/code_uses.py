@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from orders.core.order_units import is_cancelled_unshipped
+from orders.accounting.order_units import is_cancelled_unshipped
 from orders.models import Order, StockHold, StoreOrder
 
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import replace
 
+from orders.accounting.order_account import OFFLINE, uncaptured_reference
+from orders.accounting.owed_units import keep_owed
+from orders.accounting.refund_records import read_account
+from orders.accounting.refunds_owed import UncoveredRefunds
 from orders.base.order_items import BOUNCED, PENDING, RELEASED, SUCCEEDED, ItemRefund, restocked
 from orders.core.failed_refunds import max_repaid, unreplaced_failures
-from orders.core.order_account import OFFLINE, uncaptured_reference
-from orders.core.owed_units import keep_owed
-from orders.core.refund_records import read_account
-from orders.core.refunds_owed import UncoveredRefunds
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.models import DailyRollup, ExternalMovement, Operation, Order
 from orders.payments.effects import stock

@@ -12,9 +12,7 @@ from typing import Any
 from django.db.models.functions import Now
 
 from idempotency.rows import Rows, later, remembered
-from orders.core.lost_spends import hand_over
-from orders.core.mandate_usage import Usage, day_of, read_usage, usage_within
-from orders.core.order_units import is_cancelled_unshipped
+from orders.accounting.order_units import is_cancelled_unshipped
 from orders.core.rules.mandate_rules import (
     Spend,
     refuse_out_of_scope,
@@ -22,6 +20,8 @@ from orders.core.rules.mandate_rules import (
     room_after,
     usable_mandate,
 )
+from orders.core.spending.lost_spends import hand_over
+from orders.core.spending.mandate_usage import Usage, day_of, read_usage, usage_within
 from orders.handlers.base import ProviderPayment
 from orders.models import Mandate, Operation, Order, Reservation
 

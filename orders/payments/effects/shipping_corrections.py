@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 from idempotency.rows import Rows
+from orders.accounting.order_units import parcels_of
+from orders.accounting.shipments import shipments_of
 from orders.base.order_items import Parcel
 from orders.core import audit_lines, events, mail_events
 from orders.core.audit_lines import Origin
-from orders.core.order_units import parcels_of
-from orders.core.shipments import shipments_of
 from orders.models import Operation, Order, ShippingCorrection
 from orders.search.searchable_fields import order_search
 

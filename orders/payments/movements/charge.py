@@ -7,9 +7,9 @@ from datetime import datetime, timedelta
 from django.conf import settings
 
 from idempotency.rows import Rows, write
-from orders.core import budget_events, events, mail_events
-from orders.core.address_books import approve_paid_address
+from orders.core import events, mail_events
 from orders.core.api_objects.order_documents import order_document
+from orders.core.buyers.address_books import approve_paid_address
 from orders.core.charge_details import order_details, shipping_details
 from orders.core.rules.decline_limits import count_decline
 from orders.handlers.base import ChargeRequest, Handler, Outcome
@@ -17,7 +17,7 @@ from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payment_forms import Browser
 from orders.models import CheckoutSession, Operation, Order
-from orders.payments.effects import balance, reservations, saved_methods
+from orders.payments.effects import balance, budget_events, reservations, saved_methods
 from orders.payments.effects.merchant_orders import follow_money
 from orders.payments.effects.new_orders import create_order
 from orders.payments.movements.base import Effect, origin_of

@@ -6,11 +6,11 @@ from datetime import datetime, timedelta
 
 from idempotency.models import OutboxEvent
 from idempotency.rows import Rows
+from orders.accounting.owed_units import keep_owed
 from orders.core import audit_lines, events, mail_events
 from orders.core.api_objects.operation_documents import operation_and_order_document
 from orders.core.audit_lines import Origin
 from orders.core.noted_holds import note_failed_refund
-from orders.core.owed_units import keep_owed
 from orders.handlers.base import AMOUNT_NOT_ALLOWED, BY_HAND, Handler, Outcome, Result
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import ExternalMovement, Operation, Order

@@ -11,7 +11,7 @@ from audit.record import line_at_once, record
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import locks
-from orders.core.lost_spends import count_lost
+from orders.core.spending.lost_spends import count_lost
 from orders.handlers.base import ProviderPayment
 from orders.models import CheckoutSession, Merchant, Operation, OrphanCharge
 from orders.payments.effects.merchant_orders import follow_money

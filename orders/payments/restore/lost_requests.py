@@ -20,7 +20,7 @@ from idempotency.rows import write
 from orders.base.id_formats import ORDER_ID
 from orders.clock import database_now
 from orders.core import locks
-from orders.core.lost_spends import hand_over
+from orders.core.spending.lost_spends import hand_over
 from orders.handlers.base import (
     KEY_TAKEN,
     KEY_TAKEN_ELSEWHERE,

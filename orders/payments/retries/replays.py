@@ -18,7 +18,7 @@ from orders.core.api_objects.operation_documents import (
 from orders.core.api_objects.order_documents import order_document
 from orders.core.api_objects.payout_documents import beneficiary_document
 from orders.core.checkouts import checkout_as_it_stands
-from orders.core.mandate_usage import read_usage
+from orders.core.spending.mandate_usage import read_usage
 from orders.errors import problem
 from orders.models import Beneficiary, CheckoutSession, Mandate, Operation, Order
 from orders.payments.movements import SUBJECT_MOVEMENTS

@@ -10,14 +10,14 @@ import structlog
 
 from idempotency.rows import Rows
 from orders.base.id_formats import OPERATION_ID
-from orders.core import audit_lines, budget_events, events, mail_events
+from orders.core import audit_lines, events, mail_events
 from orders.core.audit_lines import Origin
 from orders.core.noted_holds import note_failed_refund
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import UNDER_WAY
 from orders.handlers.base import Reversal
 from orders.models import ExternalMovement, Operation, Order, ProviderEvent
-from orders.payments.effects import balance, refunded_items
+from orders.payments.effects import balance, budget_events, refunded_items
 
 log = structlog.get_logger(__name__)
 MOVED_NOTHING = (Operation.Status.FAILED, Operation.Status.CANCELLED)

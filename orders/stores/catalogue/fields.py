@@ -11,8 +11,8 @@ from functools import partial
 from typing import Any
 
 from orders import currencies
-from orders.base.communities import community_code
-from orders.base.countries import NEEDS_STATE, countries, state_code
+from orders.base.geography.communities import community_code
+from orders.base.geography.countries import NEEDS_STATE, countries, state_code
 
 MAX_STOCK = 1_000_000_000
 MAX_DESCRIPTION_LENGTH = 5000

@@ -117,7 +117,7 @@ def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
 
 
 def _positions(taxes: list[Tax], stated: list[Tax]) -> list[list[int]]:
-    """Return each line's rates as positions in `Quote.tax_lines`, for `core/tax_by_rate.py`."""
+    """Return each line's rates as positions in `Quote.tax_lines`, for `tax_by_rate`."""
     return [[stated.index(tax)] if tax in stated else [] for tax in taxes]
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping, Sequence
 
-from orders.base.addresses import region_of
-from orders.base.communities import communities, community_code
-from orders.base.countries import states
-from orders.base.territories import TERRITORIES, territory_states
+from orders.base.geography.addresses import region_of
+from orders.base.geography.communities import communities, community_code
+from orders.base.geography.countries import states
+from orders.base.geography.territories import TERRITORIES, territory_states
 from orders.models import ShippingOption, TaxRate
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from orders.base.countries import countries
+from orders.base.geography.countries import countries
 from orders.models import Merchant, TaxRate
 from orders.stores.catalogue import regions
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import UTC
 from typing import Any
 
-from orders.base.addresses import store_address
-from orders.core.line_items import line_subtotal
+from orders.accounting.line_items import line_subtotal
+from orders.base.geography.addresses import store_address
 from orders.stores.http.fields import Fields
 from orders.stores.http.pricing import MAX_CURSOR
 from orders.stores.quotes import Quote, QuotedLine

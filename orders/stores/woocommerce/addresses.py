@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from orders.base.addresses import region_of
+from orders.base.geography.addresses import region_of
 from orders.stores.records import ADDRESS_FIELDS
 from orders.stores.woocommerce.values import plain_name
 

@@ -7,8 +7,8 @@ from typing import Any
 
 from orders.currencies import is_currency, row_of
 from orders.stores.base import StoreUnavailable
-from orders.stores.woocommerce import carts, locations
 from orders.stores.woocommerce.client import ADMIN_API, UNKNOWN_ORDER, Client
+from orders.stores.woocommerce.pricing import carts, locations
 from orders.stores.woocommerce.responses import expected_shape
 
 

@@ -23,21 +23,13 @@ from orders.stores.records import (
     ShippingUpdate,
     StoredOrder,
 )
-from orders.stores.woocommerce import (
-    address_edits,
-    carts,
-    fulfilments,
-    known_products,
-    listing,
-    product_list,
-    products,
-    read_ahead,
-    statuses,
-)
+from orders.stores.woocommerce.catalogue import known_products, product_list, products
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.connection_check import check
-from orders.stores.woocommerce.order_writer import OrderWriter
-from orders.stores.woocommerce.quoting import build_quote
+from orders.stores.woocommerce.order_sync import address_edits, fulfilments, listing, statuses
+from orders.stores.woocommerce.order_sync.order_writer import OrderWriter
+from orders.stores.woocommerce.pricing import carts, read_ahead
+from orders.stores.woocommerce.pricing.quoting import build_quote
 from orders.stores.woocommerce.responses import expected_shape
 
 

@@ -8,9 +8,9 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.fees import shipping_label
-from orders.core.line_items import line_name
-from orders.core.order_account import account_of
+from orders.accounting.fees import shipping_label
+from orders.accounting.line_items import line_name
+from orders.accounting.order_account import account_of
 from orders.core.request_results import latest_operations
 from orders.core.rules.request_rules import is_open, units_to_return
 from orders.core.rules.withdrawal_rules import delivery_owed, units_to_send_back

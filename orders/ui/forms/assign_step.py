@@ -9,16 +9,16 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.accounting.order_account import OFFLINE, account_of
+from orders.accounting.refund_records import read_account
 from orders.base.order_items import ItemRefund
 from orders.core.failed_refunds import max_repaid
-from orders.core.order_account import OFFLINE, account_of
-from orders.core.refund_records import read_account
 from orders.core.rules.item_rules import plan_item_refund, value_of
-from orders.core.rules.unassigned_rules import describe_unassigned
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.printing.contents import Dates
 from orders.refunds.assign_amount import NOTHING_UNASSIGNED, assign_amount, plan_assignment
+from orders.refunds.unassigned_rules import describe_unassigned
 from orders.ui.forms.fields import SeenAmount
 from orders.ui.forms.item_fields import ItemFields, chosen_items
 from orders.ui.forms.order_steps import OrderStep

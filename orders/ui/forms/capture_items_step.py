@@ -10,7 +10,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.order_account import account_of
+from orders.accounting.order_account import account_of
 from orders.core.rules.item_rules import amount_to_capture, released_by
 from orders.currencies import decimal_text, format_amount
 from orders.errors import Refusal

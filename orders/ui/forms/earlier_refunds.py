@@ -6,7 +6,7 @@ from typing import Any
 
 from django import forms
 
-from orders.core.store_changes import amount_charged
+from orders.accounting.store_changes import amount_charged
 from orders.currencies import format_amount
 from orders.ui.forms.step_forms import StepForm
 

@@ -6,13 +6,13 @@ from typing import Any, NamedTuple
 
 from django import forms
 
-from orders.core.fees import fees_of, shipping_label
-from orders.core.line_items import line_name
-from orders.core.order_account import Account, account_of
-from orders.core.order_units import Units, digital_lines
-from orders.core.paid_amounts import shipping_parts
+from orders.accounting.fees import fees_of, shipping_label
+from orders.accounting.line_items import line_name
+from orders.accounting.order_account import Account, account_of
+from orders.accounting.order_units import Units, digital_lines
+from orders.accounting.paid_amounts import shipping_parts
+from orders.accounting.shipments import shipped_word
 from orders.core.rules.item_rules import ItemChoice
-from orders.core.shipments import shipped_word
 from orders.currencies import format_amount
 from orders.models import Order
 from orders.ui.forms.fields import AmountField

@@ -9,9 +9,9 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.fees import shipping_label
-from orders.core.order_account import account_of
-from orders.core.order_units import parcels_of, units_of
+from orders.accounting.fees import shipping_label
+from orders.accounting.order_account import account_of
+from orders.accounting.order_units import parcels_of, units_of
 from orders.core.rules.item_rules import (
     HAS_SHIPPED,
     ItemChoice,
@@ -19,11 +19,11 @@ from orders.core.rules.item_rules import (
     amounts_left,
     are_free,
 )
-from orders.core.rules.unassigned_rules import PerhapsPaid
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.models import Order
 from orders.refunds.assign_amount import remove_free_items
+from orders.refunds.unassigned_rules import PerhapsPaid
 from orders.ui.forms.fields import AmountField
 from orders.ui.forms.item_fields import ItemFields, RestockForm, chosen_items
 from orders.ui.forms.refund_step import ASK, REFUND, Refund, RefundReasonForm

@@ -7,9 +7,9 @@ from typing import Any
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.operation_messages import is_released_unconfirmed
-from orders.core.refunds_owed import amounts_owed
-from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
+from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
+from orders.core.messages.operation_messages import is_released_unconfirmed
 from orders.currencies import decimal_text, format_amount
 from orders.models import Operation
 from orders.refunds.record_offline_refund import record_offline_refund, why_no_offline_refund

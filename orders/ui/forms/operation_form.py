@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.core.wording import OPERATION_NAMES, status_label
+from orders.core.messages.wording import OPERATION_NAMES, status_label
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.models import Operation

@@ -8,13 +8,13 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.destinations import destinations
+from orders.core.messages.destinations import destinations
+from orders.core.messages.wording import (
+    provider_name,
+)
 from orders.core.money import is_settling, money_position
 from orders.core.purchase_status.warnings import fraud_warning
 from orders.core.rules.transitions import obstacles
-from orders.core.wording import (
-    provider_name,
-)
 from orders.currencies import decimal_text, format_amount
 from orders.fulfilment.capture_order import capture_order
 from orders.fulfilment.confirm_order import confirm_order

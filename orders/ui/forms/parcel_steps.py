@@ -11,9 +11,9 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.accounting.shipments import item_names, shipments_of
 from orders.base.order_items import Parcel
 from orders.base.tracking_links import custom_link
-from orders.core.shipments import item_names, shipments_of
 from orders.errors import NotFound
 from orders.fulfilment.update_shipping import shipping_version, update_shipping
 from orders.models import Order

@@ -10,15 +10,15 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.order_account import account_of
+from orders.accounting.order_account import account_of
+from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
+from orders.accounting.store_changes import amount_unpaid
+from orders.core.messages.wording import provider_name
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_status.warnings import top_up
-from orders.core.refunds_owed import amounts_owed
 from orders.core.rules.item_rules import ItemChoice, amounts_left
 from orders.core.rules.transitions import obstacles
-from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
-from orders.core.store_changes import amount_unpaid
-from orders.core.wording import provider_name
 from orders.currencies import (
     AmountUnreadable,
     decimal_text,

@@ -11,10 +11,10 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.base.addresses import place_of
+from orders.base.geography.addresses import place_of
+from orders.core.messages.wording import address_lines
 from orders.core.request_results import RequestResult
 from orders.core.rules.request_rules import is_open
-from orders.core.wording import address_lines
 from orders.models import Order
 from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import (

@@ -8,13 +8,13 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.destinations import destinations
-from orders.core.line_items import line_name
+from orders.accounting.line_items import line_name
+from orders.accounting.replacements import resendable_units
+from orders.accounting.shipments import shipped_word
+from orders.accounting.shipping_holds import Hold
+from orders.core.messages.destinations import destinations
 from orders.core.purchase_status.labels import EXCLUDED
-from orders.core.replacements import resendable_units
 from orders.core.rules.request_rules import is_open
-from orders.core.shipments import shipped_word
-from orders.core.shipping_holds import Hold
 from orders.fulfilment.replacement_contents import NOTHING_TO_RESEND
 from orders.fulfilment.replacement_holds import replacement_holds
 from orders.fulfilment.ship_order import ship_order

@@ -10,9 +10,9 @@ from django.utils.functional import cached_property
 
 from idempotency.responses import Answer, Claim
 from orders.clock import database_now
-from orders.core.dashboards import dashboard_name
 from orders.core.error_charges import is_owed_to_buyer
-from orders.core.operation_messages import MAY_COMPLETE_LATE, pending_message
+from orders.core.messages.dashboards import dashboard_name
+from orders.core.messages.operation_messages import MAY_COMPLETE_LATE, pending_message
 from orders.currencies import format_amount
 from orders.handlers.base import Outcome, Result
 from orders.handlers.registry import label_of

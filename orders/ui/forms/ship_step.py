@@ -9,13 +9,13 @@ from django.utils import timezone
 from django.utils.functional import cached_property
 
 from idempotency.responses import Answer, Claim
+from orders.accounting.line_items import line_name
+from orders.accounting.order_units import Units, digital_lines, units_of
+from orders.accounting.owed_units import is_only_owed, owed_units
+from orders.accounting.shipments import is_pickup, paid_option, shipped_word
+from orders.accounting.shipping_holds import BINDING, HOLDS, Code, Hold
 from orders.anomalies.current_holds import holds_of
 from orders.base.digests import digest_of
-from orders.core.line_items import line_name
-from orders.core.order_units import Units, digital_lines, units_of
-from orders.core.owed_units import is_only_owed, owed_units
-from orders.core.shipments import is_pickup, paid_option, shipped_word
-from orders.core.shipping_holds import BINDING, HOLDS, Code, Hold
 from orders.fulfilment.parcel_contents import NOTHING_LEFT, left_to_ship
 from orders.fulfilment.ship_order import ship_order
 from orders.models import Order

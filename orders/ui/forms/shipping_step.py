@@ -8,8 +8,8 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.base.countries import UNKNOWN_COUNTRY, country_code
-from orders.core.order_units import parcels_of
+from orders.accounting.order_units import parcels_of
+from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
 from orders.fulfilment.corrections import address_errors
 from orders.fulfilment.update_shipping import (
     shipping_obstacles,

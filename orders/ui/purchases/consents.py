@@ -7,8 +7,8 @@ from typing import Any
 
 from django.utils.html import format_html
 
-from orders.core.operation_messages import payment_method_name
-from orders.core.wording import provider_name
+from orders.core.messages.operation_messages import payment_method_name
+from orders.core.messages.wording import provider_name
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Consent, Mail, Mandate, Operation
 from orders.purchases.consents import consent_of, consents, limit_for, notices_of

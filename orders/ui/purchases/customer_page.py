@@ -12,7 +12,7 @@ from typing import Any
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
-from orders.core.line_items import line_name
+from orders.accounting.line_items import line_name
 from orders.core.money import money_position
 from orders.core.purchase_status.flags import IN_DOUBT
 from orders.core.purchase_status.labels import DECLINED

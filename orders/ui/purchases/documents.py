@@ -8,7 +8,7 @@ from django.shortcuts import redirect
 from django.template.loader import render_to_string
 from django.views.decorators.http import require_safe
 
-from orders.core.dashboards import dashboard_name
+from orders.core.messages.dashboards import dashboard_name
 from orders.mails.write import buyer_language
 from orders.models import ExternalMovement, Order
 from orders.printing.packing_slip import packing_slip_context

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from orders.core.order_account import account_of
-from orders.core.order_units import Units
-from orders.core.owed_units import owed_units
-from orders.core.paid_amounts import paid_amounts
-from orders.core.price_rows import PriceLine, price_rows
-from orders.core.shipments import is_pickup
+from orders.accounting.order_account import account_of
+from orders.accounting.order_units import Units
+from orders.accounting.owed_units import owed_units
+from orders.accounting.paid_amounts import paid_amounts
+from orders.accounting.price_rows import PriceLine, price_rows
+from orders.accounting.shipments import is_pickup
 from orders.currencies import format_amount
 from orders.models import Order
 from orders.purchases.purchases import Purchase

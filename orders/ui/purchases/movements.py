@@ -9,9 +9,9 @@ from typing import Any, NamedTuple
 
 from django.urls import reverse
 
-from orders.core.dashboards import dashboard_name
 from orders.core.error_charges import error_charge_of
-from orders.core.operation_messages import (
+from orders.core.messages.dashboards import dashboard_name
+from orders.core.messages.operation_messages import (
     MAY_COMPLETE_LATE,
     RELEASED_UNCONFIRMED,
     failure_cause,
@@ -21,10 +21,10 @@ from orders.core.operation_messages import (
     private_error,
     public_error,
 )
+from orders.core.messages.refund_failures import failure_reason
+from orders.core.messages.wording import provider_name
 from orders.core.purchase_status.labels import BANKS_TAKE, NO_MONEY_TAKEN
 from orders.core.purchase_status.warnings import top_up
-from orders.core.refund_failures import failure_reason
-from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
 from orders.handlers.registry import handler_for, known_handlers

@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
-from orders.core.replacements import parcel_note, resendable_units
-from orders.core.shipments import is_pickup, item_names, shipments_of
+from orders.accounting.replacements import parcel_note, resendable_units
+from orders.accounting.shipments import is_pickup, item_names, shipments_of
 from orders.models import Order
 from orders.ui.forms.parcel_steps import ParcelStep
 from orders.ui.viewer import Viewer

@@ -9,12 +9,12 @@ from django.http import HttpRequest, HttpResponse
 from django.urls import reverse
 from django.views.decorators.http import require_safe
 
+from orders.accounting.shipping_holds import Code
 from orders.anomalies.likely_duplicates import intended_repeats_of
-from orders.core.destinations import destinations
+from orders.core.messages.destinations import destinations
 from orders.core.money import MoneyPosition, money_position
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.states import PurchaseState
-from orders.core.shipping_holds import Code
 from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Mandate, Order, OrphanCharge, RefundRequest

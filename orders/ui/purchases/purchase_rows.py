@@ -8,11 +8,11 @@ from datetime import datetime
 
 from django.utils.safestring import SafeString
 
-from orders.core.line_items import line_name
+from orders.accounting.line_items import line_name
+from orders.accounting.shipments import paid_option
+from orders.accounting.shipping_holds import Code, Hold
 from orders.core.purchase_status.flags import PurchaseFacts, Sign
 from orders.core.purchase_status.states import EXPLAINS, PurchaseState, state_of
-from orders.core.shipments import paid_option
-from orders.core.shipping_holds import Code, Hold
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
 from orders.purchases.purchase_facts import facts_of_checkouts, facts_with_holds

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from orders.core.refunds_owed import amounts_owed
+from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.shipments import is_pickup
 from orders.core.request_results import RequestResult, results_by_order
 from orders.core.rules.request_rules import Closure, closure_of
-from orders.core.shipments import is_pickup
 from orders.models import Order, OrderRequest
 from orders.ui.forms.accept_request_step import AcceptRequest
 from orders.ui.forms.order_offers import Offer

@@ -13,8 +13,8 @@ from django.utils.safestring import SafeString
 from django.views.decorators.http import require_safe
 
 from idempotency.models import IdempotencyRecord
+from orders.accounting.line_items import line_name
 from orders.base.id_formats import LONGEST
-from orders.core.line_items import line_name
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount

@@ -16,7 +16,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
 from idempotency.responses import Claim
-from orders.core.shipments import is_pickup
+from orders.accounting.shipments import is_pickup
 from orders.errors import first_or_404
 from orders.fulfilment.ship_batch import ship_batch
 from orders.models import Order, ShipmentBatch, ShipmentLine

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from orders.base.spreadsheet_damage import damage
+from orders.base.spreadsheets.spreadsheet_damage import damage
 
 _REFERENCE = r"(?:ref|reference)(?:no|number)?\d?"
 _NUMBER = r"(?:id|no|nr|num|number|code)"

@@ -8,8 +8,13 @@ from django import forms
 from django.utils.text import Truncator
 
 from orders.base import storable
-from orders.base.spreadsheet import ACCEPTED_FILES, UnreadableFile, column_letter, decode
-from orders.base.workbook import is_workbook
+from orders.base.spreadsheets.spreadsheet import (
+    ACCEPTED_FILES,
+    UnreadableFile,
+    column_letter,
+    decode,
+)
+from orders.base.spreadsheets.workbook import is_workbook
 from orders.ui.purchases.shipment_columns import HEADINGS, Columns, columns_named
 from orders.ui.purchases.shipment_lines import ShipmentTable, read_table, workbook_text
 

@@ -7,9 +7,15 @@ import re
 from dataclasses import dataclass, replace
 
 from orders.base import storable
-from orders.base.spreadsheet import DELIMITERS, UNDECODABLE, Row, UnreadableFile, read_sheet
-from orders.base.spreadsheet_damage import formula_error
-from orders.base.workbook import open_worksheet
+from orders.base.spreadsheets.spreadsheet import (
+    DELIMITERS,
+    UNDECODABLE,
+    Row,
+    UnreadableFile,
+    read_sheet,
+)
+from orders.base.spreadsheets.spreadsheet_damage import formula_error
+from orders.base.spreadsheets.workbook import open_worksheet
 from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
 from orders.ui.purchases.shipment_columns import (
     MORE_TRACKING,

@@ -6,8 +6,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
+from orders.accounting.order_units import parcels_of
 from orders.base.order_items import ItemQuantity, Parcel, PlannedParcel
-from orders.core.order_units import parcels_of
 from orders.fulfilment.parcel_contents import left_to_ship
 from orders.models import Order
 from orders.ui.purchases.shipment_lines import WrittenLine, plain_number

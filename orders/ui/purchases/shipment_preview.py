@@ -8,15 +8,15 @@ from collections.abc import Collection
 
 from django.db import transaction
 
+from orders.accounting.order_units import parcels_of
+from orders.accounting.shipments import item_names, paid_option
+from orders.accounting.shipping_holds import Code
 from orders.base.order_items import ItemQuantity, Parcel
-from orders.base.spreadsheet_damage import damage
-from orders.core.order_units import parcels_of
+from orders.base.spreadsheets.spreadsheet_damage import damage
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.states import PurchaseState
 from orders.core.rules.item_rules import quantities_of
-from orders.core.shipments import item_names, paid_option
-from orders.core.shipping_holds import Code
 from orders.fulfilment.parcel_contents import left_to_ship
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.purchases.purchase_facts import states_of_orders

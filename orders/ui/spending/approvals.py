@@ -11,7 +11,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_safe
 
 from idempotency.responses import Answer, Claim
-from orders.core.payment_approvals import why_not_payable
+from orders.core.spending.payment_approvals import why_not_payable
 from orders.mandates.confirmations import approve_confirmation, reject_confirmation
 from orders.models import ConfirmationIntent, Operation
 from orders.purchases.history_words import actor_name

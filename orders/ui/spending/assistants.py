@@ -12,7 +12,7 @@ from orders.base.emails import spellings
 from orders.buyers.budgets import budgets_of
 from orders.buyers.connections import disconnect
 from orders.clock import database_now
-from orders.core.mandate_usage import read_usages, status_of
+from orders.core.spending.mandate_usage import read_usages, status_of
 from orders.errors import first_or_404
 from orders.models import Connection, Mandate
 from orders.search.lookups import checkouts_of_buyer

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
-from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, Limit, Usage, limits_of
 from orders.core.rules.mandate_rules import PERIODS
+from orders.core.spending.mandate_usage import PER_PURCHASE, PURCHASES, Limit, Usage, limits_of
 from orders.currencies import format_amount
 from orders.models import Mandate
 

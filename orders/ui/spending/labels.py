@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from orders.base.mandate_terms import LIMITS, TERMS
-from orders.core.operation_messages import payment_method_name
+from orders.core.messages.operation_messages import payment_method_name
 from orders.models import Card, Mandate
 from orders.purchases.actors import agent_name
 from orders.ui.states import State

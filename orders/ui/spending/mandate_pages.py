@@ -8,8 +8,8 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
 from orders.clock import database_now
-from orders.core.budget_pauses import explain_pauses
-from orders.core.mandate_usage import read_usage, read_usages, status_of
+from orders.core.spending.budget_pauses import explain_pauses
+from orders.core.spending.mandate_usage import read_usage, read_usages, status_of
 from orders.errors import NotFound
 from orders.models import Mandate
 from orders.ui.purchases.consents import consents_of_mandate

@@ -9,8 +9,8 @@ from django.utils import timezone
 from idempotency.responses import Answer, Claim
 from orders.base.mandate_terms import TERMS, Terms
 from orders.clock import database_now
-from orders.core.budget_pauses import LIFTED_BY_MERCHANT, pauses_of
-from orders.core.mandate_usage import read_usage
+from orders.core.spending.budget_pauses import LIFTED_BY_MERCHANT, pauses_of
+from orders.core.spending.mandate_usage import read_usage
 from orders.errors import Invalid
 from orders.mandates.change_limits import (
     CHANGE_MANDATE,

@@ -9,7 +9,7 @@ from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString, mark_safe
 
 from orders.base.mandate_terms import CHANGEABLE, FIXED, TERMS, terms_in
-from orders.core.mandate_requirement import is_required
+from orders.core.spending.mandate_requirement import is_required
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.mandates.change_limits import Limits, current_limits

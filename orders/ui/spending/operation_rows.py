@@ -8,9 +8,9 @@ from datetime import datetime
 
 from django.db.models import QuerySet
 
+from orders.accounting.line_items import line_name
 from orders.base.verbs import VERBS
-from orders.core.line_items import line_name
-from orders.core.operation_messages import pending_message, private_error, public_error
+from orders.core.messages.operation_messages import pending_message, private_error, public_error
 from orders.currencies import format_amount
 from orders.models import Mandate, Operation, Reservation
 from orders.ui.purchases.movements import MovementState, unsuccessful_state

@@ -9,7 +9,7 @@ from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
 from orders.base.mandate_terms import CHANGEABLE, FIXED, terms_of_kind
-from orders.core.limit_history import limit_at
+from orders.core.spending.limit_history import limit_at
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from orders.core.destinations import destinations
-from orders.core.fees import charged, credited, fees_of
-from orders.core.line_items import with_options
-from orders.core.payment_approvals import checkout_of
+from orders.accounting.fees import charged, credited, fees_of
+from orders.accounting.line_items import with_options
+from orders.core.messages.destinations import destinations
+from orders.core.spending.payment_approvals import checkout_of
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.models import Beneficiary, Card, CheckoutSession, ConfirmationIntent, Mandate

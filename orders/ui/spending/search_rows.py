@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from django.utils import timezone
 from django.utils.safestring import SafeString
 
-from orders.core.mandate_usage import read_usages, status_of
+from orders.core.spending.mandate_usage import read_usages, status_of
 from orders.currencies import format_amount
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate, Payout
 from orders.search.spending import Spending

@@ -8,8 +8,8 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.accounting.order_units import parcels_of
 from orders.base import storable
-from orders.core.order_units import parcels_of
 from orders.currencies import format_amount
 from orders.errors import first_or_404
 from orders.mails.store_notices import requested_items

@@ -7,8 +7,8 @@ from typing import Any
 
 from django.utils import timezone
 
+from orders.accounting.store_changes import amount_unpaid
 from orders.anomalies.anomaly_kinds import STORE_ORDER_DOUBLED
-from orders.core.store_changes import amount_unpaid
 from orders.models import Finding, Order
 from orders.stores.adjustments import restocks
 from orders.stores.base import Adjustments

@@ -11,13 +11,13 @@ from typing import Any, NamedTuple
 from uuid import uuid4
 
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.assistant import ADDRESS, MCP_VERSION, SAVED, Assistant, tool_call
 from sarvex.dev.bench.goods import PAYMENT, Goods
 from sarvex.dev.bench.load import Result, post, pour
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.client import Api, Failed
+from sarvex.dev.demos.assistant import ADDRESS, MCP_VERSION, SAVED, Assistant, tool_call
 from sarvex.dev.refusals import Refused
 
 RATE = 20  # purchases for each of a round's seconds
@@ -32,8 +32,8 @@ MAIL: dict[str, Any] = {
 BUYERS = """
 import json
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.assistant_seeding import connect_new_buyer, open_to_buyers
-from sarvex.dev.demo_agents import seed_public_keys
+from sarvex.dev.demos.assistant_seeding import connect_new_buyer, open_to_buyers
+from sarvex.dev.demos.demo_agents import seed_public_keys
 open_to_buyers({merchant!r}, {skus!r})
 seed_public_keys(SandboxControl({url!r}), ["stripe"], merchant_id={merchant!r}, account={account!r})
 print(json.dumps([connect_new_buyer({merchant!r}) for _ in range({count})]))

@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import cycle
 
-from sarvex.dev.assistant import JSON, MCP_VERSION, tool_call
 from sarvex.dev.bench.load import Result, post, pour
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.client import Api
+from sarvex.dev.demos.assistant import JSON, MCP_VERSION, tool_call
 from sarvex.dev.refusals import Refused
 
 RATE = 100  # requests a second

@@ -10,10 +10,10 @@ from math import ceil
 from typing import Any
 from uuid import uuid4
 
-from sarvex.dev.assistant import MCP_VERSION, tool_call
 from sarvex.dev.bench.goods import AMOUNT, LINE_ITEMS, MANDATE_LIMITS, PAYMENT
 from sarvex.dev.bench.installation import Installation
 from sarvex.dev.bench.load import Result, post, pour
+from sarvex.dev.demos.assistant import MCP_VERSION, tool_call
 from sarvex.dev.refusals import Refused
 
 AGENT = "shopper"

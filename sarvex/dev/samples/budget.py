@@ -12,7 +12,7 @@ from orders.currencies import format_amount
 from orders.mandates.create_mandate import write_mandate
 from orders.models import Buyer, Connection, Consent
 from orders.models.mandates import new_mandate_id
-from sarvex.dev.demo_buyers import email_of
+from sarvex.dev.demos.demo_buyers import email_of
 from sarvex.dev.samples.past_purchase import MINUTE, PastPurchase
 
 LIMIT = 10_000  # cents a month

@@ -13,7 +13,7 @@ from orders.reconciliation.read_balances import balance_row
 from orders.reconciliation.schedule import BALANCE_PERIOD
 from orders.reports import attempt_rollups, rollups
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.demo_buyers import BUDGET_BUYER
+from sarvex.dev.demos.demo_buyers import BUDGET_BUYER
 from sarvex.dev.samples import budget
 from sarvex.dev.samples.month import DAYS, LAST_NUMBER, plan_month
 from sarvex.dev.samples.past_purchase import PastPurchase

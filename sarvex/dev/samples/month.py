@@ -7,8 +7,8 @@ from datetime import datetime, timedelta
 from random import Random
 from typing import Any
 
-from sarvex.dev.demo_buyers import BUDGET_BUYER, NAMES
-from sarvex.dev.demo_catalogue import CATALOGUE, DETAILS
+from sarvex.dev.demos.demo_buyers import BUDGET_BUYER, NAMES
+from sarvex.dev.demos.demo_catalogue import CATALOGUE, DETAILS
 
 DAYS = 30
 LAST_NUMBER = 1000  # the merchant's own sequence starts at 1001

@@ -26,7 +26,7 @@ from orders.order_requests.records import recorded
 from orders.payments.effects import balance, reservations
 from orders.payments.settle import settle_locked
 from orders.refunds.refund_order import hold_refund
-from sarvex.dev.demo_buyers import contact_of
+from sarvex.dev.demos.demo_buyers import contact_of
 from sarvex.dev.samples.month import Sale
 from sarvex.dev.samples.past_stripe import PastStripe
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from django.test import Client
 
-from orders.core.address_confirmations import confirmation_path
+from orders.core.buyers.address_confirmations import confirmation_path
 from tests.adversarial.goods.model import SUCCEEDED, Purpose, counts
 from tests.adversarial.goods.sale import ADDRESS, action, line_items, take
 

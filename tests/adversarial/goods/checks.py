@@ -8,7 +8,7 @@ from decimal import Decimal
 
 from django.utils import timezone
 
-from orders.core.refunds_owed import amounts_owed
+from orders.accounting.refunds_owed import amounts_owed
 from tests.adversarial.goods.model import FAILED, PENDING, PRICES, RATES, STOCK, SUCCEEDED, counts
 from tests.orders.printing.reading import text_of
 from tests.orders.ui.test_exports import csv_rows

@@ -8,7 +8,7 @@ from django.db import transaction
 from django.utils import timezone
 
 from orders.buyers.connections import disconnect
-from orders.core.address_books import approve_paid_address
+from orders.core.buyers.address_books import approve_paid_address
 from orders.erasure.erase_buyer import erase_buyer
 from orders.erasure.selection import Selection
 from orders.models import AddressBook, CheckoutSession, Order, Product, ShippingOption

@@ -11,7 +11,7 @@ from django.utils import timezone
 from orders.buyers import budgets
 from orders.buyers.connections import disconnect
 from orders.buyers.saved_methods import activate_pending
-from orders.core.mandate_usage import periods, read_usage
+from orders.core.spending.mandate_usage import periods, read_usage
 from orders.models import Connection, Mandate
 from tests.orders.buyers.test_budgets import code_of, look_up_unknown
 from tests.support.buyers.budgets import Assistant, stocked, sync_consents

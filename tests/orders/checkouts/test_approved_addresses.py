@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from orders.base.addresses import place_of
+from orders.base.geography.addresses import place_of
 from orders.models.address_books import AddressBook, address_id_of
 from tests.support.buyers.buyer import ADDRESS
 

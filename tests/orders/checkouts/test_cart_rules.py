@@ -2,9 +2,9 @@
 
 import pytest
 
+from orders.accounting.paid_amounts import paid_amounts
 from orders.checkouts.limited_codes import use_counts
 from orders.checkouts.pricing import shortages
-from orders.core.paid_amounts import paid_amounts
 from orders.models import CheckoutSession
 from orders.stores.quotes import AppliedDiscount, Quote, QuotedLine
 

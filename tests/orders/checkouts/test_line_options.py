@@ -2,8 +2,8 @@
 
 import pytest
 
+from orders.accounting.line_items import line_name
 from orders.api.protocols.orders import placed_order
-from orders.core.line_items import line_name
 from orders.models import CheckoutSession, Product
 from tests.support.buyers.buyer import Tab
 from tests.support.shops.http_store import http_store  # noqa: F401

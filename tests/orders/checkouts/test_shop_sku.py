@@ -7,7 +7,7 @@ from django.utils import timezone
 from orders.models import Merchant, Order
 from orders.reports.exports import _items
 from orders.search.searchable_fields import _item_terms
-from orders.stores.catalogue.importer import import_products
+from orders.stores.catalogue.product_import.importer import import_products
 from orders.ui.purchases.shipment_lines import WrittenLine
 from orders.ui.purchases.shipment_plans import plan_parcels
 from tests.support.shops.shop import new_key

@@ -2,9 +2,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from orders.core.mandate_usage import Sums, Usage, periods
 from orders.core.rules import mandate_rules as rules
 from orders.core.rules.mandate_rules import Spend
+from orders.core.spending.mandate_usage import Sums, Usage, periods
 from orders.models import Mandate
 from tests.orders.core.unsaved import result_of
 

@@ -13,12 +13,12 @@ from hypothesis import strategies as st
 
 from idempotency.guarded import Check, NeedsLocks
 from idempotency.responses import Claim
+from orders.accounting.shipping_holds import LACKS_OPTIONAL_ADDRESS, shipping_holds
 from orders.base.erased import ERASED
 from orders.checkouts.charge import Charge
 from orders.checkouts.terms import default_mandate
 from orders.core.access import Principal
 from orders.core.charge_details import Payment
-from orders.core.shipping_holds import LACKS_OPTIONAL_ADDRESS, shipping_holds
 from orders.models import (
     CheckoutSession,
     Mandate,

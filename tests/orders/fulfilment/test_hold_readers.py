@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
+from orders.accounting.shipping_holds import Code, shipping_holds
 from orders.admin.showing import status_of
 from orders.core.rules.order_rules import InvalidTransition
-from orders.core.shipping_holds import Code, shipping_holds
 from orders.fulfilment.overrides import refuse_if_held
 from orders.mails.payment_notices import dispute_opened
 from orders.models import Order

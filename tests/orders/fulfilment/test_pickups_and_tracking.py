@@ -3,7 +3,7 @@
 import pytest
 
 from orders.base.tracking_links import carrier_link
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.models import Order, ShippingOption
 from tests.orders.fulfilment.test_parcels import UPS, UPS_LINK, now_text, ship
 from tests.orders.mails.conftest import mails  # noqa: F401

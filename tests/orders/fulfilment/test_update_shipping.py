@@ -7,7 +7,7 @@ import json
 import pytest
 
 from idempotency.models import OutboxEvent
-from orders.base.spreadsheet_damage import damage, may_be_rounded
+from orders.base.spreadsheets.spreadsheet_damage import damage, may_be_rounded
 from orders.models import Order
 from tests.support.shops.shop import Shop, new_key
 

@@ -7,10 +7,10 @@ from itertools import product
 import pytest
 from django.test import Client
 
+from orders.accounting.order_units import parcels_of
 from orders.base.locales import use_locale
 from orders.base.order_items import RELEASED
 from orders.core.error_charges import ErrorCharge
-from orders.core.order_units import parcels_of
 from orders.core.purchase_status.flags import Release, Sign
 from orders.core.purchase_status.labels import charged_in_error
 from orders.core.purchase_status.progress import Progress

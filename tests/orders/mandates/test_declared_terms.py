@@ -17,8 +17,8 @@ from orders.base.mandate_terms import (
     Terms,
     terms_in,
 )
-from orders.core.mandate_usage import PER_PURCHASE, limits_of, read_usage, usage_within
 from orders.core.rules.mandate_rules import MandateScopeMismatch, Spend, refuse_out_of_scope
+from orders.core.spending.mandate_usage import PER_PURCHASE, limits_of, read_usage, usage_within
 from orders.models import LimitChange, Mandate, MandateDay
 from tests.orders.models.mandates import NOW, a_mandate
 

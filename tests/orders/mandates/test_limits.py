@@ -10,7 +10,7 @@ from idempotency import claims
 from orders.api import authentication
 from orders.checkouts import unlocked_checkout
 from orders.clock import database_now
-from orders.core.mandate_usage import periods
+from orders.core.spending.mandate_usage import periods
 from orders.models import ApiKey
 from orders.payments import accept
 from tests.orders.payments.test_guarded_statements import race as race

@@ -25,7 +25,7 @@ from orders.models import (
 from orders.payments.submit import submit_accepted
 from orders.reports.attempt_rollups import roll_up
 from orders.stores.catalogue.entries import update_entry
-from orders.stores.catalogue.importer import import_products
+from orders.stores.catalogue.product_import.importer import import_products
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
 from orders.tasks import write_down_anomalies

@@ -3,8 +3,8 @@
 import pytest
 from django.test import Client
 
-from orders.core.address_books import read_book
-from orders.core.address_confirmations import confirmation_path
+from orders.core.buyers.address_books import read_book
+from orders.core.buyers.address_confirmations import confirmation_path
 from orders.models import Order
 from orders.models.address_books import address_id_of
 from orders.webhooks.publish import publish_events

@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.core.refunds_owed import amounts_owed
+from orders.accounting.refunds_owed import amounts_owed
 from tests.support.buyers.order_requests import decide, requested
 from tests.support.shops.stores import stock_of
 from tests.support.shops.vat_shop import buy_items, units

@@ -3,7 +3,7 @@
 import pytest
 from django.test import Client
 
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.models import Merchant, Order
 from tests.orders.reconciliation.test_stores import connect
 from tests.orders.stores.test_following import buy

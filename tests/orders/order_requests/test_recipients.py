@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.core.address_books import read_book
+from orders.core.buyers.address_books import read_book
 from orders.models import AddressBook
 from tests.orders.order_requests.test_addresses import buyer_decides, paid_order
 from tests.protocols.models import StrictModel

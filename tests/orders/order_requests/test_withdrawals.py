@@ -7,7 +7,7 @@ from django.test import Client
 
 from idempotency.models import OutboxEvent
 from orders.anomalies.current_holds import holds_of
-from orders.core.eu_purchases import is_eu_purchase
+from orders.core.buyers.eu_purchases import is_eu_purchase
 from orders.models import AgentSettings, CheckoutSession, Mail, Merchant, Order, Product
 from tests.orders.api.buyer.test_disconnected_links import browser_of, end
 from tests.orders.erasure.scans import erase, everything, places

@@ -12,7 +12,7 @@ from orders.api.protocols.shops import merchant_of_host, shop_of
 from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.models import Mail, Platform
 from sarvex.dev import demo
-from sarvex.dev.demo_agents import seed_agent_settings, seed_public_keys
+from sarvex.dev.demos.demo_agents import seed_agent_settings, seed_public_keys
 from tests.orders.mails.test_notices import add_email
 from tests.orders.platforms.commands import audited, run
 from tests.support.shops.shop import open_shop

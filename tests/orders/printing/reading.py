@@ -5,7 +5,7 @@ import zlib
 
 from django.utils.html import strip_tags
 
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.models import Order
 
 

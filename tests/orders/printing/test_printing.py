@@ -3,7 +3,7 @@
 import pytest
 from django.test import Client
 
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.models import Merchant, Order
 from tests.orders.printing.reading import buyer_path, text_of
 from tests.support.buyers.buyer import Tab, add_public_keys

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from orders.core.refund_failures import explain
+from orders.core.messages.refund_failures import explain
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
 from tests.orders.ui.states import purchase

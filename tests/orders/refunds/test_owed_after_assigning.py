@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.core.refunds_owed import amounts_owed
+from orders.accounting.refunds_owed import amounts_owed
 from tests.orders.refunds.test_unassigned_amounts import (
     MUGS,
     bounce,

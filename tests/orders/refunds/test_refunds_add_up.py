@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from orders.accounting.order_account import SplitRefund, account_of
+from orders.accounting.order_units import units_of
+from orders.accounting.paid_amounts import paid_amounts
 from orders.base.order_items import SUCCEEDED
-from orders.core.order_account import SplitRefund, account_of
-from orders.core.order_units import units_of
-from orders.core.paid_amounts import paid_amounts
 from orders.core.rules.item_rules import ItemChoice, amount_for_items, amounts_left
 from orders.core.rules.order_rules import amount_to_refund
 from orders.errors import Invalid

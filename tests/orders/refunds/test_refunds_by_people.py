@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 from django.utils import timezone
 
-from orders.core.refund_records import read_account
-from orders.core.refunds_owed import amounts_owed
+from orders.accounting.refund_records import read_account
+from orders.accounting.refunds_owed import amounts_owed
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import AmountRefundedChanged, InvalidTransition
 from orders.models import Order

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 from django.db import connection
 
-from orders.core.order_account import account_of
+from orders.accounting.order_account import account_of
 from orders.models import Order
 from tests.support.shops.vat_shop import buy_items, units
 

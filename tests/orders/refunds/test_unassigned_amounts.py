@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.core.refunds_owed import amounts_owed
+from orders.accounting.refunds_owed import amounts_owed
 from orders.models import Merchant
 from tests.support.database.restores import lose_refunds
 from tests.support.shops.shop import new_key

@@ -10,7 +10,7 @@ from decimal import Decimal
 import pytest
 from django.utils import timezone
 
-from orders.core.refund_records import read_account
+from orders.accounting.refund_records import read_account
 from orders.handlers.balance import BalanceCoverage
 from orders.handlers.stripe import StripeHandler
 from orders.models import BalanceReading, DailyRollup, Merchant, Order, Product

@@ -10,8 +10,8 @@ from orders import tasks
 from orders.buyers.budgets import claim_of
 from orders.cards.sync import sync_due
 from orders.checkouts.recover_charge import take_up_orphan
-from orders.core.budget_pauses import FINAL_DECLINE, MERCHANT
 from orders.core.revocation_log import Kind, log_revocation
+from orders.core.spending.budget_pauses import FINAL_DECLINE, MERCHANT
 from orders.models import Mandate, Merchant, Operation, Order, OrphanCharge
 from orders.payments import accept
 from orders.payments.look_up import look_up

@@ -3,7 +3,7 @@
 import pytest
 from django.core.management import call_command
 
-from orders.core.refund_records import read_account
+from orders.accounting.refund_records import read_account
 from orders.models import Merchant, Order, RefundRequest, StoreOrder
 from orders.refunds.refund_from_store import StoreRefund, _difference
 from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401

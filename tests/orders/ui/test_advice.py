@@ -4,7 +4,7 @@ from inspect import getsource
 
 import pytest
 
-from orders.core import shipping_holds
+from orders.accounting import shipping_holds
 from orders.core.purchase_status import labels, states
 from orders.ui.purchases.advice import ACTIONS
 from tests.support.shops.users import member_of, staff_of

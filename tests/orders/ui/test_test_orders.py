@@ -10,7 +10,7 @@ from django.test import Client
 from django.utils import timezone
 
 from idempotency import request_log
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.models import DailyRollup, Merchant, Order, ProviderCredential
 from orders.purchases.purchase_lists import PurchaseFilters
 from orders.reports import attempt_rollups

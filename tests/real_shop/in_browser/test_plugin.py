@@ -6,7 +6,7 @@ import pytest
 import requests
 from playwright.sync_api import expect
 
-from orders.core.order_units import units_of
+from orders.accounting.order_units import units_of
 from orders.models import Order
 from orders.platforms.signing_keys import published_jwks
 from tests.orders.api.woocommerce.downloads import download

@@ -11,7 +11,7 @@ from requests.structures import CaseInsensitiveDict
 
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
 from orders.api.protocols import caches
-from orders.core.buyer_links import buyer_url
+from orders.core.buyers.buyer_links import buyer_url
 from orders.models import AgentSettings
 from tests.support.providers.stripe_fields import enter_card
 from tests.support.runner.timeouts import TEST_TIMEOUT

@@ -11,12 +11,12 @@ from zoneinfo import ZoneInfo
 from django.db.models import Q
 from django.utils.translation import gettext as _
 
-from orders.api.buyer.budget_limits import shown_terms
+from orders.api.buyer.budgets.budget_limits import shown_terms
 from orders.base.locales import local_date
 from orders.buyers.consents import RAISE_WORDING
-from orders.core.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses
-from orders.core.mandate_usage import Usage, amount_left, read_usages
-from orders.core.operation_messages import saved_method_name
+from orders.core.messages.operation_messages import saved_method_name
+from orders.core.spending.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses
+from orders.core.spending.mandate_usage import Usage, amount_left, read_usages
 from orders.currencies import local_amount
 from orders.handlers.modes import is_in_current_mode, offered_handlers
 from orders.mandates.change_mandate import RECENT

@@ -15,7 +15,7 @@ from orders.api.buyer.account.sessions import FORM_TOKEN
 from orders.api.public_url import optional_public_url
 from orders.base.client_address import client_address
 from orders.base.text import single_line
-from orders.core.buyer_links import account_path
+from orders.core.buyers.buyer_links import account_path
 from orders.handlers.payment_forms import Browser
 from orders.models import Buyer
 

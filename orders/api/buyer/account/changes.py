@@ -9,7 +9,7 @@ from django.http import QueryDict
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from orders.api.buyer.budget_limits import read_monthly_limit, read_terms
+from orders.api.buyer.budgets.budget_limits import read_monthly_limit, read_terms
 from orders.buyers import budgets
 from orders.buyers.connections import disconnect
 from orders.buyers.consents import raise_budget

@@ -10,7 +10,7 @@ from django.utils import translation
 
 from orders.api.buyer.languages import browser_locale
 from orders.base.locales import active_locale, first_locale
-from orders.core.buyer_links import ID_PREFIX
+from orders.core.buyers.buyer_links import ID_PREFIX
 from orders.models import Buyer, CheckoutSession, Merchant
 
 CHECKOUT_PATH = re.compile(rf"/buyer/(?:pay/)?(?:{ID_PREFIX})?([0-9A-Za-z]+)")

@@ -7,14 +7,14 @@ from zoneinfo import ZoneInfo
 
 from django.utils.translation import gettext as _
 
+from orders.accounting.line_items import line_name
 from orders.api.protocols.shops import shop_of
 from orders.base.locales import local_date
 from orders.buyers.shared_orders import orders_of_email
 from orders.core import paging
 from orders.core.access import orders_of_buyer
-from orders.core.buyer_links import buyer_url
-from orders.core.eu_purchases import withdrawal_path
-from orders.core.line_items import line_name
+from orders.core.buyers.buyer_links import buyer_url
+from orders.core.buyers.eu_purchases import withdrawal_path
 from orders.currencies import local_amount
 from orders.models import Buyer, Merchant
 from orders.purchases.buyer_status import BuyerStatus, order_status

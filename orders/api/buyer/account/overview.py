@@ -20,7 +20,7 @@ from orders.api.buyer.buyer_responses import redirect
 from orders.api.buyer.saved_addresses import saved_addresses
 from orders.buyers.addresses import choose_address, remove_address
 from orders.buyers.shared_orders import orders_of_email
-from orders.core.buyer_links import account_path, buyer_url
+from orders.core.buyers.buyer_links import account_path, buyer_url
 from orders.errors import Invalid, NotFound
 from orders.models import Buyer, Merchant
 

@@ -10,7 +10,7 @@ from django.core import signing
 from django.http import HttpRequest, HttpResponse
 from django.utils.crypto import constant_time_compare, salted_hmac
 
-from orders.core.buyer_links import account_path
+from orders.core.buyers.buyer_links import account_path
 from orders.core.revocation_log import Kind, log_revocation
 from orders.models import Buyer
 from orders.models.buyer_accounts import new_session_key

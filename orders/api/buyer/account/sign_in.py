@@ -23,7 +23,7 @@ from orders.base.client_address import counted_address
 from orders.base.emails import canonical_email
 from orders.base.locales import active_formats
 from orders.buyers import sign_in
-from orders.core.buyer_links import account_path
+from orders.core.buyers.buyer_links import account_path
 from orders.core.rate_counters import REFUSED
 from orders.models import Merchant
 

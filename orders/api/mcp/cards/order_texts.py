@@ -7,9 +7,9 @@ from typing import Any
 
 from django.conf import settings
 
+from orders.accounting.store_changes import store_notice
 from orders.base.locales import use_locale
 from orders.core.purchase_status.flags import PurchaseFacts
-from orders.core.store_changes import store_notice
 from orders.models import Order
 from orders.printing.contents import Dates, parcel_rows
 from orders.purchases.buyer_status import order_status

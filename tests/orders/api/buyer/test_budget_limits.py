@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.api.buyer.budget_limits import limit_text, read_monthly_limit
+from orders.api.buyer.budgets.budget_limits import limit_text, read_monthly_limit
 from orders.base.locales import use_locale
 from orders.currencies import AmountUnreadable
 

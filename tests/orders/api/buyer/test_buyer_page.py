@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from audit.masking import mask
 from orders.base.locales import use_locale
-from orders.core.buyer_links import buyer_url, read_link
+from orders.core.buyers.buyer_links import buyer_url, read_link
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.states import UTC
 from orders.models import AgentSettings, CheckoutSession, Merchant

@@ -20,7 +20,7 @@ from orders.models import CheckoutSession, DiscountCode, Product, TaxRate
 from orders.stores import quotes
 from orders.stores.catalogue.pricing import PriceList, price_cart
 from orders.stores.quotes import Cart, CartItem, Quote, QuotedLine
-from orders.stores.woocommerce import cart_messages, coupons
+from orders.stores.woocommerce.pricing import cart_messages, coupons
 from tests.support.buyers.buyer import ADDRESS
 
 CART = Cart(items=(CartItem(sku="MUG", quantity=2),))

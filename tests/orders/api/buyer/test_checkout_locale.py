@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.api.buyer.delivery import AddressForm
+from orders.api.buyer.payment.delivery import AddressForm
 from orders.base.locales import use_locale
 from orders.models import CheckoutSession, Merchant
 from tests.protocols.acp import Acp

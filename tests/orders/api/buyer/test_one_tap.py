@@ -6,7 +6,7 @@ from django.utils import timezone
 from orders.api.buyer.account.sessions import cookie_name, cookie_value, form_token
 from orders.buyers.budgets import pause_budget, remove_saved_method
 from orders.checkouts.approved_payment import is_approvable
-from orders.core import budget_pauses
+from orders.core.spending import budget_pauses
 from orders.erasure.erase_buyer import erase_buyer
 from orders.erasure.selection import Selection
 from orders.handlers.braintree.form import BraintreeForm

@@ -8,9 +8,9 @@ import requests
 from django.conf import settings
 from django.utils import timezone
 
-from orders.api.buyer import payment_views, tickets
+from orders.api.buyer.payment import payment_views, tickets
 from orders.api.protocols import caches
-from orders.core.buyer_links import read_link
+from orders.core.buyers.buyer_links import read_link
 from orders.core.rate_counters import Limit
 from orders.handlers.adyen.tokens import TEST_CARD
 from orders.models import ApiKey, DiscountCode, Merchant, Order, Platform, Product, ShippingOption

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from orders.core.address_books import read_book
+from orders.core.buyers.address_books import read_book
 from orders.models import Consent
 from tests.orders.api.mcp.test_guest_carts import CART, signed_in_tab
 from tests.orders.api.mcp.test_guest_carts import guest as guest

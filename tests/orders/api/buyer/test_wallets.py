@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.core.operation_messages import saved_method_name
+from orders.core.messages.operation_messages import saved_method_name
 from orders.handlers.stripe.documents import payment_method_of
 from orders.models import Merchant
 from orders.sandbox.stripe.cards import stored_card

@@ -6,12 +6,12 @@ from secrets import token_hex
 import pytest
 from django.utils import timezone
 
+from orders.accounting.price_rows import _LABELS
 from orders.api.mcp import prices
 from orders.api.mcp.cards.picture_hosts import origins_of
 from orders.api.mcp.cards.resource import SCRIPT, URI
 from orders.api.mcp.cards.words import HAND_OVERS, WORDS
 from orders.api.mcp.prices import AS_PAID
-from orders.core.price_rows import _LABELS
 from orders.models import Product
 from orders.stores.connect import set_store
 from tests.protocols.guests import Chat

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from orders.core.buyer_links import read_link
+from orders.core.buyers.buyer_links import read_link
 from tests.idempotency.rows import backdate_responses
 from tests.protocols.entry_points import ENTRY_POINTS, Mcp, Rest, session_result
 from tests.protocols.mcp import result_of

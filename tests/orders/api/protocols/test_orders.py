@@ -6,7 +6,7 @@ import pytest
 
 from orders.api.acp import orders as acp
 from orders.api.ucp import orders as ucp
-from orders.core.buyer_links import read_link
+from orders.core.buyers.buyer_links import read_link
 from orders.models import Order
 from tests.protocols.order_states import order_states, parcel_states
 from tests.protocols.ucp import ADDRESS, Ucp, cart, stock_shop

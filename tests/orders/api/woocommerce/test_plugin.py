@@ -13,7 +13,7 @@ import pytest
 from django.utils import timezone
 
 from idempotency import replay_cache
-from orders.core.order_units import units_of
+from orders.accounting.order_units import units_of
 from orders.core.rules.request_rules import is_open
 from orders.models import Merchant, Order, StoreOrder
 from orders.reconciliation.after_restore import compare_merchant

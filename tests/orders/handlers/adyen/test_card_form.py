@@ -7,7 +7,7 @@ import json
 import pytest
 from django.utils import timezone
 
-from orders.api.buyer.card_fields import fields_context
+from orders.api.buyer.payment.card_fields import fields_context
 from orders.handlers.adyen.tokens import TEST_CARD
 from orders.handlers.payment_forms import FormUnavailable, OrderDetails, TokenRejected, Visit
 from tests.orders.handlers.adyen.support import change_credentials, handler_of

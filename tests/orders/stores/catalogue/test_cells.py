@@ -4,9 +4,9 @@ from datetime import UTC, datetime
 
 import pytest
 
-from orders.stores.catalogue import cells
-from orders.stores.catalogue.product_file import read_products
-from orders.stores.catalogue.questions import Questions
+from orders.stores.catalogue.product_import import cells
+from orders.stores.catalogue.product_import.product_file import read_products
+from orders.stores.catalogue.product_import.questions import Questions
 
 
 def read(text, **answers):

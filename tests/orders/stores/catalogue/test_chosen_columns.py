@@ -4,9 +4,9 @@ from contextlib import suppress
 
 import pytest
 
-from orders.base.spreadsheet import UnreadableFile
-from orders.stores.catalogue.questions import Questions
-from orders.stores.catalogue.woocommerce_headings import column_of, languages
+from orders.base.spreadsheets.spreadsheet import UnreadableFile
+from orders.stores.catalogue.product_import.questions import Questions
+from orders.stores.catalogue.shop_formats.woocommerce_headings import column_of, languages
 from tests.orders.stores.catalogue.test_shop_exports import (
     APRON,
     POT,

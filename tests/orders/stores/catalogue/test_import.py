@@ -14,9 +14,9 @@ from django.db.models import F
 from django.utils import timezone
 
 from orders.models import Product, ProductImport, ShippingOption, TaxRate
-from orders.stores.catalogue import importer
-from orders.stores.catalogue.importer import apply_import, save_import
-from orders.stores.catalogue.preview import preview_import
+from orders.stores.catalogue.product_import import importer
+from orders.stores.catalogue.product_import.importer import apply_import, save_import
+from orders.stores.catalogue.product_import.preview import preview_import
 from orders.stores.catalogue.storefront import search_products
 from tests.support.database.threads import Threads, at_once
 from tests.support.runner.timeouts import TEST_TIMEOUT
@@ -267,7 +267,9 @@ class TestApply:
         assert stored(merchant) == [("CAP", "Cap", 500, 1), *STORED[1:]]
 
     def test_ends_a_batch_early_if_its_products_are_large(self, merchant, monkeypatch):
-        monkeypatch.setattr("orders.stores.catalogue.stored_batches.MAX_BATCH_BYTES", 1)
+        monkeypatch.setattr(
+            "orders.stores.catalogue.product_import.stored_batches.MAX_BATCH_BYTES", 1
+        )
         upload = saved(merchant, FILE)
 
         assert apply_import(upload, at_most=timedelta(0), **AUDIT_ARGS).done == 1

@@ -4,8 +4,8 @@ import codecs
 
 import pytest
 
-from orders.base.spreadsheet import UnreadableFile
-from orders.stores.catalogue.product_file import read_products
+from orders.base.spreadsheets.spreadsheet import UnreadableFile
+from orders.stores.catalogue.product_import.product_file import read_products
 
 HEADER = "sku,name,price,stock\n"
 PLAIN = HEADER + "TEE-M,Café tee,1234.50,1000\nMUG,Mug,9.00,\n"
@@ -179,7 +179,7 @@ def test_rejects_a_48_mb_file(form):
 
 
 def test_counts_products_but_not_image_rows_towards_the_limit(monkeypatch):
-    monkeypatch.setattr("orders.stores.catalogue.product_file.MAX_PRODUCTS", 2)
+    monkeypatch.setattr("orders.stores.catalogue.product_import.product_file.MAX_PRODUCTS", 2)
     header = "Handle,Title,Variant Price,Image Src\n"
     rows = [f"{name},{name},1,\n{name},,,https://a.test/1.jpg\n" for name in "abc"]
 
@@ -190,7 +190,7 @@ def test_counts_products_but_not_image_rows_towards_the_limit(monkeypatch):
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 @pytest.mark.parametrize("line_end", ["\r", "\r\n", "\r\r\n"])
 def test_reads_characters_and_line_ends_that_span_chunks(monkeypatch, encoding, line_end):
-    monkeypatch.setattr("orders.base.spreadsheet.CHUNK_SIZE", 1)
+    monkeypatch.setattr("orders.base.spreadsheets.spreadsheet.CHUNK_SIZE", 1)
 
     products, errors = read((PLAIN + "X,Y,free,").replace("\n", line_end).encode(encoding))
 

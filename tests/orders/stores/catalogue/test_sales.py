@@ -7,8 +7,8 @@ import pytest
 from django.utils import timezone
 
 from orders.models import Product
-from orders.stores.catalogue.importer import import_products
 from orders.stores.catalogue.price_changes import InvalidPrice, resolve_prices
+from orders.stores.catalogue.product_import.importer import import_products
 from orders.stores.catalogue.sales import current_price, current_price_sql
 from tests.support.shops.shop import new_key
 from tests.support.shops.stores import change_cart, open_cart

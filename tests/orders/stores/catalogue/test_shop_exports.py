@@ -7,10 +7,10 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from orders.base.spreadsheet import read_sheet
-from orders.stores.catalogue.columns import find_columns, header_score
-from orders.stores.catalogue.product_file import read_products
-from orders.stores.catalogue.shop_exports import without_shop_layout
+from orders.base.spreadsheets.spreadsheet import read_sheet
+from orders.stores.catalogue.product_import.columns import find_columns, header_score
+from orders.stores.catalogue.product_import.product_file import read_products
+from orders.stores.catalogue.shop_formats.shop_exports import without_shop_layout
 
 NOW = datetime(2027, 3, 10, 23, 30, tzinfo=ZoneInfo("America/Chicago"))
 IMAGE, OTHER_IMAGE = "https://img.test/1.jpg", "https://img.test/2.jpg"

@@ -4,10 +4,10 @@ from random import Random
 
 import pytest
 
-from orders.stores.catalogue import unlisted
-from orders.stores.catalogue.importer import DEFAULTS
-from orders.stores.catalogue.product_file import read_products
-from orders.stores.catalogue.questions import Questions
+from orders.stores.catalogue.product_import import unlisted
+from orders.stores.catalogue.product_import.importer import DEFAULTS
+from orders.stores.catalogue.product_import.product_file import read_products
+from orders.stores.catalogue.product_import.questions import Questions
 from tests.orders.stores.catalogue.test_shopify_stock import (
     INVENTORY,
     PRODUCTS,

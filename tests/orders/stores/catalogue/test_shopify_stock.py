@@ -3,9 +3,9 @@
 import pytest
 from django.utils import timezone
 
-from orders.stores.catalogue.importer import DEFAULTS, import_products
-from orders.stores.catalogue.product_file import read_products
-from orders.stores.catalogue.shopify_inventory import is_inventory
+from orders.stores.catalogue.product_import.importer import DEFAULTS, import_products
+from orders.stores.catalogue.product_import.product_file import read_products
+from orders.stores.catalogue.shop_formats.shopify_inventory import is_inventory
 
 VARIANT = "Handle,Title,Option1 Name,Option1 Value"
 PRODUCTS = (

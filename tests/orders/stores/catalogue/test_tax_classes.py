@@ -4,7 +4,7 @@ import pytest
 from django.utils import timezone
 
 from orders.models import Merchant, Product, ShippingOption
-from orders.stores.catalogue.importer import import_products
+from orders.stores.catalogue.product_import.importer import import_products
 from tests.orders.stores.catalogue.test_pricing import DOWNLOAD, VAT, percent, problems, quote, rate
 from tests.support.shops.german_shop import add_rate, buy, open_roastery
 from tests.support.shops.users import member_of

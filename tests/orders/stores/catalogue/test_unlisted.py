@@ -3,7 +3,7 @@
 import pytest
 from django.utils import timezone
 
-from orders.stores.catalogue.importer import import_products
+from orders.stores.catalogue.product_import.importer import import_products
 
 EXPORT = (
     "Handle,Title,Option1 Name,Option1 Value,Variant SKU,Variant Price\n"

@@ -3,7 +3,7 @@
 import pytest
 from django.utils import timezone
 
-from orders.stores.catalogue.importer import import_products
+from orders.stores.catalogue.product_import.importer import import_products
 from orders.stores.catalogue.storefront import Catalogue
 from tests.orders.stores.catalogue.test_chosen_columns import without
 from tests.orders.stores.catalogue.test_shop_exports import APRON, POT, SMALL, WOOCOMMERCE

@@ -3,10 +3,10 @@
 import pytest
 from django.utils import timezone
 
-from orders.base.spreadsheet import UnreadableFile
+from orders.base.spreadsheets.spreadsheet import UnreadableFile
 from orders.models import Merchant, Product
-from orders.stores.catalogue.importer import import_products
-from orders.stores.catalogue.product_file import read_products
+from orders.stores.catalogue.product_import.importer import import_products
+from orders.stores.catalogue.product_import.product_file import read_products
 from tests.orders.stores.catalogue.test_shop_exports import (
     APRON,
     POT,

@@ -4,9 +4,9 @@ from datetime import date, datetime
 
 import pytest
 
-from orders.base.spreadsheet import UnreadableFile
-from orders.stores.catalogue.product_file import read_products
-from orders.stores.catalogue.questions import Questions
+from orders.base.spreadsheets.spreadsheet import UnreadableFile
+from orders.stores.catalogue.product_import.product_file import read_products
+from orders.stores.catalogue.product_import.questions import Questions
 from orders.ui.purchases.shipment_lines import workbook_text, written_lines
 from tests.support.shops.workbooks import edited, workbook
 

@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from orders.stores.woocommerce.address_edits import edited_fields
 from orders.stores.woocommerce.addresses import address_fields, contact_fields, recipient_of
+from orders.stores.woocommerce.order_sync.address_edits import edited_fields
 
 HOME = {"line1": "1 Elm St", "city": "Salem", "state": "OR", "postal_code": "97301"}
 STATES = [{"code": "JP13", "name": "Tokyo"}, {"code": "JP27", "name": "Osaka"}]
@@ -35,7 +35,9 @@ TOKYO = {"country": "JP", "state": "Tokyo"}
 def test_formatting_is_no_edit(monkeypatch, ours, theirs, expected):
     address = HOME | {"country": "US"} | ours
     order = SimpleNamespace(buyer={"name": "Ada van Dyke"}, quote=None)
-    monkeypatch.setattr("orders.stores.woocommerce.address_edits.read_states", lambda *_: STATES)
+    monkeypatch.setattr(
+        "orders.stores.woocommerce.order_sync.address_edits.read_states", lambda *_: STATES
+    )
     written = address_fields(address) | contact_fields(address, order.buyer)
 
     assert edited_fields(None, order, address, recipient_of(written | theirs)) == expected

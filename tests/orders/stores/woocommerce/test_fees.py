@@ -5,15 +5,15 @@ from decimal import Decimal
 import pytest
 from django.utils import timezone
 
+from orders.accounting.charged_prices import charged_prices, charged_rates
+from orders.accounting.refund_records import read_account
+from orders.accounting.tax_by_rate import tax_by_rate
 from orders.api.acp.orders import render_order
 from orders.api.acp.sessions import _totals as session_totals
 from orders.api.ucp.amounts import totals
 from orders.api.woocommerce.refund_forms import read_refund
 from orders.core.charge_details import order_details
-from orders.core.charged_prices import charged_prices, charged_rates
-from orders.core.refund_records import read_account
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
-from orders.core.tax_by_rate import tax_by_rate
 from orders.handlers.paypal.order_data import basket
 from orders.mails.order_updates import refunded
 from orders.models import Order, StoreOrder

@@ -5,7 +5,7 @@ from secrets import token_hex
 
 import pytest
 
-from orders.core.shipping_holds import HOLDS, Code
+from orders.accounting.shipping_holds import HOLDS, Code
 from orders.stores.compare import digest
 from orders.stores.records import HoldStatus, HoldsUpdate, ShippingUpdate
 from tests.orders.stores.woocommerce.samples import merchant_order, quoted_order, write_paid

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.orders.core.test_price_rows import checkout_of, table
+from tests.orders.accounting.test_price_rows import checkout_of, table
 from tests.orders.stores.woocommerce.samples import quoted_order
 
 pytestmark = pytest.mark.slow

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from orders.stores.base import StoreUnavailable
-from orders.stores.woocommerce import listing
+from orders.stores.woocommerce.order_sync import listing
 from tests.orders.stores.woocommerce.samples import HOUR
 
 pytestmark = pytest.mark.slow

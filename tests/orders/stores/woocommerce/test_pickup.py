@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.stores.woocommerce.pickup import parse_address
+from orders.stores.woocommerce.order_sync.pickup import parse_address
 from tests.orders.stores.woocommerce.samples import meta_of, quoted_order, write_paid
 
 STATES = {"WA": "Washington", "ON": "Ontario", "DE-BE": "Berlin", "TF": "Santa Cruz de Tenerife"}

@@ -3,7 +3,7 @@
 import pytest
 
 from orders.errors import Invalid
-from orders.stores.woocommerce import product_search
+from orders.stores.woocommerce.catalogue import product_search
 from tests.orders.stores.woocommerce.samples import cart
 from tests.orders.stores.woocommerce.test_products import skus
 

@@ -7,7 +7,7 @@ import pytest
 from orders.errors import Invalid
 from orders.stores.base import UnknownProducts
 from orders.stores.quotes import ListedProduct
-from orders.stores.woocommerce import product_list
+from orders.stores.woocommerce.catalogue import product_list
 from tests.orders.stores.woocommerce.samples import cart
 
 pytestmark = pytest.mark.slow

@@ -1,7 +1,7 @@
 import pytest
 
 from orders.stores.records import Refund
-from orders.stores.woocommerce.refund_markers import refund_reason, refund_reference
+from orders.stores.woocommerce.refunds.refund_markers import refund_reason, refund_reference
 from orders.stores.woocommerce.values import plain_text
 
 pytestmark = pytest.mark.fast

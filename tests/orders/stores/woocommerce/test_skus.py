@@ -1,6 +1,6 @@
 import pytest
 
-from orders.stores.woocommerce import skus
+from orders.stores.woocommerce.catalogue import skus
 
 
 def shirt(*sizes, sku="TEE-RED"):

@@ -2,8 +2,8 @@
 
 import pytest
 
-from orders.stores.woocommerce.listed_products import listed_variants
-from orders.stores.woocommerce.variation_links import variation_link
+from orders.stores.woocommerce.catalogue.listed_products import listed_variants
+from orders.stores.woocommerce.catalogue.variation_links import variation_link
 from tests.orders.stores.catalogue.test_shop_exports import APRON, SMALL, WOOCOMMERCE, export, read
 
 PAGE = "https://loom.test/apron/"

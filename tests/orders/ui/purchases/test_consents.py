@@ -10,7 +10,7 @@ from django.utils import timezone
 from django.utils.html import escape
 
 from orders.buyers.budgets import lower_budget, pause_budget
-from orders.core.buyer_links import SEPARATOR
+from orders.core.buyers.buyer_links import SEPARATOR
 from orders.models import AgentSettings, CheckoutSession, Connection, Mandate, Order, ProviderEvent
 from tests.orders.erasure.scans import erase
 from tests.orders.erasure.test_everywhere import run_workers

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from orders.base.spreadsheet import UnreadableFile
+from orders.base.spreadsheets.spreadsheet import UnreadableFile
 from orders.ui.purchases.shipment_columns import UnclearColumns
 from orders.ui.purchases.shipment_lines import WrittenLine, read_table, written_lines
 

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from orders.core.mandate_usage import Sums, Usage
+from orders.core.spending.mandate_usage import Sums, Usage
 from orders.models import Mandate
 from orders.ui.spending.bars import bars_of, main_bar
 

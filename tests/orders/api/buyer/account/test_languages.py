@@ -3,7 +3,7 @@
 import pytest
 
 from orders.api.buyer.account import sessions
-from orders.core.buyer_links import BuyerLink, short_buyer_url
+from orders.core.buyers.buyer_links import BuyerLink, short_buyer_url
 from orders.mails import pause_notices
 from orders.models import Buyer, CheckoutSession, Consent, Mail, Order
 from tests.orders.api.buyer.account.test_overview import account_of

@@ -5,7 +5,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from orders.api.buyer.account import sessions
-from orders.core.address_books import read_book
+from orders.core.buyers.address_books import read_book
 from orders.models import Order
 from tests.orders.api.buyer.account.test_overview import account_of, double_click, error_of
 from tests.orders.api.mcp.test_guest_carts import CART, signed_in_tab

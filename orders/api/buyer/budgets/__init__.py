@@ -1,0 +1,1 @@
+"""An assistant's budget on the buyer's pages."""

@@ -1,0 +1,1 @@
+"""The forms to cancel, return or withdraw, and to change an address."""

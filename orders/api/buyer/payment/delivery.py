@@ -1,0 +1,139 @@
+"""The buyer's own changes to a store-priced checkout: email, address and delivery option."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.http import HttpRequest, QueryDict
+from django.utils import timezone
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_lazy, gettext_noop
+
+from orders.api.buyer.cart_problems import buyer_sentence
+from orders.api.buyer.payment.open_purchases import OpenPurchase
+from orders.api.capacity import slow_request
+from orders.api.validation.cart_inputs import CheckoutUpdateInput
+from orders.api.validation.inputs import validated
+from orders.base.geography.addresses import (
+    missing_fields,
+    place_of,
+    region_of,
+    store_address,
+    wrong_fields,
+)
+from orders.base.geography.local_countries import local_countries
+from orders.checkouts.delivery import is_parcel
+from orders.checkouts.store_checkout import update_checkout
+from orders.core.responses import CheckoutResponder
+from orders.models import CheckoutSession
+from orders.stores.quotes import Quote
+
+MISSING = {
+    "line1": gettext_noop("Enter your street address."),
+    "city": gettext_noop("Enter your city."),
+    "state": gettext_noop("Enter the name or code of your state or province."),
+    "postal_code": gettext_noop("Enter your postal code."),
+}
+WRONG = MISSING | {
+    "postal_code": gettext_noop("Check your postal code. It is not valid in this country.")
+}
+
+
+def _text(label: str, autocomplete: str, length: int, *, required: bool = True) -> forms.CharField:
+    widget = forms.TextInput({"autocomplete": f"shipping {autocomplete}"})
+    return forms.CharField(
+        label=gettext_lazy(label), max_length=length, required=required, widget=widget
+    )
+
+
+def _country_choices() -> list[tuple[str, str]]:
+    return [("", _("Choose")), *local_countries()]
+
+
+class AddressForm(forms.Form):
+    email = forms.EmailField(
+        label=gettext_lazy("Email"),
+        max_length=254,
+        widget=forms.EmailInput({"autocomplete": "email"}),
+    )
+    name = _text(gettext_noop("Full name"), "name", 200)
+    country = forms.ChoiceField(
+        label=gettext_lazy("Country"),
+        choices=_country_choices,
+        widget=forms.Select({"autocomplete": "shipping country"}),
+    )
+    line1 = _text(gettext_noop("Address"), "address-line1", 200, required=False)
+    line2 = _text(gettext_noop("Flat or suite (optional)"), "address-line2", 200, required=False)
+    city = _text(gettext_noop("City"), "address-level2", 100, required=False)
+    state = _text(gettext_noop("State or region"), "address-level1", 100, required=False)
+    postal_code = _text(gettext_noop("Postal code"), "postal-code", 20, required=False)
+
+    def __init__(self, *args: Any, quote: Quote | None = None, **options: Any) -> None:
+        super().__init__(*args, **options)
+        self._is_parcel = quote is None or is_parcel(quote)
+        self._is_pickup = quote is not None and quote.is_pickup
+        self.fields["line1"].required = self._is_parcel
+        self.fields["line1"].error_messages["required"] = _(MISSING["line1"])
+        required = quote.required_fields if quote else ()
+        if "line2" in required and self._is_parcel:
+            self.fields["line2"].label = _("Flat or suite")
+        if "phone" in required:
+            self.fields["phone"] = forms.CharField(
+                label=_("Phone"),
+                max_length=40,
+                widget=forms.TextInput({"type": "tel", "autocomplete": "shipping tel"}),
+                error_messages={"required": _("Enter your phone number.")},
+            )
+
+    @classmethod
+    def of(cls, checkout: CheckoutSession, posted: QueryDict | None = None) -> AddressForm:
+        quote = Quote.load(checkout.pricing["quote"]) if checkout.pricing else None
+        form = cls(posted, quote=quote, initial=checkout.buyer | (checkout.shipping_address or {}))
+        if "phone" in form.fields and checkout.buyer.get("phone"):
+            form.fields["phone"].required = False
+        return form
+
+    def clean(self) -> None:
+        values = self.cleaned_data
+        if "country" not in values:
+            return
+        values |= store_address(values)
+        errors = {name: _(WRONG[name]) for name in wrong_fields(values)}
+        if conflict := region_of(values).conflict:
+            errors["state"] = buyer_sentence(conflict)
+        if self._is_parcel:
+            errors |= {name: _(MISSING[name]) for name in missing_fields(values)}
+        for name, message in errors.items():
+            if name not in self.errors:
+                self.add_error(name, message)
+
+    def changes(self, checkout: CheckoutSession) -> dict[str, Any]:
+        """Return the update. It keeps the recipient's phone, unless a saved address replaces it."""
+        phone = self.data.get("phone", (checkout.shipping_address or {}).get("phone"))
+        values = {"phone": phone} | self.cleaned_data
+        address = {name: value for name, value in values.items() if value}
+        buyer = {"name": address["name"]} | checkout.buyer | {"email": address.pop("email")}
+        changes = {"buyer": buyer, "shipping_address": address}
+        before = checkout.shipping_address
+        has_moved = before is not None and place_of(before) != place_of(address)
+        is_reset = has_moved and not self._is_pickup
+        return {**changes, "shipping_option": None} if is_reset else changes
+
+
+def change_purchase(
+    request: HttpRequest,
+    purchase: OpenPurchase,
+    changes: dict[str, Any],
+    *,
+    respond: CheckoutResponder | None = None,
+) -> None:
+    """Apply the changes at the store's current prices. Raises as `update_checkout` does."""
+    with slow_request(purchase.checkout.merchant_id):
+        update_checkout(
+            claim=purchase.claim(request, "update_checkout"),
+            changes=validated(CheckoutUpdateInput, changes),
+            respond=respond,
+            by_buyer=True,
+            now=timezone.now(),
+        )

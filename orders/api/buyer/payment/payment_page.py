@@ -1,0 +1,120 @@
+"""Render the payment page: the order, then its missing address or its delivery and payment."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from django.http import HttpRequest, HttpResponse
+from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
+
+from orders.api.buyer.budgets.budget_box import budget_context
+from orders.api.buyer.buyer_responses import page, shop_context
+from orders.api.buyer.error_messages import problem_text
+from orders.api.buyer.payment.buy_again import repeat_context
+from orders.api.buyer.payment.delivery import AddressForm
+from orders.api.buyer.payment.discount_codes import code_context
+from orders.api.buyer.payment.guest_accounts import account_context, paid_by
+from orders.api.buyer.payment.open_purchases import OpenPurchase
+from orders.api.buyer.payment.order_terms import terms_context
+from orders.api.buyer.payment.payment_choices import payment_context
+from orders.api.buyer.payment.tickets import Ticket
+from orders.api.buyer.pictures import pictures_of
+from orders.api.buyer.prices import option_prices, price_context
+from orders.api.buyer.saved_addresses import address_context
+from orders.checkouts.chargeable_totals import NOT_CHARGEABLE
+from orders.checkouts.contact_details import is_detail_warning
+from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel
+from orders.core.messages.wording import address_lines
+from orders.handlers.payment_forms import CardFields
+from orders.models import CheckoutSession
+from orders.stores.quotes import (
+    Quote,
+    address_required,
+    load_messages,
+)
+
+NO_RECIPIENT = replace(
+    address_required(),
+    message=gettext_noop("Ask the shop to add a recipient and an address to this order."),
+)
+NO_CONTACT = replace(
+    NO_RECIPIENT, message=gettext_noop("Ask the shop to add your details to this order.")
+)
+POLICY = {
+    "script-src": ("'self'",),
+    "connect-src": ("'self'",),
+    "form-action": ("'self'",),
+    "img-src": ("*",),  # product pictures
+}
+
+
+def payment_page(
+    request: HttpRequest,
+    purchase: OpenPurchase,
+    ticket: Ticket,
+    *,
+    notice: str = "",
+    address_form: AddressForm | None = None,
+    code_error: str = "",
+) -> HttpResponse:
+    checkout = purchase.checkout
+    messages = load_messages(checkout.pricing)
+    # Every payment attempt includes an email address.
+    messages = [message for message in messages if message.code != EMAIL_REQUIRED.code]
+    if purchase.forms:  # the merchant may have added a provider since the cart was priced
+        messages = [message for message in messages if message.code != NOT_CHARGEABLE]
+    if not purchase.is_changeable:
+        messages = [message for message in messages if not is_detail_warning(message)]
+    errors = [entry for entry in messages if entry.type == "error" or is_detail_warning(entry)]
+    context = {
+        **shop_context(checkout.merchant),
+        **_summary(checkout),
+        **terms_context(checkout),
+        **code_context(purchase),
+        "code_error": code_error,
+        "typed_code": request.POST.get("discount_code", ""),
+        "checkout": checkout,
+        "path": ticket.path,
+        "notice": notice or purchase.status.last_payment,
+        "is_changeable": purchase.is_changeable,
+        "fixed_email": purchase.fixed_email,
+        "needs_address": any(error.field.startswith("shipping_address") for error in errors),
+    }
+    needs_recipient = not errors and purchase.needs_recipient
+    needs_details = any(error.field.startswith(("shipping_address", "buyer.")) for error in errors)
+    if context["is_changeable"] and (
+        address_form or needs_recipient or needs_details or "address" in request.GET
+    ):
+        context["address_form"] = address_form or AddressForm.of(checkout)
+        # Keep the pickup options, which may need no address.
+        context["options"] = [entry for entry in context["options"] if entry[0].is_pickup]
+        messages = [message for message in messages if message != address_required()]
+        if not checkout.shipping_address:  # the empty form asks for everything
+            messages = [message for message in messages if not message.field.startswith("buyer.")]
+    elif needs_recipient:
+        messages.append(replace(NO_RECIPIENT, message=_(NO_RECIPIENT.message)))
+    elif any(error.field.startswith("buyer.") for error in errors):
+        messages.append(replace(NO_CONTACT, message=_(NO_CONTACT.message)))
+    elif not errors:
+        context |= payment_context(request, purchase, ticket)
+        purchase = paid_by(purchase, handler=context.get("handler", ""))
+        context |= repeat_context(purchase) | account_context(purchase, ticket)
+        context |= budget_context(purchase, ticket, context.get("handler", ""))
+    context |= address_context(purchase)
+    context["problems"] = [problem_text(message, checkout) for message in messages]
+    fields: CardFields | None = context.get("fields")
+    response = page("pay", context, policies=(POLICY, fields.policy if fields else {}))
+    response.headers["Referrer-Policy"] = "strict-origin"  # providers' fields check the origin
+    return response
+
+
+def _summary(checkout: CheckoutSession) -> dict[str, Any]:
+    summary = price_context(checkout, pictures_of(checkout))
+    if checkout.pricing:
+        quote = Quote.load(checkout.pricing["quote"])
+        summary["chosen_option"] = quote.shipping_option
+        summary["is_unshipped"] = not is_parcel(quote)
+        summary["options"] = option_prices(quote, summary["prices"])
+    return summary | {"address": address_lines(checkout.shipping_address)}

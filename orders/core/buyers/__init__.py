@@ -1,0 +1,1 @@
+"""A buyer's addresses, links and earlier purchases."""

@@ -1,0 +1,128 @@
+"""Keep a buyer's address book in sync with their payments and the merchant's corrections."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import datetime
+
+from orders.base.actor_names import connection_id_of
+from orders.base.erased import is_known_address
+from orders.base.geography.countries import fold
+from orders.base.geography.places import is_reformatted
+from orders.core.access import orders_of_connection
+from orders.core.buyers.connection_buyers import buyer_id_of
+from orders.models import AddressBook, Buyer, Connection, Operation, Order, ShippingCorrection
+
+
+def read_book(buyer_id: str) -> AddressBook:
+    """Return the buyer's book without writing. It may not be stored yet."""
+    return AddressBook.objects.filter(buyer=buyer_id).first() or _from_orders(buyer_id)
+
+
+def create_book(buyer_id: str) -> None:
+    """Store the book, unless it exists."""
+    if (book := read_book(buyer_id))._state.adding:
+        AddressBook.objects.bulk_create([book], ignore_conflicts=True)
+
+
+@contextmanager
+def changing_book(buyer_id: str) -> Iterator[AddressBook]:
+    """Lock the book in the caller's transaction, after any purchase, and then save it."""
+    create_book(buyer_id)
+    book = AddressBook.objects.select_for_update(no_key=True).get(buyer=buyer_id)
+    yield book
+    book.save()
+
+
+def approve_paid_address(charge: Operation) -> None:
+    """Add a successful charge's address if its buyer was signed in. Otherwise, make no query."""
+    # `account` alone can be a session that only returned from a redirect that an agent began.
+    was_on_page = charge.handler_request.keys() & {"signed_in", "default_address"}
+    if was_on_page and (buyer_id := _signed_in_payer(charge)):
+        with changing_book(buyer_id) as book:
+            # Read under the book's lock, which an erasure takes too.
+            if Buyer.objects.get(id=buyer_id).email:
+                _add_charge(book, charge)
+
+
+def correct_address(order: Order, address: dict[str, str] | None, *, now: datetime) -> None:
+    """Stop using the locked order's address, which the merchant is about to replace."""
+    for buyer_id in buyers_of(order):
+        with changing_book(buyer_id) as book:
+            book.correct(order.shipping_address, address, at=now)
+
+
+def redirect_address(order: Order, address: dict[str, str], *, now: datetime) -> None:
+    """Apply a buyer's request to send the locked order elsewhere.
+
+    An unknown address can mean a move or a typing error, so budgets stop using the old one.
+    """
+    for buyer_id in buyers_of(order):
+        # This also stores the book, which would otherwise be derived from the correction.
+        with changing_book(buyer_id) as book:
+            if book.id_of(address) not in book.entries:
+                book.remove(book.id_of(order.shipping_address), at=now)
+
+
+def note_stored_address(order: Order, stored: dict[str, str], *, now: datetime) -> None:
+    """Stop using the locked order's address if the store's staff have replaced it."""
+    address = order.shipping_address
+    if not (address and stored.get("line1")) or is_reformatted(address, stored):
+        return
+    if is_reformatted(order.checkout.shipping_address or {}, stored):
+        return  # the store lacks a correction that was made in Sarvex
+    for buyer_id in buyers_of(order):
+        with changing_book(buyer_id) as book:
+            address_id = book.id_of(address)
+            # Every sync sees the change, and the buyer may have approved the address again.
+            if book.removed.get(address_id, 0) < order.created_at.timestamp():
+                book.remove(address_id, at=now)
+
+
+def buyers_of(order: Order) -> list[str]:
+    """Return the buyers whose assistant placed the order, or who paid for it while signed in."""
+    charges = order.operations.filter(type=Operation.Type.CHARGE)
+    return sorted({buyer_id_of(order.actor), *map(_signed_in_payer, charges)} - {""})
+
+
+def _signed_in_payer(charge: Operation) -> str:
+    request = charge.handler_request
+    return request.get("account") or (buyer_id_of(charge.actor) if request.get("signed_in") else "")
+
+
+def _add_charge(book: AddressBook, charge: Operation) -> None:
+    checkout, request = charge.purchase, charge.handler_request
+    if request.get("signed_in") and (connection_id := connection_id_of(charge.actor)):
+        book.shared_with = sorted({*book.shared_with, connection_id})
+    address, name = checkout.shipping_address, checkout.buyer.get("name")
+    # A checkout that was reopened can have been changed since.
+    is_as_paid = request.get("checkout_version", 0) == checkout.version
+    if address and is_known_address(address) and is_as_paid:
+        is_gift = name and fold(name) not in fold(address.get("name") or name)
+        book.approve(
+            ({"name": name} if name else {}) | address,
+            is_default=request.get("default_address", False if is_gift else None),
+            at=charge.created_at,
+        )
+
+
+def _from_orders(buyer_id: str) -> AddressBook:
+    """Build a book from the orders of 0.4.0, which can still run after the migrations."""
+    actors = [connection.actor for connection in Connection.objects.filter(buyer=buyer_id)]
+    orders = orders_of_connection(*actors)
+    charges = Operation.objects.select_related("checkout").filter(
+        order__in=orders, status=Operation.Status.SUCCEEDED, handler_request__signed_in=True
+    )
+    corrections = ShippingCorrection.objects.filter(
+        order__in=orders, corrected__has_key="shipping_address"
+    )
+    rows: list[Operation | ShippingCorrection] = [*charges, *corrections]
+    book = AddressBook(buyer_id=buyer_id)
+    for row in sorted(rows, key=lambda row: row.created_at):
+        if isinstance(row, Operation):
+            _add_charge(book, row)
+        elif isinstance(row, ShippingCorrection):
+            old, new = row.previous["shipping_address"], row.corrected["shipping_address"]
+            book.correct(old, new, at=row.created_at)
+    return book

@@ -1,0 +1,1 @@
+"""Display text that the API, the pages and the emails share."""

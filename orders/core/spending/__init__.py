@@ -1,0 +1,1 @@
+"""Usage, pauses and approvals of mandates and budgets."""

@@ -1,0 +1,106 @@
+"""Block a refund by item when an unassigned amount may already have covered those items."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from orders.accounting.order_account import OFFLINE, UNCAPTURED, Account, SplitRefund, account_of
+from orders.accounting.owed_units import owed_units
+from orders.accounting.refund_records import read_account
+from orders.base.order_items import ItemRefund, price_of
+from orders.base.shares import portion
+from orders.core.failed_refunds import failed_refunds_of
+from orders.core.rules.item_rules import ItemChoice, plan_item_refund
+from orders.core.rules.order_rules import InvalidTransition
+from orders.currencies import format_amount
+from orders.models import Order
+
+
+class PerhapsPaid(InvalidTransition):
+    """The buyer may already have been refunded for the items."""
+
+
+def describe_unassigned(refund: SplitRefund, currency: str) -> str:
+    """Return text such as "18.00 USD was not captured"."""
+    verbs = {UNCAPTURED: "was not captured", OFFLINE: "was paid another way"}
+    verb = verbs.get(refund.id, "is being refunded" if refund.is_pending else "was refunded")
+    return f"{format_amount(refund.unassigned, currency)} {verb}"
+
+
+def refuse_if_perhaps_paid(order: Order, choice: ItemChoice, *, is_strict: bool) -> None:
+    """Raise `PerhapsPaid` if the refund needs a confirmation that it lacks.
+
+    Unless `is_strict`, only money with a particular link to the items counts. Programs that were
+    written for earlier releases refund items after goodwill without a confirmation.
+    """
+    if not choice.despite_unassigned and (doubt := doubt_about(order, choice, is_strict=is_strict)):
+        raise PerhapsPaid(
+            f"{doubt} Nothing was refunded. Assign that money first, or confirm this refund with"
+            " despite_unassigned.",
+            order=order,
+            preconditions=[{"name": "nothing_unassigned", "passed": False}],
+            violations=[doubt],
+        )
+
+
+def doubt_about(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
+    """Return why the buyer may already have been refunded for these items, or ""."""
+    if not account_of(order).amount_unassigned:
+        return ""
+    account, items = read_account(order), plan_item_refund(order, choice)
+    price = price_of(items)
+    if choice.is_everything or order.amount_refundable <= price - account.amount_unassigned:
+        return ""  # the refundable amount leaves the unassigned money out
+    prices = [account.unit_price(line["index"]) for line in items["lines"]]
+    cheapest = min(filter(None, prices), default=items["shipping_amount"])
+    failed_since = _first_failure(order, items)
+    is_unshipped = any(line["unshipped"] for line in items["lines"])
+    certain, possible, total = [], [], 0
+    for refund in account.unassigned:
+        amount = refund.unassigned - choice.covers.get(refund.reference, 0)
+        if refund.id == UNCAPTURED and not is_unshipped:
+            amount -= _price_of_unpacked(account)
+        if amount <= 0:
+            continue
+        fits = _fits(amount, items, account) or (
+            amount == refund.unassigned and _fits(account.amount_unassigned, items, account)
+        )
+        if refund.is_lost or fits or (failed_since and refund.at >= failed_since):
+            certain.append(refund)
+        elif (refund.id == UNCAPTURED and is_unshipped) or is_strict:
+            possible.append(refund)
+            total += amount
+    doubtful = certain + (possible if total >= cheapest else [])
+    if not (doubtful and cheapest):
+        return ""
+    money = ", and ".join(describe_unassigned(refund, order.currency) for refund in doubtful)
+    return f"{money}. That money names no items, so it may have been for these."
+
+
+def _fits(amount: int, items: ItemRefund, account: Account) -> bool:
+    """Whether it is the price of the items or of units of one line, with or without shipping."""
+    prices = {price_of(items), price_of(items) - items["shipping_amount"]}
+    shipping = (0, account.ordered[-1].total, *account.shipping_left[-1:])
+    amounts = {amount - part for part in shipping if amount > part}
+    for line in items["lines"]:
+        total, ordered = account.ordered[line["index"]].total, account.lines[line["index"]].ordered
+        counts = (min(portion(value, ordered, total), ordered) for value in amounts)
+        prices |= {portion(total, count, ordered) for count in counts}
+    return bool(amounts & prices)
+
+
+def _price_of_unpacked(account: Account) -> int:
+    return sum(account.unit_price(line.index) * line.unpacked for line in account.lines)
+
+
+def _first_failure(order: Order, items: ItemRefund) -> datetime | None:
+    """Return when the first failed refund of any of these lines was requested."""
+    indexes = {line["index"] for line in items["lines"]}
+    starts = [
+        failure.started_at
+        for failure in failed_refunds_of(order)
+        if indexes & failure.indexes or (failure.has_shipping and items["shipping_amount"])
+    ]
+    # An assigned refund that failed while it was pending leaves no entry.
+    is_owed = indexes & owed_units(order).keys() or any(line["repeated"] for line in items["lines"])
+    return min(starts, default=order.created_at if is_owed else None)

@@ -1,0 +1,1 @@
+"""Read a product file, preview its changes and apply them."""

@@ -1,0 +1,234 @@
+"""Apply a previewed product file in short transactions, so that purchases keep flowing."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import asdict
+from datetime import datetime, timedelta
+from typing import Any
+
+import orjson
+from django.db import OperationalError, connection, transaction
+from psycopg.errors import DeadlockDetected, LockNotAvailable, QueryCanceled
+
+from audit.record import record
+from orders.base import storable
+from orders.clock import Stopwatch
+from orders.core import audit_lines
+from orders.models import Merchant, Product, ProductImport
+from orders.stores.catalogue.product_import.preview import (
+    BATCH_SIZE,
+    PRODUCT_FIELDS,
+    ImportReport,
+    preview_import,
+    products_with,
+)
+from orders.stores.catalogue.product_import.product_file import Progress
+from orders.stores.catalogue.product_import.stored_batches import batch_reader, save_with_batches
+
+KEEP_IMPORTS = timedelta(days=1)
+DEFAULTS = {
+    field.name: field.get_default()
+    for field in Product._meta.fields
+    if field.name in PRODUCT_FIELDS
+}
+
+_BUSY = (QueryCanceled, LockNotAvailable, DeadlockDetected)
+_COLUMNS = [f'"{name}"' for name in PRODUCT_FIELDS]
+# One JSON parameter: building the same statement with `bulk_create` takes longer than running it.
+_INSERT = f"""
+    INSERT INTO orders_product (merchant_id, {", ".join(_COLUMNS)})
+    SELECT %s, {", ".join(_COLUMNS)}
+    FROM json_populate_recordset(NULL::orders_product, %s::json)
+    ON CONFLICT ON CONSTRAINT one_product_per_sku
+"""  # noqa: S608 (the names are constants)
+_CREATE = f"{_INSERT} DO NOTHING RETURNING sku"
+_REPLACE = f"""{_INSERT} DO UPDATE SET
+    {", ".join(f"{column} = excluded.{column}" for column in _COLUMNS if column != '"sku"')},
+    test_sold = CASE excluded.stock WHEN orders_product.stock
+        THEN orders_product.test_sold ELSE 0 END
+    RETURNING sku
+"""
+
+
+def import_products(
+    *,
+    merchant: Merchant,
+    content: bytes,
+    actor: str,
+    now: datetime,
+    file_name: str = "",
+    dry_run: bool = False,
+    progress: Progress | None = None,
+    shop_url: str = "",
+    skip_invalid: bool = False,
+    answers: Mapping[str, str] | None = None,
+) -> ImportReport:
+    """Preview a file, and apply it unless it has errors. Call it outside a transaction."""
+    report = preview_import(
+        merchant=merchant,
+        content=content,
+        progress=progress,
+        now=now,
+        shop_url=shop_url,
+        skip_invalid=skip_invalid,
+        answers=answers,
+    )
+    if report.writes and not dry_run:
+        saved = save_import(report, merchant=merchant, file_name=file_name, actor=actor, now=now)
+        apply_import(saved, actor=actor, now=now, progress=progress)
+    if not (dry_run or report.errors):
+        remember_stock_answer(merchant, map(asdict, report.questions))
+    return report
+
+
+def remember_stock_answer(merchant: Merchant, questions: Iterable[Mapping[str, Any]]) -> None:
+    """Make the answer about tracked stock the default. The other answers are about one file."""
+    for question in questions:
+        if question.get("is_remembered") and not question["is_assumed"]:
+            merchant.uncounted_stock = question["answer"]
+            merchant.save(update_fields=["uncounted_stock"])
+
+
+def save_import(
+    report: ImportReport,
+    *,
+    merchant: Merchant,
+    file_name: str,
+    actor: str,
+    now: datetime,
+    content: bytes = b"",
+    options: dict[str, Any] | None = None,
+) -> ProductImport:
+    """Store a preview for `apply_import`, and delete the merchant's old ones.
+
+    `content` and `options` are the preview's arguments, to repeat it with other answers.
+    """
+    merchant.product_imports.filter(created_at__lt=now - KEEP_IMPORTS).delete()
+    product_import = ProductImport(
+        merchant=merchant,
+        actor=actor,
+        file_name=storable.text(file_name, most=255),
+        summary={
+            "new": report.new,
+            "changed": report.changed,
+            "unchanged": report.unchanged,
+            "notes": report.notes,
+            "samples": [asdict(sample) for sample in report.samples],
+            "skipped": [str(problem) for problem in report.skipped],
+            "skipped_error_count": report.skipped_error_count,
+            "skipped_rows": report.skipped_rows,
+            "withdrawn": report.withdrawn,
+            "errors": [str(problem) for problem in report.errors],
+            "error_count": report.error_count,
+            "can_skip": report.can_skip,
+            # A JSON column does not keep the order of an object's keys.
+            "questions": [
+                asdict(question) | {"choices": list(question.choices.items())}
+                for question in report.questions
+            ],
+            "options": options or {},
+        },
+        total=len(report.writes),
+        created_at=now,
+    )
+    save_with_batches(
+        product_import, report.writes, size=BATCH_SIZE, content=content if report.questions else b""
+    )
+    return product_import
+
+
+def apply_import(
+    product_import: ProductImport,
+    *,
+    actor: str,
+    now: datetime,
+    at_most: timedelta | None = None,
+    progress: Progress | None = None,
+) -> ProductImport:
+    """Write batches until the import finishes or `at_most` has passed; return its new state.
+
+    The position commits with each batch. Writing a batch twice would put sold stock back.
+    A batch that times out on a busy database is retried in smaller parts.
+    """
+    next_batch = batch_reader(product_import, size=BATCH_SIZE)
+    stopwatch, size = Stopwatch.now(), BATCH_SIZE
+    while True:
+        try:
+            current = _advance(product_import, next_batch, size=size, actor=actor, now=now)
+        except OperationalError as error:
+            size //= 5
+            if not size or not isinstance(error.__cause__, _BUSY):
+                raise
+            continue
+        if progress:
+            progress("Writing", current.done, current.total)
+        if current.finished_at or (at_most is not None and stopwatch.ago() >= at_most):
+            return current
+
+
+@transaction.atomic(durable=True)
+def _advance(
+    product_import: ProductImport,
+    next_batch: Callable[[int], list[dict[str, Any]]],
+    *,
+    size: int,
+    actor: str,
+    now: datetime,
+) -> ProductImport:
+    imports = ProductImport.objects.filter(id=product_import.id)
+    current = imports.select_for_update().defer("rows", "summary").get()
+    if current.finished_at:
+        return current
+    if batch := next_batch(current.done)[:size]:
+        _apply_batch(current, batch, actor=actor, now=now)
+    current.done += len(batch)
+    if current.done == current.total:
+        current.finished_at = now
+        imports.update(rows=b"")
+    current.save(update_fields=["done", "finished_at"])
+    return current
+
+
+def _apply_batch(
+    product_import: ProductImport, batch: list[dict[str, Any]], *, actor: str, now: datetime
+) -> None:
+    """Lock the batch's products in SKU order, as purchases do, and write the given values only."""
+    merchant_id, created, updated = product_import.merchant_id, 0, 0
+    pending = batch
+    while pending:
+        products = products_with(merchant_id, [values["sku"] for values in pending])
+        locked = products.select_for_update(no_key=True).order_by("sku").values(*PRODUCT_FIELDS)
+        stored: dict[str, Any] = {row["sku"]: row for row in locked}
+        merged = [stored[values["sku"]] | values for values in pending if values["sku"] in stored]
+        updated += len(_write(_REPLACE, merchant_id, merged))
+        # A change to a product that was deleted after the preview lacks a name or a price.
+        new = [
+            values
+            for values in pending
+            if values["sku"] not in stored and {"name", "unit_amount"} <= values.keys()
+        ]
+        inserted = _write(_CREATE, merchant_id, [DEFAULTS | values for values in new])
+        created += len(inserted)
+        # Products that another request has just created are updated in the next round.
+        pending = [values for values in new if values["sku"] not in inserted]
+    facts = {
+        "import_id": str(product_import.id),
+        "file_name": product_import.file_name,
+        "first_sku": batch[0]["sku"],
+        "last_sku": batch[-1]["sku"],
+        "created": created,
+        "updated": updated,
+    }
+    audit_entry = audit_lines.noted
+    record(
+        [audit_entry("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
+    )
+
+
+def _write(statement: str, merchant_id: str, products: list[dict[str, Any]]) -> set[str]:
+    if not products:
+        return set()
+    with connection.cursor() as cursor:
+        cursor.execute(statement, [merchant_id, orjson.dumps(products).decode()])
+        return {sku for (sku,) in cursor.fetchall()}

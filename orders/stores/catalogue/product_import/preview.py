@@ -1,0 +1,316 @@
+"""Compare a product file with the catalogue, without writing anything."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from functools import partial
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from django.db.models import BooleanField, QuerySet
+from django.db.models.expressions import RawSQL
+from django.utils import timezone
+
+from orders.base.spreadsheets.spreadsheet import MAX_FILE_SIZE, Problem, UnreadableFile
+from orders.currencies import format_amount
+from orders.models import Merchant, Product
+from orders.stores.catalogue.product_import.columns import excerpt
+from orders.stores.catalogue.product_import.dates import sale_time_text
+from orders.stores.catalogue.product_import.imported_sales import ImportedSales
+from orders.stores.catalogue.product_import.layout import clean_shop_url
+from orders.stores.catalogue.product_import.product_file import (
+    FIELDS,
+    ProductFile,
+    Progress,
+    read_products,
+)
+from orders.stores.catalogue.product_import.questions import Question, Questions
+from orders.stores.catalogue.product_import.row_notes import RowNotes
+from orders.stores.catalogue.product_import.spool import SpooledList
+from orders.stores.catalogue.product_import.stored_products import stored_products
+from orders.stores.catalogue.product_import.unlisted import resolve_unlisted
+from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES
+from orders.stores.catalogue.shop_formats.woocommerce_updates import update_variations
+
+__all__ = ["MAX_FILE_SIZE", "ImportReport", "Sample", "preview_import"]
+
+BATCH_SIZE = 1000
+MAX_ERRORS = 100
+MAX_SAMPLES = 5  # each, of new and of changed products
+PRODUCT_FIELDS = (
+    *("sku", "name", "unit_amount", "stock", "description", "image_url", "is_active"),
+    *("requires_shipping", "taxable", "group", "options", "category", "url", "brand", "gtin"),
+    "tax_class",
+    *SALE_FIELDS,
+    *("shop_sku", "shop_variant", "always_in_stock", "is_hidden"),
+)
+_COLUMNS = {name: column for column, name in FIELDS.items()}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Sample:
+    sku: str
+    name: str
+    is_new: bool
+    changes: list[str]
+
+
+@dataclass(slots=True, kw_only=True)
+class ImportReport:
+    """The effect of a file. `errors` has the first of `error_count`; with any, nothing is written.
+
+    `writes` has the SKU and the differing values of each new or changed product, in SKU order.
+    If invalid rows are skipped, `skipped` has the first of their `skipped_error_count` errors.
+    """
+
+    new: int = 0
+    changed: int = 0
+    unchanged: int = 0
+    withdrawn: int = 0  # the changed products that have no row
+    samples: list[Sample] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    errors: list[Problem] = field(default_factory=list)
+    error_count: int = 0
+    skipped: list[Problem] = field(default_factory=list)
+    skipped_error_count: int = 0
+    skipped_rows: int = 0
+    can_skip: bool = False  # whether a file with errors also has valid rows
+    questions: list[Question] = field(default_factory=list)
+    writes: Sequence[dict[str, Any]] = field(default_factory=list, repr=False)
+
+
+def preview_import(
+    *,
+    merchant: Merchant,
+    content: bytes,
+    progress: Progress | None = None,
+    now: datetime | None = None,
+    shop_url: str = "",
+    skip_invalid: bool = False,
+    answers: Mapping[str, str] | None = None,
+    unattended: bool = True,
+) -> ImportReport:
+    """Report what importing a file would do. A bad file gives `errors`, and never an exception.
+
+    `shop_url` gives the products of a shop's export their page URLs. `answers` has the choice for
+    each of the report's `questions`, by key; an unanswered question counts as an error, unless
+    the import is `unattended` and the question has a fallback.
+
+    Raises:
+        ValueError: `shop_url` is not valid.
+    """
+    progress = progress or (lambda stage, done, total: None)
+    questions = Questions(answers, unattended=unattended)
+    now = (now or timezone.now()).astimezone(ZoneInfo(merchant.time_zone))
+    try:
+        file = read_products(
+            content,
+            currency=merchant.currency,
+            progress=progress,
+            now=now,
+            shop_url=clean_shop_url(shop_url),
+            skip_invalid=skip_invalid,
+            questions=questions,
+            catalogue=partial(stored_products, merchant),
+        )
+        file.missing_counts.last_answer = merchant.uncounted_stock
+        if file.lacks_attributes:
+            update_variations(merchant, file)
+        if not (questions.unanswered() or file.is_inventory):
+            resolve_unlisted(merchant, file, questions)
+        report = _with_problems(
+            _compare(merchant, file, progress, questions, now), file, skip_invalid=skip_invalid
+        )
+    except UnreadableFile as error:
+        report = ImportReport(errors=[error.problem], error_count=1)
+    if unanswered := questions.unanswered():
+        errors = [Problem(None, "", question.text) for question in unanswered]
+        report = ImportReport(errors=errors, error_count=len(errors))
+    report.questions = list(questions.asked.values())
+    if merchant.store_id and not report.errors:
+        report.notes.append("A store is connected, so agents do not see the built-in catalogue.")
+    return report
+
+
+def _with_problems(report: ImportReport, file: ProductFile, *, skip_invalid: bool) -> ImportReport:
+    problems = file.first_problems()
+    can_skip = report.new + report.changed + report.unchanged > report.withdrawn
+    if problems and not (skip_invalid and can_skip):
+        return ImportReport(
+            notes=file.notes,
+            errors=problems[:MAX_ERRORS],
+            error_count=file.problem_count,
+            can_skip=can_skip,
+        )
+    report.skipped, report.skipped_error_count = problems, file.problem_count
+    report.skipped_rows = len(file.invalid_rows)
+    return report
+
+
+def _compare(
+    merchant: Merchant, file: ProductFile, progress: Progress, questions: Questions, now: datetime
+) -> ImportReport:
+    """Also rejects the rows of new products that lack a required value."""
+    writes: SpooledList[dict[str, Any]] = SpooledList()
+    report, skus, notes = (
+        ImportReport(writes=writes),
+        sorted([*file.rows, *file.replaced]),
+        RowNotes(),
+    )
+    rated = set(merchant.tax_rates.values_list("tax_class", flat=True))
+    empty_cells: Counter[str] = Counter()
+    sales = ImportedSales(file, questions, notes, now)
+    for start in range(0, len(skus), BATCH_SIZE):
+        batch = skus[start : start + BATCH_SIZE]
+        predecessors = [file.predecessors[sku] for sku in batch if sku in file.predecessors]
+        rows = products_with(merchant.id, sorted(batch + predecessors)).values(*PRODUCT_FIELDS)
+        stored: dict[str, Any] = {row["sku"]: row for row in rows}
+        for sku in batch:
+            if sku in file.replaced:
+                _deactivate(report, writes, stored.get(sku), merchant.currency)
+                continue
+            number, values = file.rows[sku]
+            sales.complete(number, values, stored.get(file.predecessors.get(sku, sku), {}))
+            values = stored.get(file.predecessors.get(sku, ""), {}) | values
+            file.missing_counts.complete(number, values, stored.get(sku, {}), questions, notes)
+            if sku in stored:
+                values |= _lost_options(file, values)
+                if differing := _add_existing(report, values, stored[sku], merchant.currency):
+                    writes.append({"sku": sku} | differing)
+                empty_cells.update(_kept_columns(file, values, stored[sku]))
+            elif not (missing := _missing_values(file, number, values)):
+                _add_new(report, values, merchant.currency)
+                writes.append(values)
+            elif values.get("is_active") is False or number in file.optional_rows:
+                kind = "Parents and new" if values.get("is_active", True) else "New inactive"
+                notes.add(f"{kind} products skipped as they lack a name or a price", number)
+            else:
+                for problem in missing:
+                    file.reject(problem)
+            for subject in _price_notes(stored.get(sku, {}) | values, rated):
+                notes.add(subject, number)
+        progress("Comparing", start + len(batch), len(skus))
+    report.notes += [*notes.sentences(), *file.notes]
+    report.notes += [
+        f"Products that keep their {column} because the cell is empty: {count:,}."
+        for column, count in empty_cells.items()
+    ]
+    return report
+
+
+def _lost_options(file: ProductFile, values: dict[str, Any]) -> dict[str, Any]:
+    """The key of a Shopify product without options is its handle alone."""
+    is_single = "handle" in file.labels and ":" not in values.get("shop_variant", ":")
+    return {"group": "", "options": {}} if is_single and "options" not in values else {}
+
+
+def _price_notes(product: dict[str, Any], rated: set[str]) -> Iterator[str]:
+    """`rated` are the tax classes that have a rate in any region."""
+    if not product.get("is_active", True):
+        return
+    if 0 in (product.get("unit_amount"), product.get("sale_amount")):
+        yield "Products with a price of 0, which agents can buy for nothing"
+    if not product.get("taxable", True):
+        return
+    if (name := product.get("tax_class")) and name not in rated:
+        yield "Products whose tax class has no rate yet, which get the standard rate"
+    if name is None and any(rated):
+        yield "New products without a tax class, which get the standard rate"
+
+
+def products_with(merchant_id: str, skus: list[str]) -> QuerySet[Product]:
+    """Return the products with these sorted SKUs."""
+    # The range keeps the index scan short even while an import makes the statistics stale.
+    products = Product.objects.filter(merchant=merchant_id, sku__range=(skus[0], skus[-1]))
+    # One parameter: Django takes longer to build `sku__in` than PostgreSQL to run it.
+    listed = RawSQL("sku = ANY(%s)", [skus], output_field=BooleanField())
+    return products.filter(listed)
+
+
+def _deactivate(
+    report: ImportReport,
+    writes: SpooledList[dict[str, Any]],
+    stored: dict[str, Any] | None,
+    currency: str,
+) -> None:
+    if stored and (differing := _add_existing(report, {"is_active": False}, stored, currency)):
+        report.withdrawn += 1
+        writes.append({"sku": stored["sku"]} | differing)
+
+
+def _add_new(report: ImportReport, values: dict[str, Any], currency: str) -> None:
+    report.new += 1
+    if report.new <= MAX_SAMPLES:
+        shown = values | {"stock": values.get("stock")}
+        changes = [
+            f"{_COLUMNS.get(name, name)} {_display(name, shown[name], currency)}"
+            for name in ("unit_amount", "stock", "is_active", "requires_shipping", "taxable")
+            if shown.get(name, True) is not True
+        ]
+        changes[1:1] = [
+            f"{_COLUMNS[name]} {_display(name, values[name], currency)}"
+            for name in SALE_FIELDS
+            if values.get(name) is not None
+        ]
+        if values.get("tax_class"):
+            changes.append(f"tax_class {excerpt(values['tax_class'])}")
+        sku, name = values["sku"], values.get("name", "")
+        report.samples.append(Sample(sku=sku, name=name, is_new=True, changes=changes))
+
+
+def _add_existing(
+    report: ImportReport, values: dict[str, Any], stored: dict[str, Any], currency: str
+) -> dict[str, Any]:
+    """Return the values that change."""
+    differing = {name: value for name, value in values.items() if value != stored[name]}
+    if not differing:
+        report.unchanged += 1
+        return {}
+    report.changed += 1
+    if report.changed <= MAX_SAMPLES:
+        changes = [
+            f"{_COLUMNS.get(name, name)} {_display(name, stored[name], currency)}"
+            f" → {_display(name, value, currency)}"
+            for name, value in differing.items()
+        ]
+        sku, name = stored["sku"], stored["name"]
+        report.samples.append(Sample(sku=sku, name=name, is_new=False, changes=changes))
+    return differing
+
+
+def _kept_columns(file: ProductFile, values: dict[str, Any], stored: dict[str, Any]) -> list[str]:
+    return [
+        column
+        for column in file.labels
+        if (name := FIELDS.get(column, column)) not in values
+        and stored.get(name) not in ("", None, {})
+    ]
+
+
+def _missing_values(file: ProductFile, number: int, values: dict[str, Any]) -> list[Problem]:
+    problems = []
+    for column in ("name", "price"):
+        if FIELDS.get(column, column) not in values:
+            cause = "the cell is empty" if column in file.labels else f"there is no {column} column"
+            message = f"The new product {excerpt(values['sku'])} needs a {column}, but {cause}."
+            problems.append(Problem(number, file.labels.get(column, ""), message))
+    return problems
+
+
+def _display(name: str, value: Any, currency: str) -> str:
+    if name in SALE_FIELDS and value is None:
+        return "none"
+    if name in SALE_TIMES:
+        return sale_time_text(value, is_end=name == "sale_ends_at")
+    if name in {"unit_amount", "sale_amount"}:
+        return format_amount(value, currency)
+    if name == "stock":
+        return "unlimited" if value is None else f"{value:,}"
+    if isinstance(value, bool):
+        return "yes" if value else "no"
+    if name == "options":
+        return excerpt("; ".join(map(": ".join, value.items())))
+    return "standard" if name == "tax_class" and not value else excerpt(value)

@@ -1,0 +1,1 @@
+"""The layouts of Shopify's and WooCommerce's product exports."""

@@ -1,0 +1,1 @@
+"""Find and list a WooCommerce store's products."""

@@ -1,0 +1,1 @@
+"""Create, read and update WooCommerce's copy of an order."""

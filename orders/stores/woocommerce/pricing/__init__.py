@@ -1,0 +1,1 @@
+"""Price a cart through WooCommerce's Store API."""

@@ -1,0 +1,1 @@
+"""Write Sarvex's refunds to WooCommerce, and read those of its staff."""

@@ -1,0 +1,1 @@
+"""The demo's products, providers, buyers and assistants."""
