@@ -6,6 +6,8 @@ code moves or is renamed. Sarvex's own code uses only current paths.
 
 ALIASES: dict[str, str] = {
     # Paths of 0.5.0
+    "orders.admin.chosen_webhooks": "orders.admin.webhooks",
+    "orders.admin.mail_step": "orders.admin.merchant_steps",
     "orders.api.buyer.address_confirmation": "orders.api.buyer.order_requests.address_confirmation",
     "orders.api.buyer.attempts": "orders.api.buyer.payment.attempts",
     "orders.api.buyer.budget_box": "orders.api.buyer.budgets.budget_box",
@@ -23,8 +25,10 @@ ALIASES: dict[str, str] = {
     "orders.api.buyer.mandate_fallback": "orders.api.buyer.payment.mandate_fallback",
     "orders.api.buyer.one_tap": "orders.api.buyer.payment.one_tap",
     "orders.api.buyer.open_purchases": "orders.api.buyer.payment.open_purchases",
-    "orders.api.buyer.order_terms": "orders.api.buyer.payment.order_terms",
-    "orders.api.buyer.page_locale": "orders.api.buyer.payment.page_locale",
+    "orders.api.buyer.order_terms": "orders.api.buyer.payment.payment_page",
+    "orders.api.buyer.page_locale": "orders.api.buyer.payment.attempts",
+    "orders.api.buyer.payment.order_terms": "orders.api.buyer.payment.payment_page",
+    "orders.api.buyer.payment.page_locale": "orders.api.buyer.payment.attempts",
     "orders.api.buyer.payment_choices": "orders.api.buyer.payment.payment_choices",
     "orders.api.buyer.payment_page": "orders.api.buyer.payment.payment_page",
     "orders.api.buyer.payment_views": "orders.api.buyer.payment.payment_views",
@@ -37,6 +41,7 @@ ALIASES: dict[str, str] = {
     "orders.base.communities": "orders.base.geography.communities",
     "orders.base.countries": "orders.base.geography.countries",
     "orders.base.country_names": "orders.base.geography.country_names",
+    "orders.base.http_responses": "orders.handlers.connections",
     "orders.base.local_countries": "orders.base.geography.local_countries",
     "orders.base.places": "orders.base.geography.places",
     "orders.base.postal_areas": "orders.base.geography.postal_areas",
@@ -84,7 +89,11 @@ ALIASES: dict[str, str] = {
     "orders.core.store_changes": "orders.accounting.store_changes",
     "orders.core.tax_by_rate": "orders.accounting.tax_by_rate",
     "orders.core.wording": "orders.core.messages.wording",
+    "orders.pages.platform_webhooks": "orders.pages.webhooks",
+    "orders.pages.setup.provider_checks": "orders.pages.setup.checklist",
+    "orders.pages.setup.selling": "orders.pages.setup.checklist",
     "orders.pages.setup.store_step:connect_store": "orders.pages.setup.store_views:connect_store",
+    "orders.stores.address_edits": "orders.stores.results",
     "orders.stores.catalogue.cells": "orders.stores.catalogue.product_import.cells",
     "orders.stores.catalogue.column_questions": (
         "orders.stores.catalogue.product_import.column_questions"
@@ -141,6 +150,7 @@ ALIASES: dict[str, str] = {
     "orders.stores.catalogue.woocommerce_variations": (
         "orders.stores.catalogue.shop_formats.woocommerce_variations"
     ),
+    "orders.stores.feeds.shared_links": "orders.stores.feeds.export",
     "orders.stores.woocommerce.accounts": "orders.stores.woocommerce.order_sync.accounts",
     "orders.stores.woocommerce.address_edits": "orders.stores.woocommerce.order_sync.address_edits",
     "orders.stores.woocommerce.cart_messages": "orders.stores.woocommerce.pricing.cart_messages",
@@ -191,6 +201,8 @@ ALIASES: dict[str, str] = {
     "orders.stores.woocommerce.variation_links": (
         "orders.stores.woocommerce.catalogue.variation_links"
     ),
+    "orders.ui.purchases.lost_purchase": "orders.ui.purchases.purchase_page",
+    "orders.webhooks.retry_after": "orders.webhooks.post",
     "sarvex.dev.assistant": "sarvex.dev.demos.assistant",
     "sarvex.dev.assistant_seeding": "sarvex.dev.demos.assistant_seeding",
     "sarvex.dev.demo_agents": "sarvex.dev.demos.demo_agents",
@@ -457,7 +469,7 @@ ALIASES: dict[str, str] = {
     "orders.people.merchant_choice": "orders.ui.merchant_choice",
     "orders.people.purchases.comments": "orders.ui.purchases.comments",
     "orders.people.purchases.customer_page": "orders.ui.purchases.customer_page",
-    "orders.people.purchases.lost_purchase": "orders.ui.purchases.lost_purchase",
+    "orders.people.purchases.lost_purchase": "orders.ui.purchases.purchase_page",
     "orders.people.purchases.movements": "orders.ui.purchases.movements",
     "orders.people.purchases.purchase_export": "orders.ui.purchases.purchase_export",
     "orders.people.purchases.purchase_filters": "orders.ui.purchases.purchase_filters",
@@ -666,7 +678,7 @@ ALIASES: dict[str, str] = {
     "orders.people.comments": "orders.ui.purchases.comments",
     "orders.people.customer_page": "orders.ui.purchases.customer_page",
     "orders.people.fields": "orders.ui.forms.fields",
-    "orders.people.lost_purchase": "orders.ui.purchases.lost_purchase",
+    "orders.people.lost_purchase": "orders.ui.purchases.purchase_page",
     "orders.people.movements": "orders.ui.purchases.movements",
     "orders.people.movements:BRANDS": "orders.core.messages.operation_messages:BRANDS",
     "orders.people.movements:CAME_BACK": "orders.ui.purchases.movements:REFUND_FAILED",

@@ -10,15 +10,37 @@ from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
 from orders.admin.hosts import SetHosts
-from orders.admin.mail_step import SetMailSettings
 from orders.admin.steps import RowStep
 from orders.currencies import decimal_text, format_amount, is_currency
 from orders.merchants.end_access import end_access
+from orders.merchants.set_merchant import set_merchant
 from orders.models import Member, Merchant
 from orders.refunds.set_refund_limit import set_refund_limit
 from orders.ui.forms.fields import AmountField
+from orders.ui.forms.mail_settings import EmailsForm, ReceiptsForm, mail_settings
 from orders.ui.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
 from orders.ui.forms.step_forms import StepForm
+
+
+class MailSettingsForm(StepForm, EmailsForm, ReceiptsForm):
+    pass
+
+
+class SetMailSettings(RowStep[Merchant]):
+    route, permission = "set_mail_settings", "orders.add_merchant"
+    title, button_words = "Set emails and receipts", "Save"
+    form_class = MailSettingsForm
+
+    def initial(self) -> dict[str, Any]:
+        return mail_settings(self.row)
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+        current = mail_settings(self.row)
+        changes = {name: form_data[name] for name in current if form_data[name] != current[name]}
+        set_merchant(
+            merchant_id=self.row.id, changes=changes, actor=claim.actor, now=timezone.now()
+        )
+        return "Email and receipt settings saved."
 
 
 class LimitForm(StepForm):

@@ -6,20 +6,25 @@ import json
 from typing import Any
 
 from django import forms
+from django.contrib import messages
+from django.core.exceptions import PermissionDenied
 from django.db.models import Q, QuerySet
-from django.http import HttpRequest
+from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import URLPattern, path, reverse
+from django.utils import timezone
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
+from django.views.decorators.http import require_POST
 
-from orders.admin.chosen_webhooks import redeliver_chosen
-from orders.admin.lists import Column, Filters, merchant_field, one_of
+from orders.admin.lists import PER_PAGE, Column, Filters, Looking, merchant_field, one_of
 from orders.admin.showing import as_json, code, link_to, moment, narrowed, state
+from orders.admin.staff import viewer_of
 from orders.admin.steps import ListWithActions
 from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.ui.forms.webhook_states import WHY_DISABLED, Reason, audience_of, of_endpoint
 from orders.ui.forms.webhook_steps import Disable, Enable, RedeliverSince, RedeliverWebhook
+from orders.webhooks.send_webhook import redeliver
 
 # The column filters for each endpoint status.
 STATES: dict[str, dict[str, Any]] = {
@@ -34,6 +39,29 @@ DELIVERY_STEPS = {"redeliver": RedeliverWebhook}
 OF_MERCHANT = ("merchant__stripe_secret_key_sealed", "merchant__stripe_webhook_secret_sealed")
 # Hidden, because a signature authenticates a webhook while its timestamp is recent.
 SIGNATURE = "signature"
+
+
+def redeliver_chosen(admin: Looking) -> Any:
+    @require_POST
+    def view(request: HttpRequest) -> HttpResponse:
+        is_allowed = request.user.has_perm(RedeliverWebhook.permission)
+        if not is_allowed or not admin.has_view_permission(request):
+            raise PermissionDenied(RedeliverWebhook.permission)
+        deliveries = admin.get_queryset(request).filter(endpoint__deleted_at=None)
+        ids = [text for text in request.POST.getlist("chosen")[:PER_PAGE] if "\0" not in text]
+        rows = list(deliveries.filter(id__in=ids).order_by("event_id"))
+        for row in rows:
+            redeliver(
+                merchant_id=row.merchant_id,
+                delivery_id=row.id,
+                actor=viewer_of(request).actor,
+                now=timezone.now(),
+            )
+        messages.success(request, f"Events queued to be resent: {len(rows)}.")
+        query = request.GET.urlencode()
+        return HttpResponseRedirect(f"{reverse(f'admin:{admin.list_name}')}?{query}")
+
+    return view
 
 
 def _why_disabled(endpoint: WebhookEndpoint) -> str:

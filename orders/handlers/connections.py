@@ -19,6 +19,8 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
+from http import HTTPStatus
+from http.client import HTTPResponse
 from typing import Any
 
 import urllib3
@@ -32,8 +34,6 @@ from requests.utils import (
 from urllib3.connection import HTTPConnection, HTTPSConnection
 from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 
-from orders.base.http_responses import FinalResponse
-
 # Maximum idle time. The large cloud providers' gateways drop connections idle for 240 s or more.
 FRESH = 30.0  # seconds
 
@@ -42,6 +42,15 @@ MOST_KEPT = 256
 
 _CONNECT_NOTE = "Raised while connecting: no byte of the request was sent."
 _of_thread = threading.local()
+
+
+class FinalResponse(HTTPResponse):
+    """Skips every interim response, such as 103 (RFC 9110, 15.2). Python skips only 100."""
+
+    def _read_status(self) -> tuple[str, int, str]:
+        version, status, reason = super()._read_status()  # type: ignore[misc]
+        is_interim = HTTPStatus.SWITCHING_PROTOCOLS < status < HTTPStatus.OK
+        return version, HTTPStatus.CONTINUE if is_interim else status, reason
 
 
 class ConnectedTooLate(urllib3.exceptions.ConnectTimeoutError):

@@ -7,17 +7,16 @@ from typing import Any
 
 from django import forms
 from django.contrib import messages
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpRequest, HttpResponse, QueryDict
 from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
 from orders.core.events import FOR_MERCHANTS
 from orders.errors import Invalid, first_or_404
-from orders.models import Member, WebhookEndpoint
+from orders.models import ApiKey, Member, WebhookEndpoint
 from orders.models.webhooks import new_endpoint_id
 from orders.pages.permissions import actor_of, for_managers, for_members
-from orders.pages.platform_webhooks import PlatformEndpointForm
 from orders.pages.rendering import page
 from orders.pages.webhook_deliveries import log_of
 from orders.ui.forms.webhook_states import (
@@ -30,7 +29,8 @@ from orders.ui.forms.webhook_states import (
 )
 from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
-from orders.webhooks.platform_endpoints import register
+from orders.webhooks.platform_endpoints import MAX_URL_LENGTH, register
+from orders.webhooks.platform_formats import shared_secret_platforms
 from orders.webhooks.webhook_endpoints import create_endpoint
 
 # A resubmitted form shows its secret again for this long, which covers only a double click.
@@ -202,3 +202,28 @@ def _failure_context(endpoint: WebhookEndpoint, clock: Clock) -> dict[str, Any]:
     if endpoint.failing_since is not None:
         return {"failing": clock.exact(endpoint.failing_since)}
     return {}
+
+
+class PlatformEndpointForm(forms.Form):
+    """Its fields are the arguments of `platform_endpoints.register`."""
+
+    prefix = "platform"
+
+    agent = forms.ChoiceField(help_text="The name of the agent's API key.")
+    format_name = forms.ChoiceField(label="Protocol")
+    url = forms.CharField(label="Platform URL", max_length=MAX_URL_LENGTH, widget=forms.URLInput)
+    secret = forms.CharField(
+        label="Shared secret",
+        widget=forms.PasswordInput(attrs={"autocomplete": "new-password"}),
+        help_text="The platform gives you both. The secret is not shown again.",
+    )
+
+    def __init__(self, merchant_id: str, submitted: QueryDict | None = None) -> None:
+        super().__init__(submitted)
+        agents = [(name, name) for name in ApiKey.agent_names(merchant_id)]
+        self.has_agents = bool(agents)
+        formats = list(shared_secret_platforms().items())
+        for name, choices in (("agent", agents), ("format_name", formats)):
+            field = self.fields[name]
+            assert isinstance(field, forms.ChoiceField)
+            field.choices = choices

@@ -5,17 +5,18 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
+from email.utils import parsedate_to_datetime
 
 from django.utils import timezone
 
 from orders.models.webhooks import is_success
 from orders.outbound.guarded_http import RequestFailed, request
-from orders.webhooks.retry_after import retry_after
 
 TIMEOUT = 15.0  # seconds, for the whole response
 MOST_READ = 1024  # bytes of the response body to log
 MOST_SENT = 65_536  # maximum bytes received, including headers
+MAX_DELAY = timedelta(hours=24)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,3 +59,24 @@ def post(url: str, body: bytes, headers: Mapping[str, str]) -> Outcome:
         retry_after=delay,
         duration_ms=round((time.monotonic() - began) * 1000),
     )
+
+
+def retry_after(headers: Mapping[str, str], *, now: datetime) -> timedelta:
+    """Return the requested delay, up to `MAX_DELAY`. It is zero if absent or invalid."""
+    value = headers.get("Retry-After", "").strip()
+    if value.isascii() and value.isdigit():
+        seconds = float(value)
+    elif until := _date(value):
+        # Measure against the receiver's own clock, which may differ from ours.
+        seconds = (until - (_date(headers.get("Date", "")) or now)).total_seconds()
+    else:
+        seconds = 0
+    return timedelta(seconds=min(max(seconds, 0), MAX_DELAY.total_seconds()))
+
+
+def _date(value: str) -> datetime | None:
+    try:
+        moment = parsedate_to_datetime(value)
+    except (ValueError, OverflowError):
+        return None
+    return moment if moment.tzinfo else moment.replace(tzinfo=UTC)

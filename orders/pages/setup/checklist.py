@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
 from http import HTTPStatus
+from typing import Any
 from urllib.parse import urlencode
 
 import orjson
@@ -17,27 +19,28 @@ from idempotency.responses import Claim
 from orders.core.buyers.buyer_links import buyer_url
 from orders.errors import Invalid, Refusal
 from orders.handlers.modes import offered_handlers
-from orders.handlers.registry import label_of
-from orders.merchants.providers import modes_of
+from orders.handlers.registry import handler_for, label_of
+from orders.merchants.probe_results import FeatureResult, Safety, account_digest, features_of
+from orders.merchants.providers import Modes, modes_of
 from orders.merchants.setup_progress import setup_progress
 from orders.merchants.trial_purchase import (
     create_test_checkout,
     make_test_purchase,
     testable_handlers,
 )
-from orders.models import Member, Merchant
+from orders.models import Member, Merchant, ProbeRun
 from orders.pages.agents.assistants import reach_context
 from orders.pages.permissions import for_managers, for_members, viewer_of
 from orders.pages.rendering import page
-from orders.pages.setup.provider_checks import last_checks
-from orders.pages.setup.selling import selling_context
 from orders.pages.setup.store_step import store_choices
 from orders.payments.retries.keys import RequestInProgress
 from orders.platforms.page_keys import page_key_problem
 from orders.platforms.payment_settings import payment_forms_of
+from orders.stores.catalogue.tax_warnings import tax_warnings
 from orders.ui.forms.claims import claim_of, is_intent, new_intent
 
 SECTION = "setup"
+TONES = {Safety.SAFE: "good", Safety.NOT_PROVEN: "warn", Safety.UNSAFE: "bad"}
 
 
 @require_safe
@@ -113,3 +116,51 @@ def _open_buyer_page(merchant: Merchant, handler: str, claim: Claim) -> HttpResp
     # A relative URL, because the content security policy lets forms redirect only to this host.
     url = buyer_url(checkout_id, actor=claim.actor, base_url="")
     return redirect(f"{url}?{urlencode({'method': handler})}")
+
+
+@dataclass(frozen=True, slots=True)
+class LastCheck:
+    handler: str
+    is_test: bool
+    run: ProbeRun | None = None
+    is_current: bool = False  # the run used the current credentials
+    features: list[tuple[FeatureResult, str]] = field(default_factory=list)  # with their tones
+
+
+def last_checks(merchant: Merchant, modes: Modes) -> list[LastCheck]:
+    runs = {run.handler: run for run in merchant.probe_runs.defer("attempts", "transcript")}
+    checks = []
+    for name in (*modes.test, *modes.other):
+        is_test = name in modes.test
+        if (run := runs.get(name)) is None:
+            checks.append(LastCheck(name, is_test))
+            continue
+        is_current = is_test and run.account == account_digest(handler_for(name, merchant))
+        features = [(feature, TONES.get(feature.safety, "")) for feature in features_of(run)]
+        checks.append(LastCheck(name, is_test, run, is_current, features))
+    return checks
+
+
+def selling_context(merchant: Merchant) -> dict[str, Any]:
+    """Return the context of `pages/setup_selling.html`. A connected store has its own rates."""
+    products, warnings = merchant.products.filter(is_active=True), tax_warnings(merchant)
+    options, rates = merchant.shipping_options.count(), merchant.tax_rates.count()
+    has_products = products.exists()
+
+    def is_covered(**need: bool) -> bool:
+        return bool(merchant.store_id) or (has_products and not products.filter(**need).exists())
+
+    done = {
+        "shipping": bool(options) or is_covered(requires_shipping=True),
+        "tax": not warnings and (bool(rates) or is_covered(taxable=True)),
+        "seller": bool(merchant.seller_address and (merchant.tax_number or not rates)),
+    }
+    labels = {"shipping": "shipping", "tax": "tax"} if has_products else {}
+    labels["seller"] = "seller details"
+    return {
+        "selling_done": done,
+        "selling_left": [(name, label) for name, label in labels.items() if not done[name]],
+        "option_count": options,
+        "rate_count": rates,
+        "tax_warnings": warnings,
+    }

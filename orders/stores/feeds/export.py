@@ -17,7 +17,6 @@ from orders.stores.feeds.openai import NO_BRAND, OpenAIFeed
 from orders.stores.feeds.rows import Feed, valid
 from orders.stores.feeds.sale_prices import sales_of
 from orders.stores.feeds.seller import Seller
-from orders.stores.feeds.shared_links import SharedLinks
 from orders.stores.feeds.short_ids import record_short_ids
 from orders.stores.listed_stock import less_held
 from orders.stores.quotes import ListedProduct
@@ -136,3 +135,16 @@ def _pages(merchant: Merchant) -> Iterator[list[ListedProduct]]:
         skus.update(products)
         yield less_held(merchant, products.values(), counted_at=counted_at)
         cursor = page.next_cursor
+
+
+class SharedLinks:
+    """Keeps hashes, because a large catalogue's URLs would fill the memory."""
+
+    def __init__(self) -> None:
+        self._prices: dict[int, int] = {}
+        self.skus: dict[int, str] = {}  # one for each link with several prices
+
+    def add(self, product: ListedProduct) -> None:
+        link = hash(product.url)
+        if self._prices.setdefault(link, product.unit_amount) != product.unit_amount:
+            self.skus.setdefault(link, product.sku)

@@ -5,11 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from django.db.models import Q
 from django.http import HttpRequest, HttpResponse
 from django.urls import reverse
 from django.views.decorators.http import require_safe
 
 from orders.accounting.shipping_holds import Code
+from orders.anomalies.double_charge_rules import NO_MONEY, with_lost_charge
 from orders.anomalies.likely_duplicates import intended_repeats_of
 from orders.core.messages.destinations import destinations
 from orders.core.money import MoneyPosition, money_position
@@ -28,8 +30,7 @@ from orders.ui.purchases.consents import consent_of_purchase
 from orders.ui.purchases.customer_page import of_customer, rows_of
 from orders.ui.purchases.goods import goods_context
 from orders.ui.purchases.held_payments import resolve_offers
-from orders.ui.purchases.lost_purchase import lost_payments, lost_purchase
-from orders.ui.purchases.movements import movement_rows, movements_of
+from orders.ui.purchases.movements import lost_payment, movement_rows, movements_of
 from orders.ui.purchases.purchase_history import Entry, history_of
 from orders.ui.purchases.purchase_named import purchase_named, title_of
 from orders.ui.purchases.repeats import repeat_of
@@ -256,3 +257,30 @@ def _evidence(purchase: Purchase, viewer: Viewer) -> dict[str, str]:
         return {"evidence_address": url, "evidence_method": "post"}
     url = reverse("pages:evidence", kwargs={"order_id": purchase.order.id})
     return {"evidence_address": url, "evidence_method": "get"}
+
+
+def lost_payments(viewer: Viewer, purchase_id: str) -> list[OrphanCharge]:
+    """Return the payments of a purchase whose checkout was lost, newest first."""
+    is_named = Q(checkout_session_id=purchase_id) | Q(planned_order_id=purchase_id)
+    payments = OrphanCharge.without_order().filter(is_named).select_related("merchant")
+    if viewer.merchant is not None:
+        payments = payments.filter(merchant=viewer.merchant)
+    return list(payments.order_by("-made_at", "-id"))
+
+
+def lost_purchase(
+    request: HttpRequest, viewer: Viewer, payments: list[OrphanCharge]
+) -> HttpResponse:
+    """Show the provider's payments, with links for staff to resolve them."""
+    newest = payments[0]
+    _, sentence = with_lost_charge(NO_MONEY, "", newest)
+    context = {
+        "title": "Purchase whose records were lost",
+        "sentence": sentence,
+        "may_settle": viewer.may("orders.resolve_operation"),
+        "movements": movement_rows(map(lost_payment, payments), viewer, newest.merchant),
+        "settle_address": reverse("admin:orders_orphancharge_change", args=[newest.id])
+        if viewer.is_staff
+        else "",
+    }
+    return viewer.page(request, "people/lost_purchase.html", context, section="orders")

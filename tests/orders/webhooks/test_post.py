@@ -14,8 +14,7 @@ from django.utils import timezone
 
 from orders.outbound import guarded_http
 from orders.webhooks import post as posting
-from orders.webhooks.post import post
-from orders.webhooks.retry_after import retry_after
+from orders.webhooks.post import post, retry_after
 from tests.orders.webhooks.receivers import certificate_for, receiver
 
 pytestmark = pytest.mark.slow

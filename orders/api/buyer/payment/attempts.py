@@ -26,7 +26,6 @@ from orders.api.buyer.budgets.budget_box import (
 from orders.api.buyer.payment.buy_again import confirm_repeat, purchaser_of
 from orders.api.buyer.payment.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.payment.open_purchases import OpenPurchase
-from orders.api.buyer.payment.page_locale import keep_locale
 from orders.api.buyer.payment.payment_choices import refuse_unoffered_card
 from orders.api.buyer.payment.tickets import Ticket, new_ticket
 from orders.api.capacity import slow_request
@@ -36,6 +35,7 @@ from orders.api.validation.card_data import has_card_data
 from orders.api.validation.checkout_inputs import CompleteInput
 from orders.api.validation.inputs import Amount, Email, Integer, Members, Text, Truth, validated
 from orders.base.client_address import client_address
+from orders.base.locales import active_locale
 from orders.buyers.consents import record_consent
 from orders.checkouts.saved_payment import BuyerRequired
 from orders.checkouts.seen_totals import Seen
@@ -48,7 +48,7 @@ from orders.handlers.payment_forms import Browser, FormUnavailable, RedirectForm
 from orders.handlers.registry import default_method_of
 from orders.handlers.vaults import SavedMethod
 from orders.mails.credential_notices import notifying_if_rejected
-from orders.models import Consent
+from orders.models import CheckoutSession, Consent
 from orders.payments.retries import keys
 
 MAX_RISK_BYTES = 32 * 1024
@@ -280,3 +280,10 @@ def _confirm_total(purchase: OpenPurchase, attempt: dict[str, Any]) -> Seen:
 
 def _browser(request: HttpRequest, purchase: OpenPurchase) -> Browser:
     return replace(browser_of(request), wants_challenge=purchase.principal.requires_mandate)
+
+
+def keep_locale(checkout: CheckoutSession) -> None:
+    """Call it before the payment, whose emails may be written at once."""
+    if not checkout.locale:
+        unpaid = CheckoutSession.objects.filter(id=checkout.id, status=CheckoutSession.Status.OPEN)
+        unpaid.filter(locale="").update(locale=active_locale())

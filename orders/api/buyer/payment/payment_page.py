@@ -17,15 +17,17 @@ from orders.api.buyer.payment.delivery import AddressForm
 from orders.api.buyer.payment.discount_codes import code_context
 from orders.api.buyer.payment.guest_accounts import account_context, paid_by
 from orders.api.buyer.payment.open_purchases import OpenPurchase
-from orders.api.buyer.payment.order_terms import terms_context
 from orders.api.buyer.payment.payment_choices import payment_context
 from orders.api.buyer.payment.tickets import Ticket
 from orders.api.buyer.pictures import pictures_of
 from orders.api.buyer.prices import option_prices, price_context
 from orders.api.buyer.saved_addresses import address_context
+from orders.api.protocols.shops import shop_of
+from orders.base.legal_links import labelled_links
 from orders.checkouts.chargeable_totals import NOT_CHARGEABLE
 from orders.checkouts.contact_details import is_detail_warning
 from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel
+from orders.core.buyers.eu_purchases import is_eu_purchase
 from orders.core.messages.wording import address_lines
 from orders.handlers.payment_forms import CardFields
 from orders.models import CheckoutSession
@@ -118,3 +120,15 @@ def _summary(checkout: CheckoutSession) -> dict[str, Any]:
         summary["is_unshipped"] = not is_parcel(quote)
         summary["options"] = option_prices(quote, summary["prices"])
     return summary | {"address": address_lines(checkout.shipping_address)}
+
+
+def terms_context(checkout: CheckoutSession) -> dict[str, Any]:
+    """The label is that of Directive 2011/83/EU, Article 8(2), which allows no other words."""
+    shop = shop_of(checkout.merchant_id)
+    if not is_eu_purchase(checkout, shop.sells_to_eu):
+        return {"order_button": ""}
+    links = {name: url for name, url in shop.links.items() if name in ("terms", "withdrawal")}
+    return {
+        "order_button": _("Order with obligation to pay") if checkout.amount_total else "",
+        "order_terms": labelled_links(links),
+    }
