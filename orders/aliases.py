@@ -73,6 +73,7 @@ ALIASES: dict[str, str] = {
     "orders.core.mode_events": "orders.payments.effects.mode_events",
     "orders.core.operation_messages": "orders.core.messages.operation_messages",
     "orders.core.order_account": "orders.accounting.order_account",
+    "orders.core.order_numbers": "orders.core.order_serials",
     "orders.core.order_units": "orders.accounting.order_units",
     "orders.core.owed_units": "orders.accounting.owed_units",
     "orders.core.paid_amounts": "orders.accounting.paid_amounts",
@@ -93,6 +94,7 @@ ALIASES: dict[str, str] = {
     "orders.pages.setup.provider_checks": "orders.pages.setup.checklist",
     "orders.pages.setup.selling": "orders.pages.setup.checklist",
     "orders.pages.setup.store_step:connect_store": "orders.pages.setup.store_views:connect_store",
+    "orders.search.order_numbers": "orders.base.order_numbers",
     "orders.stores.address_edits": "orders.stores.results",
     "orders.stores.catalogue.cells": "orders.stores.catalogue.product_import.cells",
     "orders.stores.catalogue.column_questions": (

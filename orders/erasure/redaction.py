@@ -15,6 +15,7 @@ import orjson
 
 from orders.base.emails import is_same_email, spellings
 from orders.base.erased import ERASED
+from orders.base.refund_reasons import REASON_CODES
 
 # Field names are those of the native API, UCP and ACP.
 ADDRESSES = ("shipping_address", "destination", "destinations")
@@ -24,7 +25,6 @@ KEPT_IN_ADDRESS = ("id", "type", "country", "state", "address_country", "address
 REQUIRED_IN_ACP_ADDRESS = ("name", "city", "postal_code")
 # Sentences from Sarvex, a provider or a store, which can quote the buyer.
 MESSAGES = ("message", "detail", "content", "errors", "violations")
-REASON_CODES = ("duplicate", "fraudulent", "requested_by_customer")
 # Values that identify a person when they are quoted elsewhere; a city or a first name does not.
 IDENTIFYING = ("email", "name", "full_name", "phone", "phone_number", *STREETS)
 MIN_IDENTIFYING_LENGTH = 4

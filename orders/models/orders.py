@@ -18,6 +18,7 @@ from django_fsm import FSMField, transition
 from idempotency.quick_init import QuickInit, QuickTransitions
 from orders.base.actor_names import CONNECTIONS
 from orders.base.order_items import ItemRefund, Parcel
+from orders.base.order_numbers import format_number
 from orders.models.buyers import BuyerEmail, name_key, phone_key
 from orders.models.checkouts import CheckoutSession
 from orders.models.conditions import one_of
@@ -136,7 +137,7 @@ class Order(QuickTransitions, QuickInit):
     generation = models.PositiveIntegerField()
     actor = models.CharField(max_length=255)
     merchant_order_id = models.CharField(max_length=500, null=True)  # noqa: DJ001 (null in the API)
-    # From the merchant's sequence (`orders.core.order_numbers`). Users see `number`.
+    # From the merchant's sequence (`orders.core.order_serials`). Users see `number`.
     serial = models.BigIntegerField(null=True)
     payment_handler = models.CharField(max_length=40)
     payment_status = models.CharField(max_length=20, choices=Payment)
@@ -403,9 +404,7 @@ class Order(QuickTransitions, QuickInit):
         """The number as it is written in a sentence, such as #1001."""
         return self.format_number(self.number)
 
-    @staticmethod
-    def format_number(number: str) -> str:
-        return f"#{number}" if number.isdecimal() else number
+    format_number = staticmethod(format_number)
 
     @property
     def is_excluded(self) -> bool:

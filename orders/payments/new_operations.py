@@ -8,7 +8,7 @@ from datetime import datetime
 from audit.record import new_mutation_id
 from idempotency.rows import Rows
 from orders.core import audit_lines, events
-from orders.core.order_numbers import serial_on_write
+from orders.core.order_serials import serial_on_write
 from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode, refuse_unoffered_provider
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.handlers.base import Handler

@@ -9,51 +9,16 @@ from __future__ import annotations
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_CODE, UNSUPPORTED_CARD
+from orders.base.decline_codes import (
+    CODES_BY_BUYER_MESSAGE,
+    CONFIDENTIAL_CODES,
+    GENERIC_CODE,
+)
 from orders.handlers import base
 from orders.models import Operation
 
-_CODES_BY_REASON = {
-    gettext_noop("Your card has insufficient funds."): (base.INSUFFICIENT_FUNDS,),
-    gettext_noop("Your card has expired."): ("expired_card",),
-    gettext_noop("Your card's security code is incorrect."): ("incorrect_cvc", "invalid_cvc"),
-    gettext_noop("Your card number is incorrect."): ("incorrect_number", "invalid_number"),
-    gettext_noop("Your card's expiry date is incorrect."): (
-        "invalid_expiry_date",
-        "invalid_expiry_month",
-        "invalid_expiry_year",
-    ),
-    gettext_noop("The billing address does not match your card."): (
-        "incorrect_address",
-        "incorrect_zip",
-    ),
-    gettext_noop("Your payment method has reached a limit. Pay another way."): (
-        "card_velocity_exceeded",
-        "withdrawal_count_limit_exceeded",
-    ),
-    gettext_noop("Your card cannot be used for this purchase. Try another card."): (
-        UNSUPPORTED_CARD,
-        "currency_not_supported",
-    ),
-    gettext_noop("Your card was declined. Contact your bank, or pay another way."): (
-        "call_issuer",
-        "do_not_honor",
-        "invalid_amount",
-        "transaction_not_allowed",
-    ),
-    gettext_noop("The bank could not process the payment."): (
-        "issuer_not_available",
-        "processing_error",
-        "reenter_transaction",
-        "try_again_later",
-    ),
-    gettext_noop("Your bank or payment provider needs you to confirm the payment."): (
-        "authentication_required",
-    ),
-    gettext_noop("Your bank could not confirm that it was you."): (
-        "authentication_failed",
-        "payment_intent_authentication_failure",
-    ),
+# Failures that are not declines by a bank.
+_CODES_BY_REASON = CODES_BY_BUYER_MESSAGE | {
     gettext_noop("You did not authenticate the payment in time."): ("authentication_expired",),
     gettext_noop("The payment was cancelled before the bank confirmed it."): (
         "authentication_canceled",

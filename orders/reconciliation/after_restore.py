@@ -23,7 +23,7 @@ from orders.anomalies.anomaly_kinds import NOT_COMPARED
 from orders.clock import database_now
 from orders.core import audit_lines, locks
 from orders.core.events import ORDER_INTENT
-from orders.core.order_numbers import skip_lost_numbers
+from orders.core.order_serials import skip_lost_numbers
 from orders.core.revocation_log import Kind
 from orders.handlers import look_up_request
 from orders.handlers.base import Outcome, ProviderUnreadable, Result

@@ -10,9 +10,9 @@ from django.db.models import Q, QuerySet
 from django.db.models.functions import Right
 
 from orders.base.inline import Inline
+from orders.base.order_numbers import respelt, serial_in
 from orders.models import Order
 from orders.search.merchant_scope import owned_by, probing
-from orders.search.order_numbers import respelt, serial_in
 
 ORDER_ID = re.compile(r"[0-9a-f]{24}")
 END_OF_ID = re.compile(r"[0-9a-f]{6,23}")

@@ -7,11 +7,11 @@ import re
 from django.db.models import Q
 
 from orders.base.inline import Inline
+from orders.base.order_numbers import respelt, serial_in
 from orders.models import ExternalMovement, Operation, Order
 from orders.search.labels import without_id_label
 from orders.search.lookups import MOST, Named, named_by
 from orders.search.merchant_scope import Merchants, owned_by, probing
-from orders.search.order_numbers import respelt, serial_in
 
 BANK_REFERENCE = re.compile(r"(?=.*\d)[0-9A-Za-z]{6,100}")
 SERIAL_WAS_SHOWN = (

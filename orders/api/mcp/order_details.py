@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from orders.base.order_numbers import format_number
 from orders.core.api_objects.request_documents import request_document
 from orders.core.request_results import RequestResult
 from orders.models import OrderRequest
@@ -23,7 +24,7 @@ DETAILS = (
 
 
 def number_step(number: str) -> str:
-    name = f"#{number}" if number.isdecimal() else number
+    name = format_number(number)
     return f"To the buyer this is order {name}; `order_id` is only for tools."
 
 

@@ -13,13 +13,13 @@ from django.db.models import Q
 from orders.api.mcp.arguments import ORDER_ID, Arguments, Caller
 from orders.api.mcp.shared_orders import shared_with
 from orders.base.actor_names import connection_id_of
+from orders.base.order_numbers import respelt, serial_in
 from orders.core import access
 from orders.core.access import Principal
 from orders.core.buyers.buyer_links import ID_PREFIX, SEPARATOR
 from orders.errors import Invalid, NotFound, invalid
 from orders.models import Order
 from orders.search.labels import without_id_label
-from orders.search.order_numbers import respelt, serial_in
 from orders.search.references import SERIAL_WAS_SHOWN
 
 MAX_MATCHES = 20

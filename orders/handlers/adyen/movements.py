@@ -6,6 +6,7 @@ from dataclasses import replace
 from hashlib import sha256
 from typing import Any
 
+from orders.base.refund_reasons import DUPLICATE, FRAUDULENT, REQUESTED_BY_CUSTOMER
 from orders.handlers.adyen import cards, redirects, references, tokens, vault
 from orders.handlers.adyen.account import from_adyen, to_adyen
 from orders.handlers.adyen.client import Client
@@ -27,9 +28,9 @@ from orders.handlers.look_up_request import LookUpRequest
 
 CALLS = {references.CAPTURE: "capture", references.VOID: "void", references.REFUND: "refund"}
 REFUND_REASONS = {
-    "duplicate": "DUPLICATE",
-    "fraudulent": "FRAUD",
-    "requested_by_customer": "CUSTOMER REQUEST",
+    DUPLICATE: "DUPLICATE",
+    FRAUDULENT: "FRAUD",
+    REQUESTED_BY_CUSTOMER: "CUSTOMER REQUEST",
 }
 REFUSED = ("Refused", "Cancelled", "Error")
 UNDECIDED = ("Received", "Pending")

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 
+from orders.base.refund_reasons import REASON_CODES
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import (
     ChargeRequest,
@@ -50,7 +51,7 @@ class ShopPayHandler(HttpHandler):
         "charge": ("",),
         "refund": ("gid://shopify/Refund/",),
     }
-    refund_reasons = frozenset({"duplicate", "fraudulent", "requested_by_customer"})
+    refund_reasons = frozenset(REASON_CODES)
     supports_partial_capture = True
     capabilities = Capabilities(
         label="Shop Pay",

@@ -13,6 +13,7 @@ from django.conf import settings
 from django.utils.functional import cached_property
 
 from orders.base.keywords import renamed
+from orders.base.refund_reasons import REASON_CODES
 from orders.clock import RemoteClock
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import (
@@ -101,7 +102,7 @@ class StripeHandler(Handler):
             secret_field="webhook_secret",  # noqa: S106 (a field's name)
         ),
     )
-    refund_reasons = frozenset({"duplicate", "fraudulent", "requested_by_customer"})
+    refund_reasons = frozenset(REASON_CODES)
 
     def __init__(self, merchant: Merchant) -> None:
         is_unsaved = merchant._state.adding and self.name not in merchant.pinned_credentials

@@ -7,6 +7,11 @@ import re
 _SERIAL = re.compile(r"#?([1-9][0-9]{0,17})")
 
 
+def format_number(number: str) -> str:
+    """Return a number as it is written in a sentence, such as #1001."""
+    return f"#{number}" if number.isdecimal() else number
+
+
 def serial_in(text: str) -> int | None:
     match = _SERIAL.fullmatch(text)
     return int(match[1]) if match else None
