@@ -1,7 +1,8 @@
 """Import paths of earlier releases, and where each points today.
 
-An entry maps `module` to `module`, or `module:name` to `module:name`. Add one whenever released
-code moves or is renamed. Sarvex's own code uses only current paths.
+An entry maps `module` to `module`, or `module:name` to `module:name`. A rename in place maps
+`module:name` or `module:Class.attribute` to the new name alone. Add an entry whenever released code
+moves or is renamed. Sarvex's own code uses only current paths.
 """
 
 ALIASES: dict[str, str] = {
@@ -906,4 +907,16 @@ ALIASES: dict[str, str] = {
     "sarvex.dev.burst:PATIENCE": "sarvex.dev.client:PATIENCE",
     "sarvex.dev.burst:RETRIES": "sarvex.dev.client:RETRIES",
     "sarvex.dev.secret:development_secret": "sarvex.home:development_secret",
+}
+
+# The entries of CELERY_BEAT_SCHEDULE.
+SCHEDULE_ALIASES = {
+    "deliver what no nudge told of": "deliver the outbox",
+    "compare with the providers": "reconcile providers",
+    "close overtaken requests": "close obsolete requests",
+    "write down the anomalies": "record anomalies",
+    "seal the trail": "extend the audit hash chain",
+    "verify the trail": "verify the audit log",
+    "hand the trail's digests over": "export audit digests",
+    "delete what is old enough": "delete expired data",
 }

@@ -10,6 +10,7 @@ import logging
 import re
 from datetime import timedelta
 from pathlib import Path
+from typing import Any
 
 from celery.schedules import crontab
 from django.core.exceptions import ImproperlyConfigured
@@ -20,6 +21,7 @@ from sarvex.config.integrity import integrity_hashes
 from sarvex.config.keys import read_keys
 from sarvex.config.readers import env, home_folder, hosts, invalid, seconds, switch, url, whole
 from sarvex.config.redis_url import broker_tls, broker_url, client_url
+from sarvex.config.renamed_entries import DottedPaths, Schedule
 from sarvex.config.variables import variables
 from sarvex.home import metrics_folder, read_env, sandbox_url
 from sarvex.installation import IMPORT_ROOT, RESOURCES
@@ -176,31 +178,32 @@ CELERY_BEAT_SCHEDULER = "sarvex.beat.Scheduler"
 # Tasks never expire: a worker checks expiry by its own clock, so one that is ahead of beat would
 # drop them all. Hours without a worker queue thousands of tasks, which is harmless: the first of
 # each kind does the work that is due, and the rest return immediately.
-CELERY_BEAT_SCHEDULE = {
-    "deliver what no nudge told of": {"task": "idempotency.deliver_due", "schedule": 2.0},
+_PERIODIC_TASKS: dict[str, dict[str, Any]] = {
+    "deliver the outbox": {"task": "idempotency.deliver_due", "schedule": 2.0},
     "look up unknown outcomes": {"task": "orders.reconcile_operations", "schedule": 5.0},
     "sync cards": {"task": "orders.sync_cards", "schedule": 5.0},
     "sync saved methods": {"task": "orders.sync_saved_methods", "schedule": 10.0},
     # These two only poll; orders/reconciliation/schedule.py decides when work is due.
-    "compare with the providers": {"task": "orders.reconcile_providers", "schedule": 30.0},
+    "reconcile providers": {"task": "orders.reconcile_providers", "schedule": 30.0},
     "read the balances": {"task": "orders.read_balances", "schedule": 60.0},
     "roll up payment attempts": {"task": "orders.roll_up_attempts", "schedule": 60.0},
     "reconcile stores": {"task": "orders.reconcile_stores", "schedule": 30.0},
-    "close overtaken requests": {"task": "orders.close_requests", "schedule": 60.0},
+    "close obsolete requests": {"task": "orders.close_requests", "schedule": 60.0},
     "copy revocations": {"task": "orders.copy_revocations", "schedule": 30.0},
     "finish a restore": {"task": "orders.finish_restore", "schedule": crontab(minute="*/5")},
     "announce shipping holds": {"task": "orders.announce_holds", "schedule": 30.0},
-    "write down the anomalies": {
+    "record anomalies": {
         "task": "orders.watch_anomalies",
         "schedule": crontab(minute="*/5"),
     },
     "index purchases": {"task": "orders.index_orders", "schedule": 3.0},
     "catch up the index": {"task": "orders.catch_up_index", "schedule": 10.0},
-    "seal the trail": {"task": "audit.seal_trail", "schedule": 60.0},
-    "verify the trail": {"task": "audit.verify_trail", "schedule": 60.0},
-    "hand the trail's digests over": {"task": "audit.hand_over_digests", "schedule": 60.0},
-    "delete what is old enough": {"task": "orders.prune", "schedule": crontab(hour=4, minute=10)},
+    "extend the audit hash chain": {"task": "audit.seal_trail", "schedule": 60.0},
+    "verify the audit log": {"task": "audit.verify_trail", "schedule": 60.0},
+    "export audit digests": {"task": "audit.hand_over_digests", "schedule": 60.0},
+    "delete expired data": {"task": "orders.prune", "schedule": crontab(hour=4, minute=10)},
 }
+CELERY_BEAT_SCHEDULE = Schedule(_PERIODIC_TASKS)
 
 # --- Payment handlers ---------------------------------------------------------------------------
 
@@ -327,22 +330,24 @@ INSTALLED_APPS = [
 ]
 
 # API requests use only the first three. The rest apply only to UI paths.
-MIDDLEWARE = [
-    "sarvex.middleware.RequestContext",
-    "sarvex.database.deadlines.RequestDeadline",
-    "sarvex.middleware.StaticFiles",
-    "sarvex.middleware.PeopleSecurity",
-    "sarvex.middleware.PeoplePolicy",
-    "sarvex.middleware.PeopleSession",
-    "sarvex.middleware.PeopleCommon",
-    "sarvex.middleware.PeopleForms",
-    "sarvex.middleware.PeopleCsrf",
-    "sarvex.middleware.PeopleAuthentication",
-    "sarvex.middleware.PeopleSecondFactor",
-    "sarvex.middleware.PeoplePresence",
-    "sarvex.middleware.PeopleMessages",
-    "sarvex.middleware.PeopleFrames",
-]
+MIDDLEWARE = DottedPaths(
+    [
+        "sarvex.middleware.RequestContext",
+        "sarvex.database.deadlines.RequestDeadline",
+        "sarvex.middleware.StaticFiles",
+        "sarvex.middleware.PeopleSecurity",
+        "sarvex.middleware.PeoplePolicy",
+        "sarvex.middleware.PeopleSession",
+        "sarvex.middleware.PeopleCommon",
+        "sarvex.middleware.PeopleForms",
+        "sarvex.middleware.PeopleCsrf",
+        "sarvex.middleware.PeopleAuthentication",
+        "sarvex.middleware.PeopleSecondFactor",
+        "sarvex.middleware.PeoplePresence",
+        "sarvex.middleware.PeopleMessages",
+        "sarvex.middleware.PeopleFrames",
+    ]
+)
 
 TEMPLATES = [
     {

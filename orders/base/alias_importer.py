@@ -7,8 +7,11 @@ from collections.abc import Mapping, Sequence
 from importlib import import_module
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from operator import attrgetter
 from pkgutil import resolve_name
 from types import ModuleType
+
+from orders.base.alias_attributes import alias_attributes
 
 
 class AliasImporter(MetaPathFinder, Loader):
@@ -63,12 +66,21 @@ class _LoaderWithNames(SourceFileLoader):
         _add_names(module, self.names)
 
 
-def _add_names(module: ModuleType, names: Mapping[str, str]) -> None:
+def _add_names(module: ModuleType, aliases: Mapping[str, str]) -> None:
+    by_class: dict[str, dict[str, str]] = {}
+    for old, new in aliases.items():
+        owner, _, name = old.rpartition(".")
+        by_class.setdefault(owner, {})[name] = new
+    names = by_class.pop("", {})
+
     def resolve(name: str) -> object:
         if name in names:
-            return resolve_name(names[name])
+            new = names[name]
+            return resolve_name(new) if ":" in new else getattr(module, new)
         if name == "__all__":  # for `from module import *`
             return [public for public in [*vars(module), *names] if not public.startswith("_")]
         raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
 
     vars(module)["__getattr__"] = resolve
+    for owner, attributes in by_class.items():
+        alias_attributes(attrgetter(owner)(module), attributes)

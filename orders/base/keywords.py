@@ -16,7 +16,7 @@ def renamed(**names: str) -> Callable[[Function], Function]:
         @wraps(function)
         def call(*args: Any, **kwargs: Any) -> Any:
             moved = {new: kwargs.pop(old) for old, new in names.items() if old in kwargs}
-            return function(*args, **kwargs, **moved)
+            return function(*args, **kwargs | moved)
 
         vars(call)["renamed"] = names
         return cast("Function", call)
