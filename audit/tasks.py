@@ -10,8 +10,8 @@ from celery.exceptions import Ignore
 from django.conf import settings
 
 from audit.chain import seal_trail
-from audit.handover import ChainMadeAnew, NotHandedOver, hand_over
-from audit.rounds import go_on_verifying
+from audit.digest_export import ChainMadeAnew, NotHandedOver, hand_over
+from audit.scheduled_verification import go_on_verifying
 
 log = structlog.get_logger(__name__)
 

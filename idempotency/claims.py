@@ -10,8 +10,8 @@ import orjson
 from django.db import connection
 
 from idempotency.models import IdempotencyRecord
-from idempotency.responses import Answer, Claim
-from idempotency.rows import later, remembered
+from idempotency.responses import ActionResponse, Claim
+from idempotency.rows import later, track_changes
 from idempotency.statements import ClaimedId
 
 State = IdempotencyRecord.State
@@ -34,7 +34,7 @@ class ClaimedKey:
     first_seen_at: datetime
     told_at: datetime
     fresh: bool = False
-    answer: Answer | None = None
+    answer: ActionResponse | None = None
 
     @property
     def is_past_window(self) -> bool:
@@ -103,7 +103,7 @@ def _claimed_key(row: tuple[Any, ...]) -> ClaimedKey:
     if state == State.ANSWERED:
         if has_standby:
             _require_replication(record_id)
-        response = Answer(
+        response = ActionResponse(
             status=status,
             body=bytes(body or b""),
             headers=orjson.loads(headers) if isinstance(headers, str) else headers,
@@ -244,7 +244,7 @@ def released(key: IdempotencyRecord) -> IdempotencyRecord:
 
 
 def answered(
-    key: IdempotencyRecord, answer: Answer, result_id: str, window: timedelta
+    key: IdempotencyRecord, answer: ActionResponse, result_id: str, window: timedelta
 ) -> IdempotencyRecord:
     """Set a locked key's final response. Write it together with the change that it reports."""
     key.state, key.result_id = State.ANSWERED, result_id
@@ -261,4 +261,4 @@ def key_to_answer(record_id: int, *, min_window: timedelta | None = None) -> Ide
     """Return an updatable row for a key that this transaction has claimed, without a query."""
     key = IdempotencyRecord(id=record_id, min_window=min_window)
     key._state.adding = False
-    return remembered(key)
+    return track_changes(key)

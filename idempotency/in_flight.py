@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from threading import Event
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 
 
 class Flight:
@@ -15,7 +15,7 @@ class Flight:
     def __init__(self, key: str) -> None:
         self.key = key
         self.ended = Event()
-        self.answer: Answer | None = None
+        self.answer: ActionResponse | None = None
 
 
 _flights: dict[tuple[str, str], Flight] = {}

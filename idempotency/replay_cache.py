@@ -21,7 +21,7 @@ from django.conf import settings
 
 from idempotency import redis_backoff, redis_commands
 from idempotency.redis_client import redis_client
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from idempotency.timeline import known_before, timeline
 
 log = structlog.get_logger(__name__)
@@ -64,7 +64,7 @@ def _try_command(*command: bytes | int) -> Any:
     return redis_backoff.attempt(lambda: redis_commands.execute(*command))
 
 
-def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> Answer | None:
+def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> ActionResponse | None:
     """Return the cached response for a retry within the replay window, or None.
 
     A different fingerprint is a miss too: only the database may report a key conflict.
@@ -85,7 +85,7 @@ def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> Answer 
     expires_at = datetime.fromisoformat(metadata["expires_at"])
     if metadata["fingerprint"] != fingerprint or now >= expires_at:
         return None
-    return Answer(
+    return ActionResponse(
         status=metadata["status"],
         body=body,
         headers=metadata["headers"],
@@ -143,7 +143,9 @@ def forget_all() -> bool:
     return True
 
 
-def keep(*, merchant: str, key: str, fingerprint: str, answer: Answer, now: datetime) -> None:
+def keep(
+    *, merchant: str, key: str, fingerprint: str, answer: ActionResponse, now: datetime
+) -> None:
     """Cache a final response until its replay window ends. A Redis failure is not an error."""
     if not answer.final or answer.expires_at is None:
         return

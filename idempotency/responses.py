@@ -1,4 +1,4 @@
-"""Value objects for an idempotent request (`Claim`) and its response (`Answer`)."""
+"""Value objects for an idempotent request (`Claim`) and its response (`ActionResponse`)."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Claim:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class ActionResponse:
     """An HTTP response: its status, its body and the few headers needed to interpret them.
 
     A `final` response is stored and replayed byte for byte; any other reports the current state.

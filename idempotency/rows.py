@@ -64,7 +64,7 @@ def deferred(build: Callable[[], dict[str, Any]]) -> Any:
     return _Deferred(build)
 
 
-def remembered(row: Row, version: str = "") -> Row:
+def track_changes(row: Row, version: str = "") -> Row:
     """Start tracking changes to a row that was just read, and return the row.
 
     In-place changes, such as appending to a list, are not written: assign a new value.
@@ -154,7 +154,7 @@ def run_write(
     for row, part in written:
         row.__dict__.update(zip(part.returned, returned, strict=False))
         row._state.adding = False
-        remembered(row, version)
+        track_changes(row, version)
     _wake(due_topics)
 
 

@@ -10,14 +10,14 @@ from django.utils import timezone
 
 from idempotency import replay_cache
 from idempotency.claims import ClaimedKey, State, read_key
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 
 FIRST_PAUSE = 0.010  # seconds; a fast provider's response is noticed almost immediately
 LONGEST_PAUSE = 0.200  # at this interval, fifty waiters make at most 250 queries a second
 GROWTH = 1.4
 
 
-def wait_for_owner(claim: Claim, *, at_most: timedelta) -> ClaimedKey | Answer | None:
+def wait_for_owner(claim: Claim, *, at_most: timedelta) -> ClaimedKey | ActionResponse | None:
     """Return the owning request's response, or the key's record once it is no longer open.
 
     Returns None if the owner is still running after `at_most`. Each poll reads the replay cache and

@@ -1,6 +1,6 @@
 """Error codes, base exceptions and problem documents (RFC 9457).
 
-`REFUSALS` is the only mapping from an error code to its HTTP status, title and retry advice. More
+`ERROR_TYPES` is the only mapping from an error code to its HTTP status, title and retry advice. More
 specific exceptions are defined next to the functions that raise them.
 """
 
@@ -17,7 +17,7 @@ PROBLEM_TYPE = "application/problem+json"
 Row = TypeVar("Row", bound=Model)
 
 
-class Kind(NamedTuple):
+class ErrorType(NamedTuple):
     """The HTTP status, title and retry advice for an error code."""
 
     status: int
@@ -26,72 +26,78 @@ class Kind(NamedTuple):
     retry_after: int | None = None  # seconds
 
 
-REFUSALS: dict[str, Kind] = {
-    "invalid_request": Kind(400, "The request is invalid"),
-    "malformed_json": Kind(400, "The request body is not valid JSON"),
-    "idempotency_key_missing": Kind(400, "An Idempotency-Key header is required"),
-    "idempotency_key_invalid": Kind(400, "The Idempotency-Key header is invalid"),
-    "payment_method_unknown": Kind(400, "The provider does not recognise this payment method"),
-    "payment_method_unusable": Kind(400, "The payment method cannot be used"),
-    "provider_rejected": Kind(400, "The provider rejected the request"),
-    "unauthenticated": Kind(401, "A valid API key is required"),
-    "signature_missing": Kind(401, "The request must be signed"),
-    "signature_key_unknown": Kind(401, "The signature's key is not registered"),
-    "signature_algorithm_unsupported": Kind(401, "The signature's algorithm is not supported"),
-    "signature_incomplete": Kind(401, "The signature does not cover a required component"),
-    "signature_expired": Kind(401, "The signature has expired or is not valid yet"),
-    "signature_digest_mismatch": Kind(401, "The Content-Digest does not match the body"),
-    "signature_invalid": Kind(401, "The signature is invalid"),
-    "payment_declined": Kind(402, "The payment was declined"),
-    "payment_requires_action": Kind(402, "The payment requires action from the buyer"),
-    "forbidden": Kind(403, "The API key does not have the required permission"),
-    "mandate_required": Kind(403, "This API key requires a mandate"),
-    "buyer_required": Kind(403, "The buyer must pay for this checkout"),
-    "mandate_not_yours": Kind(403, "The mandate does not belong to this agent"),
-    "mandate_revoked": Kind(403, "The mandate was revoked"),
-    "mandate_suspended": Kind(403, "The mandate is suspended"),
-    "mandate_expired": Kind(403, "The mandate has expired"),
-    "mandate_not_started": Kind(403, "The mandate has not started yet"),
-    "mandate_scope_mismatch": Kind(403, "The mandate does not cover this payment"),
-    "approval_rejected": Kind(403, "A manager rejected this payment"),
-    "confirmation_required": Kind(403, "A person must approve this request"),
-    "confirmation_invalid": Kind(403, "The confirmation intent cannot be used for this request"),
-    "not_found": Kind(404, "The resource was not found"),
-    "method_not_allowed": Kind(405, "The HTTP method is not allowed for this resource"),
-    "idempotency_key_reused": Kind(409, "This idempotency key was used for a different request"),
-    "repeated_purchase": Kind(409, "The same items were just bought for this buyer"),
-    "checkout_already_completed": Kind(409, "The checkout is already completed"),
-    "merchant_order_already_paid": Kind(409, "The merchant order is already paid"),
-    "checkout_canceled": Kind(409, "The checkout was canceled"),
-    "checkout_expired": Kind(409, "The checkout has expired"),
-    "amount_changed": Kind(409, "The amount does not match the expected amount"),
-    "out_of_stock": Kind(409, "An item is out of stock"),
-    "checkout_not_ready": Kind(409, "The checkout must be changed before it can be completed"),
-    "invalid_transition": Kind(409, "The order's status does not allow this action"),
-    "refund_exceeds_captured": Kind(409, "The refund exceeds the refundable amount"),
-    "mandate_limit_exceeded": Kind(409, "The payment exceeds a limit of the mandate"),
-    "payout_reference_used": Kind(409, "Another payout to the beneficiary has this reference"),
-    "beneficiary_not_ready": Kind(409, "The beneficiary cannot receive payouts"),
-    "approval_required": Kind(409, "A manager must approve this payment", True, 60),
-    "confirmation_pending": Kind(409, "The confirmation intent is awaiting approval", True, 5),
-    "idempotency_request_in_progress": Kind(
+ERROR_TYPES: dict[str, ErrorType] = {
+    "invalid_request": ErrorType(400, "The request is invalid"),
+    "malformed_json": ErrorType(400, "The request body is not valid JSON"),
+    "idempotency_key_missing": ErrorType(400, "An Idempotency-Key header is required"),
+    "idempotency_key_invalid": ErrorType(400, "The Idempotency-Key header is invalid"),
+    "payment_method_unknown": ErrorType(400, "The provider does not recognise this payment method"),
+    "payment_method_unusable": ErrorType(400, "The payment method cannot be used"),
+    "provider_rejected": ErrorType(400, "The provider rejected the request"),
+    "unauthenticated": ErrorType(401, "A valid API key is required"),
+    "signature_missing": ErrorType(401, "The request must be signed"),
+    "signature_key_unknown": ErrorType(401, "The signature's key is not registered"),
+    "signature_algorithm_unsupported": ErrorType(401, "The signature's algorithm is not supported"),
+    "signature_incomplete": ErrorType(401, "The signature does not cover a required component"),
+    "signature_expired": ErrorType(401, "The signature has expired or is not valid yet"),
+    "signature_digest_mismatch": ErrorType(401, "The Content-Digest does not match the body"),
+    "signature_invalid": ErrorType(401, "The signature is invalid"),
+    "payment_declined": ErrorType(402, "The payment was declined"),
+    "payment_requires_action": ErrorType(402, "The payment requires action from the buyer"),
+    "forbidden": ErrorType(403, "The API key does not have the required permission"),
+    "mandate_required": ErrorType(403, "This API key requires a mandate"),
+    "buyer_required": ErrorType(403, "The buyer must pay for this checkout"),
+    "mandate_not_yours": ErrorType(403, "The mandate does not belong to this agent"),
+    "mandate_revoked": ErrorType(403, "The mandate was revoked"),
+    "mandate_suspended": ErrorType(403, "The mandate is suspended"),
+    "mandate_expired": ErrorType(403, "The mandate has expired"),
+    "mandate_not_started": ErrorType(403, "The mandate has not started yet"),
+    "mandate_scope_mismatch": ErrorType(403, "The mandate does not cover this payment"),
+    "approval_rejected": ErrorType(403, "A manager rejected this payment"),
+    "confirmation_required": ErrorType(403, "A person must approve this request"),
+    "confirmation_invalid": ErrorType(
+        403, "The confirmation intent cannot be used for this request"
+    ),
+    "not_found": ErrorType(404, "The resource was not found"),
+    "method_not_allowed": ErrorType(405, "The HTTP method is not allowed for this resource"),
+    "idempotency_key_reused": ErrorType(
+        409, "This idempotency key was used for a different request"
+    ),
+    "repeated_purchase": ErrorType(409, "The same items were just bought for this buyer"),
+    "checkout_already_completed": ErrorType(409, "The checkout is already completed"),
+    "merchant_order_already_paid": ErrorType(409, "The merchant order is already paid"),
+    "checkout_canceled": ErrorType(409, "The checkout was canceled"),
+    "checkout_expired": ErrorType(409, "The checkout has expired"),
+    "amount_changed": ErrorType(409, "The amount does not match the expected amount"),
+    "out_of_stock": ErrorType(409, "An item is out of stock"),
+    "checkout_not_ready": ErrorType(409, "The checkout must be changed before it can be completed"),
+    "invalid_transition": ErrorType(409, "The order's status does not allow this action"),
+    "refund_exceeds_captured": ErrorType(409, "The refund exceeds the refundable amount"),
+    "mandate_limit_exceeded": ErrorType(409, "The payment exceeds a limit of the mandate"),
+    "payout_reference_used": ErrorType(409, "Another payout to the beneficiary has this reference"),
+    "beneficiary_not_ready": ErrorType(409, "The beneficiary cannot receive payouts"),
+    "approval_required": ErrorType(409, "A manager must approve this payment", True, 60),
+    "confirmation_pending": ErrorType(409, "The confirmation intent is awaiting approval", True, 5),
+    "idempotency_request_in_progress": ErrorType(
         409, "A request with this idempotency key is still in progress", True, 2
     ),
-    "checkout_in_progress": Kind(409, "Another request is completing the checkout", True, 5),
-    "operation_in_progress": Kind(409, "Another operation on the order is in progress", True, 5),
-    "payment_not_settled": Kind(409, "The payment has not settled yet", True, 3600),
-    "payload_too_large": Kind(413, "The request body is too large"),
-    "unsupported_media_type": Kind(415, "The request body must be UTF-8 JSON"),
-    "rate_limited": Kind(429, "Too many requests", True, 1),
-    "internal_error": Kind(500, "An internal error occurred", True, 5),
-    "payment_handler_misconfigured": Kind(
+    "checkout_in_progress": ErrorType(409, "Another request is completing the checkout", True, 5),
+    "operation_in_progress": ErrorType(
+        409, "Another operation on the order is in progress", True, 5
+    ),
+    "payment_not_settled": ErrorType(409, "The payment has not settled yet", True, 3600),
+    "payload_too_large": ErrorType(413, "The request body is too large"),
+    "unsupported_media_type": ErrorType(415, "The request body must be UTF-8 JSON"),
+    "rate_limited": ErrorType(429, "Too many requests", True, 1),
+    "internal_error": ErrorType(500, "An internal error occurred", True, 5),
+    "payment_handler_misconfigured": ErrorType(
         502, "The merchant's payment provider is misconfigured", True, 60
     ),
-    "payment_handler_unavailable": Kind(
+    "payment_handler_unavailable": ErrorType(
         503, "The payment provider could not be reached; nothing was charged", True, 5
     ),
-    "store_unavailable": Kind(503, "The merchant's store could not be reached", True, 5),
-    "service_unavailable": Kind(503, "The service is temporarily unavailable", True, 2),
+    "store_unavailable": ErrorType(503, "The merchant's store could not be reached", True, 5),
+    "service_unavailable": ErrorType(503, "The service is temporarily unavailable", True, 2),
 }
 
 
@@ -151,7 +157,7 @@ class ProblemDocument(Document):
     ] = OPTIONAL
 
 
-class Refusal(Exception):
+class ServiceError(Exception):
     """Base class for API errors. `members` are extra fields for the problem document."""
 
     code: ClassVar[str] = "invalid_request"
@@ -162,8 +168,8 @@ class Refusal(Exception):
         self.members = members
 
     @property
-    def kind(self) -> Kind:
-        return REFUSALS[self.code]
+    def kind(self) -> ErrorType:
+        return ERROR_TYPES[self.code]
 
     def headers(self) -> dict[str, str]:
         """Return the response headers for this error."""
@@ -175,8 +181,8 @@ class Refusal(Exception):
 
 
 def problem(code: str, detail: str, *, request_id: str, **members: Any) -> bytes:
-    """Return the problem document (RFC 9457) for a code in `REFUSALS`, as JSON."""
-    kind = REFUSALS[code]
+    """Return the problem document (RFC 9457) for a code in `ERROR_TYPES`, as JSON."""
+    kind = ERROR_TYPES[code]
     members.pop("retry_after", None)
     return orjson.dumps(
         ProblemDocument.of(
@@ -190,7 +196,7 @@ def problem(code: str, detail: str, *, request_id: str, **members: Any) -> bytes
     )
 
 
-class Invalid(Refusal):
+class Invalid(ServiceError):
     """The request failed validation. `errors` maps fields to messages."""
 
     code = "invalid_request"
@@ -201,7 +207,7 @@ def invalid(name: str, message: str) -> Invalid:
     return Invalid(f"{name}: {message}", errors={name: [message]})
 
 
-class Unauthenticated(Refusal):
+class Unauthenticated(ServiceError):
     """The request has no valid API key, or lacks the signature that its key requires."""
 
     code = "unauthenticated"
@@ -211,7 +217,7 @@ class Unauthenticated(Refusal):
         return {"WWW-Authenticate": 'Bearer realm="sarvex"'}
 
 
-class NotFound(Refusal):
+class NotFound(ServiceError):
     """The object does not exist, or the caller cannot access it. The response is the same."""
 
     code = "not_found"
@@ -225,13 +231,13 @@ def first_or_404(rows: QuerySet[Row], detail: str) -> Row:
     return row
 
 
-class RateLimited(Refusal):
+class RateLimited(ServiceError):
     """A limit was reached; `retry_after` is in seconds. The idempotency key is untouched."""
 
     code = "rate_limited"
 
 
-class ServiceUnavailable(Refusal):
+class ServiceUnavailable(ServiceError):
     """The database is unavailable or capacity is exhausted. `detail` says if work started."""
 
     code = "service_unavailable"

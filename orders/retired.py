@@ -12,7 +12,7 @@ from typing import Any
 
 from django.db import connection
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.accounting.shipping_holds import HOLDS, Code
 from orders.anomalies.current_holds import holds_of
 from orders.api.capacity import slow_request
@@ -27,7 +27,7 @@ from orders.checkouts.completions import Completion
 from orders.checkouts.offers import QUOTE_TIMEOUT
 from orders.checkouts.pricing import changed_cart
 from orders.checkouts.terms import default_mandate
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.fulfilment.overrides import refuse_if_held
 from orders.models import CheckoutSession, Merchant, Order
 from orders.models.compiled import fetch
@@ -40,7 +40,7 @@ from orders.stores.transport import time_limit
 ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
 BEING_REFUNDED = str(HOLDS[Code.REFUND_PENDING])
 DO_NOT_SHIP, GOING_BACK = "disputed: do not ship", "being refunded: do not ship"
-SHIPPABLE = (Sign.TO_SHIP,)
+SHIPPABLE = (StatusFlag.TO_SHIP,)
 SUSPEND_ROUTE = "suspend_mandate"
 MAX_ESTIMATES = 20
 PRECISION = Decimal("0.0001")
@@ -71,14 +71,16 @@ def payment_handlers(merchant_id: str) -> list[dict[str, Any]]:
     return checkout_results.payment_handlers(shop_of(merchant_id))
 
 
-def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: datetime) -> Answer:
+def complete_once(
+    claim: Claim, complete: Callable[[Claim], ActionResponse], *, now: datetime
+) -> ActionResponse:
     if not claim.key:
         return complete(claim)
     request: Any = SimpleNamespace(pay=complete, now=now)
     return cached_answer(claim, now=now) or retry_or_start(request, claim, read_attempts(claim))
 
 
-def complete_free_checkout(claim: Claim, **fields: Any) -> Answer:
+def complete_free_checkout(claim: Claim, **fields: Any) -> ActionResponse:
     return place_free_order(Completion(payment=None, **fields), claim)
 
 

@@ -34,7 +34,7 @@ from whitenoise.middleware import WhiteNoiseMiddleware
 from orders.api.bodies import read_raw, set_body
 from orders.api.idempotent import key_to_echo
 from orders.api.problems import response_for
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.pages.errors import file_too_large
 from orders.pages.store.imports import MAX_MEGABYTES, MAX_UPLOAD_SIZE, UPLOAD_ROUTE
 from orders.ui.purchases import shipment_forms
@@ -145,15 +145,15 @@ class StaticFiles(WhiteNoiseMiddleware):  # type: ignore[misc]
     """Serve the static files of the admin and the API's documentation."""
 
 
-class PeopleSecurity(_UiOnly, SecurityMiddleware):
+class WebSecurity(_UiOnly, SecurityMiddleware):
     """HTTPS redirects and security headers."""
 
 
-class PeoplePolicy(_UiOnly, CSPMiddleware):
+class WebPolicy(_UiOnly, CSPMiddleware):
     """The content security policy: only Sarvex's own files, and nothing inline."""
 
 
-class PeopleSession(_UiOnly, SessionMiddleware):
+class WebSession(_UiOnly, SessionMiddleware):
     KEY = re.compile(r"[a-z0-9]{32}")
 
     def process_request(self, request: HttpRequest) -> None:
@@ -173,11 +173,11 @@ class PeopleSession(_UiOnly, SessionMiddleware):
             raise cause or interrupted from None
 
 
-class PeopleCommon(_UiOnly, CommonMiddleware):
+class WebCommon(_UiOnly, CommonMiddleware):
     """Host checks, slashes and content lengths."""
 
 
-class PeopleForms(_UiOnly, MiddlewareMixin):
+class WebForms(_UiOnly, MiddlewareMixin):
     """Reject a truncated form, whose missing fields would otherwise be read as empty."""
 
     def process_request(self, request: HttpRequest) -> HttpResponseBase | None:
@@ -188,7 +188,7 @@ class PeopleForms(_UiOnly, MiddlewareMixin):
                 return self._read_upload(request)
             try:
                 read_raw(request)
-            except Refusal as error:
+            except ServiceError as error:
                 raise BadRequest(error.detail) from error
         return None
 
@@ -229,7 +229,7 @@ def _is_upload(request: HttpRequest) -> bool:
     return (is_product_file or is_shipment) and SESSION_KEY in request.session
 
 
-class PeopleCsrf(_UiOnly, CsrfViewMiddleware):
+class WebCsrf(_UiOnly, CsrfViewMiddleware):
     def process_view(self, request, callback, args, kwargs):  # type: ignore[no-untyped-def]
         """Check only UI paths. The API uses no cookies, so CSRF does not apply to it."""
         if request.path_info.startswith(PEOPLE):
@@ -237,17 +237,17 @@ class PeopleCsrf(_UiOnly, CsrfViewMiddleware):
         return None
 
 
-class PeopleAuthentication(_UiOnly, AuthenticationMiddleware):
+class WebAuthentication(_UiOnly, AuthenticationMiddleware):
     def process_view(self, request, view_func, view_args, view_kwargs):  # type: ignore[no-untyped-def]
         """Leave the API's own authentication alone."""
         return
 
 
-class PeopleSecondFactor(_UiOnly, OTPMiddleware):  # type: ignore[misc]
+class WebSecondFactor(_UiOnly, OTPMiddleware):  # type: ignore[misc]
     """Track whether the user has passed two-factor authentication."""
 
 
-class PeoplePresence(_UiOnly, MiddlewareMixin):
+class WebPresence(_UiOnly, MiddlewareMixin):
     """Sign out a user who has been idle for `SARVEX_SESSION_IDLE`.
 
     The last activity is saved at most once a minute, to avoid a session write on every request.
@@ -267,9 +267,9 @@ class PeoplePresence(_UiOnly, MiddlewareMixin):
                 request.session[self.SEEN] = now
 
 
-class PeopleMessages(_UiOnly, MessageMiddleware):
+class WebMessages(_UiOnly, MessageMiddleware):
     """Flash messages."""
 
 
-class PeopleFrames(_UiOnly, XFrameOptionsMiddleware):
+class WebFrames(_UiOnly, XFrameOptionsMiddleware):
     """Clickjacking protection."""

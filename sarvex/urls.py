@@ -7,7 +7,7 @@ from django.urls import include, path, re_path
 from django.views.generic import RedirectView
 from drf_spectacular.views import SpectacularSwaggerSplitView
 
-from orders.admin.office import back_office
+from orders.admin.registry import back_office
 from orders.api import urls as api_urls
 from orders.api.buyer.payment.hand_offs import hand_off
 from orders.api.mcp import urls as mcp_urls

@@ -12,8 +12,8 @@ from django.utils import timezone
 from django.views.decorators.http import require_safe
 
 from orders.admin.documents import Paragraph
+from orders.admin.formatting import by_id, merchant_link, moment
 from orders.admin.lists import PER_PAGE, admin_page
-from orders.admin.showing import by_id, merchant_link, moment
 from orders.admin.site import BackOffice
 from orders.anomalies import anomaly_kinds as kinds
 from orders.anomalies.anomaly_kinds import KINDS, Anomaly

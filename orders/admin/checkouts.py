@@ -9,8 +9,8 @@ from django.db.models import Q, QuerySet
 from django.http import HttpRequest
 from django.utils import timezone
 
+from orders.admin.formatting import mark_test, moment, money, state
 from orders.admin.lists import Column, Filters, PurchaseList, merchant_field, one_of
-from orders.admin.showing import mark_test, moment, money, state
 from orders.models import CheckoutSession
 from orders.purchases.purchase_conditions import IS_TEST_CHECKOUT
 from orders.search.lookups import named_by

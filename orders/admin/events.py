@@ -8,10 +8,10 @@ from django import forms
 from django.db.models import Q
 
 from idempotency.models import OutboxEvent
-from orders.admin.event_steps import EVENT_STEPS
+from orders.admin.actions import ListWithActions
+from orders.admin.event_actions import EVENT_ACTIONS
+from orders.admin.formatting import link_to_subject, merchant_link, moment
 from orders.admin.lists import Column, Filters, one_of
-from orders.admin.showing import link_to_subject, merchant_link, moment
-from orders.admin.steps import ListWithActions
 from orders.core.messages import wording
 
 # The column filters for each delivery status.
@@ -34,7 +34,7 @@ class EventFilters(Filters):
 class Events(ListWithActions):
     columns = ("event_id", "created", "merchant_page", "topic", "subject_link", "delivery")
     filters = EventFilters
-    row_steps = EVENT_STEPS
+    row_steps = EVENT_ACTIONS
     row_template = "admin/event.html"
     called = ("notification", "notifications")
     facts = (

@@ -9,14 +9,14 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_POST
 
-from orders.admin.lists import Looking
+from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.staff import viewer_of
+from orders.reports.export_evidence import give_evidence
 from orders.reports.export_list import note_export
-from orders.reports.give_evidence import give_evidence
 from orders.ui.forms.claims import claim_of
 
 
-def evidence_of(admin: Looking) -> Callable[..., HttpResponse]:
+def evidence_of(admin: ReadOnlyModelAdmin) -> Callable[..., HttpResponse]:
     """Return the download view. It requires POST because it writes an audit entry."""
 
     @require_POST

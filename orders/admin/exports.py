@@ -12,7 +12,7 @@ from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_POST
 
-from orders.admin.lists import Looking
+from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.staff import viewer_of
 from orders.core.mode_filters import MODES
 from orders.models import Merchant, Operation
@@ -23,7 +23,7 @@ from orders.ui.exports import INCOMPLETE_SEARCH, send_file
 Rows = Callable[..., Iterator[list[str]]]
 
 
-def export_of(admin: Looking, rows: Rows, *, name: str) -> Callable[[HttpRequest], Any]:
+def export_of(admin: ReadOnlyModelAdmin, rows: Rows, *, name: str) -> Callable[[HttpRequest], Any]:
     """Return the view that exports a list. It requires POST because it writes an audit entry.
 
     The query string holds the list's filters. Invalid filters redirect to the list.

@@ -8,29 +8,29 @@ from django import forms
 from django.db.models import Q
 from django.utils import timezone
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
+from orders.admin.actions import ListWithActions, RowAction
 from orders.admin.anomalies import kind_in_words
+from orders.admin.formatting import by_id, lines, moment, state
 from orders.admin.lists import Column, Filters, merchant_field, one_of
-from orders.admin.showing import by_id, lines, moment, state
-from orders.admin.steps import ListWithActions, RowStep
 from orders.anomalies.anomaly_kinds import KINDS, LIKELY_DUPLICATE
 from orders.anomalies.close_finding import close_finding
 from orders.models import Finding
+from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import reason_field
-from orders.ui.forms.step_forms import StepForm
 
 OPEN, CLOSED, ENDED = "open", "closed", "ended"
 
 
-class CloseForm(StepForm):
+class CloseForm(ActionForm):
     reason = reason_field("Reason", "Why no action is needed. It is kept in the audit log.")
 
 
-class Close(RowStep[Finding]):
+class Close(RowAction[Finding]):
     """Close a finding that needs no action."""
 
     route, permission = "close_finding", "orders.close_finding"
-    title, button_words, is_grave = "Close the finding", "Close finding", True
+    title, submit_label, is_destructive = "Close the finding", "Close finding", True
     form_class = CloseForm
     success_message = "The finding is closed."
 
@@ -59,13 +59,13 @@ class Close(RowStep[Finding]):
             )
         ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return close_finding(
             finding_id=self.row.id, reason=form_data["reason"], claim=claim, now=timezone.now()
         )
 
 
-FINDING_STEPS = {"close": Close}
+FINDING_ACTIONS = {"close": Close}
 
 
 class FindingFilters(Filters):
@@ -97,7 +97,7 @@ def _links(finding: Finding, kind: str) -> Any:
 class Findings(ListWithActions):
     columns = ("kind_words", "first_seen", "merchant", "detail", "state_word")
     filters = FindingFilters
-    row_steps = FINDING_STEPS
+    row_steps = FINDING_ACTIONS
     joined = ("merchant",)
     explanation = "The history of anomalies and reconciliation discrepancies."
     facts = (

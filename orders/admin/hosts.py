@@ -9,18 +9,18 @@ from django.conf import settings
 from django.utils import timezone
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
-from orders.admin.steps import RowStep
+from idempotency.responses import ActionResponse, Claim
+from orders.admin.actions import RowAction
 from orders.core.responses import done
 from orders.errors import Invalid
 from orders.models import Merchant, MerchantHost
 from orders.payments.retries.keys import Change, respond_once
 from orders.platforms.agent_settings import set_agent_settings
 from orders.platforms.hosts import host_of_url, is_allowed
-from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.action_forms import ActionForm
 
 
-class HostsForm(StepForm):
+class HostsForm(ActionForm):
     add = forms.CharField(
         label="Host to add",
         required=False,
@@ -46,10 +46,10 @@ class HostsForm(StepForm):
         self.ask_only_if("gives_public_host", is_asked=needs_confirmation)
 
 
-class SetHosts(RowStep[Merchant]):
+class SetHosts(RowAction[Merchant]):
     # A host decides whom agents pay, so it needs the same trust as choosing a merchant's manager.
     route, permission = "set_hosts", "orders.add_invitation"
-    title, button_words = "Set hosts", "Save"
+    title, submit_label = "Set hosts", "Save"
     form_class = HostsForm
     needs_password = True
     effects = [
@@ -81,7 +81,7 @@ class SetHosts(RowStep[Merchant]):
         is_suggested = self.is_public_host_free() and not (self.hosts() or self.has_neighbours())
         return {"add": self.public_host} if is_suggested else {}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         now, add, remove = timezone.now(), form_data["add"], form_data["remove"]
         if not (add or remove):
             raise Invalid("Enter a host to add, or choose one to remove.")

@@ -9,8 +9,7 @@ from django.db.models import Q, QuerySet
 from django.http import HttpRequest
 
 from idempotency.models import Arrival, IdempotencyRecord
-from orders.admin.lists import Column, Filters, Looking, one_of
-from orders.admin.showing import (
+from orders.admin.formatting import (
     actor_of,
     by_id,
     code,
@@ -20,6 +19,7 @@ from orders.admin.showing import (
     moment,
     state,
 )
+from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, one_of
 from orders.core.messages import wording
 from orders.core.request_log import STORED_RESPONSE
 from orders.core.sent_keys import sent_as, uses_of
@@ -50,7 +50,7 @@ class KeyFilters(RequestFilters):
         return Q(merchant__in={use.merchant for use in uses}, key__in={use.key for use in uses})
 
 
-class Keys(Looking):
+class Keys(ReadOnlyModelAdmin):
     """Idempotency records, one for each generation of a key."""
 
     columns = (
@@ -132,7 +132,7 @@ class ArrivalFilters(RequestFilters):
     outcome = forms.CharField(label="Outcome", required=False, max_length=40)
 
 
-class Arrivals(Looking):
+class Arrivals(ReadOnlyModelAdmin):
     """Logged retries, and requests that were rejected because of their key."""
 
     columns = ("id", "arrived", "merchant_page", "key_link", "actor_name", "words")

@@ -26,7 +26,7 @@ from django.urls import NoReverseMatch, URLPattern, path, reverse
 from django.utils.html import format_html
 from django.utils.text import capfirst
 
-from orders.admin.showing import NOTHING, as_json, link_to
+from orders.admin.formatting import NOTHING, as_json, link_to
 from orders.core.messages.wording import status_label
 from orders.core.paging import page_of
 from orders.errors import Invalid
@@ -110,7 +110,7 @@ class Column(Generic[Row]):
         return self.value(row)
 
 
-class Looking(ModelAdmin):  # type: ignore[type-arg]
+class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
     """A read-only list with a detail page for each row.
 
     `columns` appear in the list and `facts` on the detail page. Each names a model field or a
@@ -298,7 +298,7 @@ def _format_field(field: Field[Any, Any], value: Any) -> Any:
     return display_for_field(value, field, NOTHING)
 
 
-class PurchaseList(Looking):
+class PurchaseList(ReadOnlyModelAdmin):
     """A list whose rows link to the shared purchase page."""
 
     def change_view(

@@ -10,12 +10,12 @@ from django.http import HttpRequest, HttpResponse
 from django.template.response import TemplateResponse
 from django.urls import URLPattern, path, reverse
 
-from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
-from orders.admin.merchant_steps import MEMBER_STEPS, MERCHANT_STEPS, limits_of
+from orders.admin.actions import ListWithActions
+from orders.admin.formatting import moment, narrowed
+from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, merchant_field, one_of
+from orders.admin.merchant_actions import MEMBER_ACTIONS, MERCHANT_ACTIONS, limits_of
 from orders.admin.onboarding import invitations_context, onboarding_paths
-from orders.admin.provider_step import PERMISSION, SetProviderView
-from orders.admin.showing import moment, narrowed
-from orders.admin.steps import ListWithActions
+from orders.admin.provider_action import PERMISSION, SetProviderView
 from orders.merchants.providers import modes_of, providers_of
 from orders.models import ApiKey, Member, Merchant
 
@@ -33,7 +33,7 @@ class Merchants(ListWithActions):
     columns = ("id", "name", "currency", "confirmation", "limit", "created")
     keyset = ("id",)
     filters = MerchantFilters
-    row_steps = MERCHANT_STEPS
+    row_steps = MERCHANT_ACTIONS
     unread = ("stripe_secret_key_sealed", "stripe_webhook_secret_sealed")
     row_template = "admin/merchant.html"
     facts = (
@@ -103,7 +103,7 @@ class KeyFilters(Filters):
         return Q(prefix__startswith=value) if name == "begins" else super().condition(name, value)
 
 
-class ApiKeys(Looking):
+class ApiKeys(ReadOnlyModelAdmin):
     """All API keys. These pages do not load their hashes."""
 
     columns = ("prefix", "merchant", "role", "name", "created", "used", "revoked")
@@ -128,7 +128,7 @@ class Members(ListWithActions):
 
     columns = ("person", "email", "merchant", "role", "active", "seen")
     filters = MemberFilters
-    row_steps = MEMBER_STEPS
+    row_steps = MEMBER_ACTIONS
     joined = ("merchant", "user")
     facts = ("person", "email", "merchant", "role", "active", "seen")
 

@@ -13,8 +13,8 @@ from django.utils.text import slugify
 from django.views.decorators.http import require_http_methods, require_POST
 from iso4217 import Currency
 
-from orders.admin.lists import Looking
-from orders.admin.showing import page_of
+from orders.admin.formatting import page_of
+from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.staff import viewer_of
 from orders.currencies import is_currency
 from orders.errors import Invalid
@@ -76,7 +76,7 @@ class MerchantForm(InviteForm):
         return Merchant(**{name: self.cleaned_data[name] for name in fields})
 
 
-def onboarding_paths(admin: Looking) -> list[URLPattern]:
+def onboarding_paths(admin: ReadOnlyModelAdmin) -> list[URLPattern]:
     """Return the URLs below the merchant list. No merchant ID starts with an underscore."""
     routes: list[tuple[str, Any, str]] = [
         ("_new/", _create, "create"),
@@ -108,14 +108,14 @@ def _permission_for(merchant: Merchant) -> str:
     return INVITE if any(rows.exists() for rows in related) else CREATE
 
 
-def _viewer(request: HttpRequest, admin: Looking, permission: str) -> Viewer:
+def _viewer(request: HttpRequest, admin: ReadOnlyModelAdmin, permission: str) -> Viewer:
     viewer = viewer_of(request, admin.admin_site.each_context(request))
     viewer.require(permission)
     return viewer
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-def _create(request: HttpRequest, admin: Looking) -> HttpResponse:
+def _create(request: HttpRequest, admin: ReadOnlyModelAdmin) -> HttpResponse:
     viewer = _viewer(request, admin, CREATE)
     form = MerchantForm(request.POST if request.method == "POST" else None)
     if is_confirmed(request, form):
@@ -137,7 +137,7 @@ def _create(request: HttpRequest, admin: Looking) -> HttpResponse:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-def _invite(request: HttpRequest, admin: Looking, object_id: str) -> HttpResponse:
+def _invite(request: HttpRequest, admin: ReadOnlyModelAdmin, object_id: str) -> HttpResponse:
     merchant = admin.row(request, object_id)
     viewer = _viewer(request, admin, _permission_for(merchant))
     form = InviteForm(request.POST if request.method == "POST" else None)
@@ -158,7 +158,7 @@ def _invite(request: HttpRequest, admin: Looking, object_id: str) -> HttpRespons
 
 
 @require_POST
-def _update(request: HttpRequest, admin: Looking, object_id: str) -> HttpResponse:
+def _update(request: HttpRequest, admin: ReadOnlyModelAdmin, object_id: str) -> HttpResponse:
     merchant = admin.row(request, object_id)
     viewer = _viewer(request, admin, _permission_for(merchant))
     return update_invitation(request, viewer, merchant, back=page_of(merchant))

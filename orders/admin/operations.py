@@ -11,10 +11,8 @@ from django.utils import timezone
 from django.utils.html import format_html
 
 from audit.models import MutationAttempt
-from orders.admin.lists import Column, Filters, merchant_field, one_of
-from orders.admin.operation_steps import OPERATION_STEPS
-from orders.admin.repeat_payout import RepeatPayout
-from orders.admin.showing import (
+from orders.admin.actions import ListWithActions
+from orders.admin.formatting import (
     actor_of,
     age,
     amount_of,
@@ -28,7 +26,9 @@ from orders.admin.showing import (
     order_number,
     outcome_of,
 )
-from orders.admin.steps import ListWithActions
+from orders.admin.lists import Column, Filters, merchant_field, one_of
+from orders.admin.operation_actions import OPERATION_ACTIONS
+from orders.admin.repeat_payout import RepeatPayout
 from orders.core.mode_filters import MODES
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.handlers.base import BY_HAND
@@ -36,7 +36,7 @@ from orders.handlers.registry import label_of
 from orders.models import Operation
 from orders.search.lookups import named_by
 
-STEPS = {**OPERATION_STEPS, "repeat": RepeatPayout}
+ACTIONS = {**OPERATION_ACTIONS, "repeat": RepeatPayout}
 CONDITIONS = {"unknown": IS_UNKNOWN, "waiting": IS_WAITING, "misconfigured": Q(misconfigured=True)}
 
 
@@ -97,7 +97,7 @@ class OperationAdmin(ListWithActions):
         "subject_link",
     )
     filters = OperationFilters
-    row_steps = STEPS
+    row_steps = ACTIONS
     joined = ("merchant", "order")
     export = "admin:export_operations"
     row_template = "admin/operation.html"

@@ -14,13 +14,13 @@ from django.shortcuts import redirect
 from django.urls import URLPattern, path, reverse
 
 from orders.admin.evidence import evidence_of
+from orders.admin.formatting import day_before, midnight
 from orders.admin.lists import Filters, PurchaseList, day_field, merchant_field, one_of
-from orders.admin.showing import day_before, midnight
 from orders.core.mode_filters import MODES
 from orders.models import Order
 from orders.search.order_lists import filtered_orders
 from orders.search.unindexed import is_index_behind
-from orders.ui.forms.order_offers import ORDER_STEPS
+from orders.ui.forms.available_actions import ORDER_ACTIONS
 
 RENAMED_FILTERS = {"payment_status": "payment", "created_after": "since", "text": "q"}
 
@@ -85,7 +85,7 @@ class OrderAdmin(PurchaseList):
         return [
             *(
                 path(f"<str:object_id>/{action.verb}/", view(_redirect_to_action(action.verb)))
-                for action in ORDER_STEPS
+                for action in ORDER_ACTIONS
             ),
             path("<str:object_id>/evidence/", view(evidence_of(self)), name=f"{name}_evidence"),
         ]

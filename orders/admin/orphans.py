@@ -6,18 +6,18 @@ from typing import Any
 
 from django.utils import timezone
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
+from orders.admin.actions import ListWithActions, RowAction
+from orders.admin.formatting import by_id, code, moment, money
 from orders.admin.lists import Column, Filters, merchant_field
-from orders.admin.showing import by_id, code, moment, money
-from orders.admin.steps import ListWithActions, RowStep
 from orders.checkouts.recover_charge import take_up_orphan
 from orders.models import OrphanCharge
 from orders.payments.orphans import release_orphan
+from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import reason_field
-from orders.ui.forms.step_forms import StepForm
 
 
-class OrphanStep(RowStep[OrphanCharge]):
+class OrphanAction(RowAction[OrphanCharge]):
     """An action on an unresolved orphan charge."""
 
     permission = "orders.resolve_operation"
@@ -35,11 +35,11 @@ class OrphanStep(RowStep[OrphanCharge]):
         ]
 
 
-class MakeOrder(OrphanStep):
+class MakeOrder(OrphanAction):
     """Create the order that the charge paid for."""
 
     route = "take_up_orphan"
-    title, button_words, is_grave = "Create its order", "Create the order", True
+    title, submit_label, is_destructive = "Create its order", "Create the order", True
     effects = [
         ("Sarvex reads the payment from the provider and creates its order. Nothing is charged.")
     ]
@@ -52,19 +52,19 @@ class MakeOrder(OrphanStep):
         )
         return [*super().obstacles(), *unknown]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return take_up_orphan(orphan_id=self.row.id, claim=claim, now=timezone.now())
 
 
-class ReleaseForm(StepForm):
+class ReleaseForm(ActionForm):
     reason = reason_field("Reason", "What happened to the money. It is kept in the audit log.")
 
 
-class Release(OrphanStep):
+class Release(OrphanAction):
     """Allow the checkout to be paid again."""
 
     route = "release_orphan"
-    title, button_words, is_grave = "Release the checkout", "Release it", True
+    title, submit_label, is_destructive = "Release the checkout", "Release it", True
     form_class = ReleaseForm
     effects = [
         (
@@ -74,13 +74,13 @@ class Release(OrphanStep):
     ]
     success_message = "The checkout is released."
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return release_orphan(
             orphan_id=self.row.id, claim=claim, reason=form_data["reason"], now=timezone.now()
         )
 
 
-ORPHAN_STEPS: dict[str, type[OrphanStep]] = {"order": MakeOrder, "release": Release}
+ORPHAN_ACTIONS: dict[str, type[OrphanAction]] = {"order": MakeOrder, "release": Release}
 
 
 class OrphanFilters(Filters):
@@ -96,7 +96,7 @@ def _state(orphan: OrphanCharge) -> str:
 class OrphanCharges(ListWithActions):
     columns = ("reference", "found", "merchant", "amount_text", "state_word")
     filters = OrphanFilters
-    row_steps = ORPHAN_STEPS
+    row_steps = ORPHAN_ACTIONS
     joined = ("merchant",)
     called = ("lost purchase", "lost purchases")
     explanation = "Charges at a provider whose purchases are missing from the database."

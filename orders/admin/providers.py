@@ -5,8 +5,8 @@ from __future__ import annotations
 from django import forms
 
 from audit.masking import MASKED, mask
-from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
-from orders.admin.showing import as_json, by_id, code, moment, money, state
+from orders.admin.formatting import as_json, by_id, code, moment, money, state
+from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, merchant_field, one_of
 from orders.handlers.registry import label_of
 from orders.models import Consent, ExternalMovement, ProviderEvent
 
@@ -29,7 +29,7 @@ def _unless_secret(event: ProviderEvent, value: str) -> str:
     return MASKED if is_secret else value
 
 
-class ProviderEvents(Looking):
+class ProviderEvents(ReadOnlyModelAdmin):
     """Webhook events received from providers."""
 
     columns = ("event_id", "received", "merchant", "type", "provider_id", "effect")
@@ -67,7 +67,7 @@ class MovementFilters(Filters):
     reference = forms.CharField(label="Provider ID", required=False, max_length=255)
 
 
-class Movements(Looking):
+class Movements(ReadOnlyModelAdmin):
     """Refunds and disputes made outside Sarvex."""
 
     columns = ("reference", "created", "merchant", "kind", "amount_text", "status_word", "doubled")

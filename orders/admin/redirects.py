@@ -11,7 +11,7 @@ from django.urls import NoReverseMatch, reverse
 from django.views.decorators.http import require_safe
 
 from idempotency.models import IdempotencyRecord
-from orders.admin.lists import Looking
+from orders.admin.lists import ReadOnlyModelAdmin
 
 
 @require_safe
@@ -21,7 +21,7 @@ def search(request: HttpRequest) -> HttpResponse:
 
 def charged_twice(admin: ModelAdmin[Any]) -> Callable[..., HttpResponse]:
     """Return a view that redirects from an order, checkout or key to its double-charge check."""
-    assert isinstance(admin, Looking)
+    assert isinstance(admin, ReadOnlyModelAdmin)
 
     @require_safe
     def view(request: HttpRequest, object_id: str) -> HttpResponse:

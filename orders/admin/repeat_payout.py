@@ -7,19 +7,19 @@ from typing import Any
 from django import forms
 from django.utils import timezone
 
-from idempotency.responses import Answer, Claim
-from orders.admin.operation_steps import OperationStep
+from idempotency.responses import ActionResponse, Claim
+from orders.admin.operation_actions import OperationAction
 from orders.clock import database_now
 from orders.core.messages.wording import operation_name
 from orders.core.rules.mandate_rules import why_unusable
 from orders.handlers.registry import label_of
 from orders.models import Operation
 from orders.payouts.repeat_payout import ROUTE, repeat_payout, why_not_repeatable
+from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import reason_field
-from orders.ui.forms.step_forms import StepForm
 
 
-class RepeatForm(StepForm):
+class RepeatForm(ActionForm):
     """The user's findings, and their consent if the mandate has been stopped."""
 
     reason = reason_field(
@@ -35,11 +35,11 @@ class RepeatForm(StepForm):
         self.ask_only_if("accept_stopped_mandate", is_asked=bool(self.step.notice()))
 
 
-class RepeatPayout(OperationStep):
+class RepeatPayout(OperationAction):
     """Resend a payout. This can move money, so it needs permission to resolve operations."""
 
     route, permission = ROUTE, "orders.resolve_operation"
-    title, button_words, is_grave = "Repeat the payout", "Send it again", True
+    title, submit_label, is_destructive = "Repeat the payout", "Send it again", True
     form_class = RepeatForm
 
     def obstacles(self) -> list[str]:
@@ -67,7 +67,7 @@ class RepeatPayout(OperationStep):
         error = self.row.mandate and why_unusable(self.row.mandate, now=database_now())
         return error.reason if error else ""
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return repeat_payout(
             operation_id=self.row.id,
             claim=claim,

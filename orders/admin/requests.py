@@ -9,11 +9,11 @@ from django.http import HttpRequest
 from django.urls import reverse
 from django.utils.safestring import SafeString
 
+from orders.admin.actions import ListWithActions
+from orders.admin.formatting import buyer_of, moment, money, narrowed, order_number, state
 from orders.admin.lists import Column, Filters, merchant_field, one_of
-from orders.admin.request_steps import REQUEST_STEPS
-from orders.admin.showing import buyer_of, moment, money, narrowed, order_number, state
+from orders.admin.request_actions import REQUEST_ACTIONS
 from orders.admin.staff import viewer_of
-from orders.admin.steps import ListWithActions
 from orders.models import RefundRequest
 
 # Approved, but the refund was never sent to the provider.
@@ -50,7 +50,7 @@ class RefundRequests(ListWithActions):
         "status_word",
     )
     filters = RequestFilters
-    row_steps = REQUEST_STEPS
+    row_steps = REQUEST_ACTIONS
     joined = ("merchant", "order")
     row_template = "admin/request.html"
     explanation = "Refunds above the support limit, or from a store. Nobody can approve their own."

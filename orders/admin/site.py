@@ -16,7 +16,7 @@ from django.shortcuts import redirect
 from django.urls import URLPattern, URLResolver, include, path, re_path, reverse
 from django.utils import timezone
 
-from orders.admin.lists import Looking
+from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.sign_in import (
     StaffEnrolment,
     StaffSecondStep,
@@ -173,7 +173,7 @@ class BackOffice(AdminSite):
         lists = [
             MenuItem(admin.title, reverse(f"admin:{admin.list_name}"))
             for admin in self._model_admins()
-            if isinstance(admin, Looking) and admin.has_view_permission(request)
+            if isinstance(admin, ReadOnlyModelAdmin) and admin.has_view_permission(request)
         ]
         # The purchase list replaces the model's "Orders" item.
         pages = []

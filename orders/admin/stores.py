@@ -8,8 +8,15 @@ from django.utils import timezone
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
-from orders.admin.lists import Column, Filters, Looking, PurchaseList, merchant_field, one_of
-from orders.admin.showing import code, merchant_link, moment, narrowed, state
+from orders.admin.formatting import code, merchant_link, moment, narrowed, state
+from orders.admin.lists import (
+    Column,
+    Filters,
+    PurchaseList,
+    ReadOnlyModelAdmin,
+    merchant_field,
+    one_of,
+)
 from orders.admin.webhooks import OF_MERCHANT
 from orders.base.inline import Inline
 from orders.models import Store, StoreOrder
@@ -36,7 +43,7 @@ class StoreFilters(Filters):
     conditions = {"state": {"failing": Q(failing_since__isnull=False)}}
 
 
-class Stores(Looking):
+class Stores(ReadOnlyModelAdmin):
     columns = ("location", "merchant", "system", "health", "failing", "reconciled")
     filters = StoreFilters
     joined = ("merchant",)

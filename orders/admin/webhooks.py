@@ -16,14 +16,14 @@ from django.utils.html import format_html
 from django.utils.safestring import SafeString
 from django.views.decorators.http import require_POST
 
-from orders.admin.lists import PER_PAGE, Column, Filters, Looking, merchant_field, one_of
-from orders.admin.showing import as_json, code, link_to, moment, narrowed, state
+from orders.admin.actions import ListWithActions
+from orders.admin.formatting import as_json, code, link_to, moment, narrowed, state
+from orders.admin.lists import PER_PAGE, Column, Filters, ReadOnlyModelAdmin, merchant_field, one_of
 from orders.admin.staff import viewer_of
-from orders.admin.steps import ListWithActions
 from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
+from orders.ui.forms.webhook_actions import Disable, Enable, RedeliverSince, RedeliverWebhook
 from orders.ui.forms.webhook_states import WHY_DISABLED, Reason, audience_of, of_endpoint
-from orders.ui.forms.webhook_steps import Disable, Enable, RedeliverSince, RedeliverWebhook
 from orders.webhooks.send_webhook import redeliver
 
 # The column filters for each endpoint status.
@@ -33,15 +33,15 @@ STATES: dict[str, dict[str, Any]] = {
     "disabled": {"disabled_at__isnull": False, "deleted_at": None},
     "deleted": {"deleted_at__isnull": False},
 }
-ENDPOINT_STEPS = {"enable": Enable, "redeliver": RedeliverSince, "disable": Disable}
-DELIVERY_STEPS = {"redeliver": RedeliverWebhook}
+ENDPOINT_ACTIONS = {"enable": Enable, "redeliver": RedeliverSince, "disable": Disable}
+DELIVERY_ACTIONS = {"redeliver": RedeliverWebhook}
 # The merchant's secret columns, deferred when it is joined for its name.
 OF_MERCHANT = ("merchant__stripe_secret_key_sealed", "merchant__stripe_webhook_secret_sealed")
 # Hidden, because a signature authenticates a webhook while its timestamp is recent.
 SIGNATURE = "signature"
 
 
-def redeliver_chosen(admin: Looking) -> Any:
+def redeliver_chosen(admin: ReadOnlyModelAdmin) -> Any:
     @require_POST
     def view(request: HttpRequest) -> HttpResponse:
         is_allowed = request.user.has_perm(RedeliverWebhook.permission)
@@ -89,7 +89,7 @@ class EndpointFilters(Filters):
 class WebhookEndpoints(ListWithActions):
     columns = ("short_url", "merchant", "state", "since", "created")
     filters = EndpointFilters
-    row_steps = ENDPOINT_STEPS
+    row_steps = ENDPOINT_ACTIONS
     joined = ("merchant",)
     unread = ("secret_sealed", "previous_secret_sealed", "shared_secret_sealed", *OF_MERCHANT)
     facts = (
@@ -149,7 +149,7 @@ class WebhookDeliveries(ListWithActions):
 
     columns = ("event_name", "merchant", "short_url", "status_word", "tries", "created")
     filters = DeliveryFilters
-    row_steps = DELIVERY_STEPS
+    row_steps = DELIVERY_ACTIONS
     joined = ("merchant", "endpoint", "event")
     unread = (
         "event__body",

@@ -5,24 +5,24 @@ from __future__ import annotations
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.anomalies.anomaly_kinds import EVENT_NOT_CONFIRMED, LIKELY_DUPLICATE
 from orders.anomalies.confirm_repeat import remember_repeat
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.responses import done
-from orders.errors import Invalid, Refusal, first_or_404
+from orders.errors import Invalid, ServiceError, first_or_404
 from orders.models import Finding, ProviderEvent
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 
 
-class FindingNotOpen(Refusal):
+class FindingNotOpen(ServiceError):
     """The finding is already resolved or closed."""
 
     code = "invalid_transition"
 
 
-def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) -> Answer:
+def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) -> ActionResponse:
     """Hide a finding until its details change. The claim's key makes this idempotent.
 
     Likely duplicates are permanently marked as intended. An unconfirmed event is retried
@@ -55,7 +55,7 @@ def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) 
             closed_at=now, closed_by=claim.actor, closed_because=reason
         )
         facts = {"kind": finding.kind, "subject": finding.subject, "detail": finding.detail}
-        entry = audit_lines.decided(claim, "close_finding", facts=facts, reason=reason, now=now)
+        entry = audit_entries.decided(claim, "close_finding", facts=facts, reason=reason, now=now)
         response = done({"kind": finding.kind, "subject": finding.subject})
         return Change(rows=[entry], answer=response, result_id=str(finding.id))
 

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from orders.base.verbs import VERBS
+from orders.base.operation_types import VERBS
 from orders.core.error_charges import error_charge_of, error_charges_among
 from orders.core.messages.operation_messages import (
     RELEASED_UNCONFIRMED,

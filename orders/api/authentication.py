@@ -23,7 +23,7 @@ from orders.api.signatures.errors import UnknownKey
 from orders.api.signatures.verify import verify_request
 from orders.base.public_keys import PublicKey, from_jwk
 from orders.core.access import Principal
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.errors import Unauthenticated as Unauthenticated
 from orders.models import ApiKey, Merchant
 from orders.models.client_keys import public_keys_of
@@ -38,7 +38,7 @@ LAST_USE_RESOLUTION = timedelta(minutes=1)
 VERIFIED = "sarvex.verified_signature"
 
 
-class Forbidden(Refusal):
+class Forbidden(ServiceError):
     """The key is valid, but its role may not do this."""
 
     code = "forbidden"

@@ -12,7 +12,7 @@ from django.conf import settings
 from django.db import connection
 from django.http import HttpRequest, UnreadablePostError
 
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 
 # Valid bodies have at most four levels. The limit protects later code that recurses.
 DEEPEST = 32
@@ -21,13 +21,13 @@ JSON = "application/json"
 STREAMED_BODY = "sarvex.streamed_body"
 
 
-class MalformedJson(Refusal):
+class MalformedJson(ServiceError):
     """The body is invalid or ambiguous JSON."""
 
     code = "malformed_json"
 
 
-class PayloadTooLarge(Refusal):
+class PayloadTooLarge(ServiceError):
     """The body exceeds the size limit."""
 
     code = "payload_too_large"
@@ -37,11 +37,11 @@ class PayloadTooLarge(Refusal):
         return {"Connection": "close"}
 
 
-class IncompleteBody(Refusal):
+class IncompleteBody(ServiceError):
     """The connection ended before the whole body had arrived."""
 
 
-class UnsupportedMediaType(Refusal):
+class UnsupportedMediaType(ServiceError):
     """The headers do not declare uncompressed JSON in UTF-8."""
 
     code = "unsupported_media_type"

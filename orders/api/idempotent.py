@@ -10,12 +10,12 @@ from typing import Any
 from django.http import HttpRequest, HttpResponse
 
 from idempotency.fingerprints import Uncanonical, fingerprint
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.problems import request_id_of
 from orders.base.json_documents import time_text
 from orders.core.access import Principal
 from orders.core.spending.confirmations import HEADER, Confirmation
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 
 RESERVED = "sarvex:"
 ACCEPTED = 202
@@ -40,13 +40,13 @@ KEY_SCHEMA = {
 }
 
 
-class KeyMissing(Refusal):
+class KeyMissing(ServiceError):
     """The route requires an idempotency key, and the request has none."""
 
     code = "idempotency_key_missing"
 
 
-class KeyInvalid(Refusal):
+class KeyInvalid(ServiceError):
     """The key is empty, too long, or has invalid characters."""
 
     code = "idempotency_key_invalid"
@@ -154,7 +154,7 @@ def prefers_async(request: HttpRequest) -> bool:
     return any(preference.split(";")[0].strip() == "respond-async" for preference in preferences)
 
 
-def reply(answer: Answer, *, key: str, respond_async: bool = False) -> HttpResponse:
+def reply(answer: ActionResponse, *, key: str, respond_async: bool = False) -> HttpResponse:
     """Build the HTTP response. A replay differs from the original only in its headers."""
     headers = {"Cache-Control": "no-store", **answer.headers}
     if key:

@@ -6,11 +6,11 @@ from collections.abc import Iterable
 
 from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, paid_and_lost
 from orders.core.rules.restore_rules import ClosedAfterRestore, refuse_after_restore
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import Merchant, OrphanCharge
 
 
-def lost_in_restore(merchant_id: str, ids: Iterable[object]) -> Refusal | None:
+def lost_in_restore(merchant_id: str, ids: Iterable[object]) -> ServiceError | None:
     """Return the error that replaces "not found" for these ids, if they may have been lost."""
     try:
         refuse_after_restore(Merchant.objects.get(id=merchant_id))

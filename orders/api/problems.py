@@ -13,7 +13,7 @@ from django.http.multipartparser import MultiPartParserError
 from rest_framework import exceptions
 from rest_framework.request import Request
 
-from orders.errors import PROBLEM_TYPE, REFUSALS, Refusal, problem
+from orders.errors import ERROR_TYPES, PROBLEM_TYPE, ServiceError, problem
 
 log = structlog.get_logger(__name__)
 
@@ -49,7 +49,7 @@ def problem_response(error: Exception, context: dict[str, Any]) -> HttpResponse:
 
 def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
     """Return an error's problem document. An unexpected error is logged and becomes a 500."""
-    if isinstance(error, Refusal):
+    if isinstance(error, ServiceError):
         body = error.body(request_id_of(request))
         return _response(error.code, body, error.headers())
     if isinstance(error, OperationalError | InterfaceError):
@@ -83,7 +83,7 @@ def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
 
 def refusal_response(code: str, detail: str, request: HttpRequest, **members: Any) -> HttpResponse:
     """Return a problem document of one of the codes in `orders.errors`."""
-    kind = REFUSALS[code]
+    kind = ERROR_TYPES[code]
     body = problem(code, detail, request_id=request_id_of(request), **members)
     headers = {"Retry-After": str(kind.retry_after)} if kind.retry_after else {}
     return _response(code, body, headers)
@@ -132,7 +132,7 @@ def flat_errors(detail: Any, path: str = "") -> dict[str, list[str]]:
 def _response(code: str, body: bytes, headers: dict[str, str]) -> HttpResponse:
     response = HttpResponse(
         body,
-        status=REFUSALS[code].status,
+        status=ERROR_TYPES[code].status,
         content_type=PROBLEM_TYPE,
         headers={"Cache-Control": "no-store", **headers},
     )

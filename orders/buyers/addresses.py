@@ -8,7 +8,7 @@ from django.db import transaction
 from django.utils.translation import gettext as _
 
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.buyers.address_books import changing_book
 from orders.core.revocation_log import Kind, hints, log_revocation
 from orders.errors import NotFound

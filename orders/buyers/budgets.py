@@ -12,7 +12,7 @@ from django.db.models import QuerySet
 from django.utils.translation import gettext as _
 
 from idempotency.responses import Claim
-from idempotency.rows import remembered
+from idempotency.rows import track_changes
 from orders.core import locks
 from orders.core.spending.budget_pauses import LIFTED_BY_BUYER, can_lift, explain_pauses, pauses_of
 from orders.core.spending.mandate_usage import read_usage
@@ -87,7 +87,7 @@ def revoke_budgets(connection: Connection, *, actor: str, now: datetime) -> None
 
 
 def lock_budgets(budgets: QuerySet[Mandate]) -> list[Mandate]:
-    return [remembered(mandate) for mandate in budgets.select_for_update(no_key=True)]
+    return [track_changes(mandate) for mandate in budgets.select_for_update(no_key=True)]
 
 
 def lock_connection(connection_id: str) -> Connection:

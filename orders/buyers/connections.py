@@ -8,7 +8,7 @@ from django.db import transaction
 
 from audit.record import record
 from orders.buyers.budgets import lock_connection, revoke_budgets
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.revocation_log import Kind, log_revocation
 from orders.models import Buyer, Connection
 

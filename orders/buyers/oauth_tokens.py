@@ -9,7 +9,7 @@ from django.db import transaction
 from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.models import Connection, OAuthAccessToken, OAuthClient, OAuthCode, OAuthRefreshToken
 
 UNUSED_CLIENT_LIFETIME = timedelta(days=30)

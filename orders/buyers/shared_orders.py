@@ -15,7 +15,7 @@ from audit.record import record
 from orders.base.actor_names import CONNECTIONS
 from orders.base.emails import spellings
 from orders.buyers.budgets import lock_connection
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.revocation_log import Kind, log_revocation
 from orders.models import Buyer, Operation, Order
 from orders.models.buyers import BuyerEmail

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from idempotency.backoff import delay_by_age
-from idempotency.rows import remembered
+from idempotency.rows import track_changes
 from orders.models import Card, CardAuthorization
 from orders.models.cards import new_card_authorization_id
 
@@ -29,7 +29,7 @@ def lock_authorization(card: Card, reference: str, *, now: datetime) -> CardAuth
     """Lock an authorisation, creating it if it is new."""
     rows = CardAuthorization.objects
     rows.bulk_create([new_authorization(card, reference, now=now)], ignore_conflicts=True)
-    return remembered(rows.select_for_update(no_key=True).get(card=card, reference=reference))
+    return track_changes(rows.select_for_update(no_key=True).get(card=card, reference=reference))
 
 
 def hold_end(authorization: CardAuthorization, status: str, *, now: datetime) -> datetime:

@@ -9,19 +9,19 @@ import structlog
 from django.db import DatabaseError, transaction
 
 from idempotency.responses import Claim
-from idempotency.rows import Rows, later, remembered, write
+from idempotency.rows import Rows, later, track_changes, write
 from orders.cards.authorizations import FIRST_READ, lock_authorization, new_authorization
 from orders.cards.internal_keys import internal_claim
-from orders.core import audit_lines, locks
+from orders.core import audit_entries, locks
 from orders.core.rules.mandate_rules import MandateError, Spend, refuse_over_limit, usable_mandate
 from orders.core.spending.mandate_usage import read_usage
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.handlers.issuing import AuthorizationRequest
 from orders.models import Card, CardAuthorization, Mandate, Merchant, Operation
 from orders.models.cards import RequestEntry
 from orders.payments.accept import accept
 from orders.payments.movements.card_status import lock_card
-from orders.payments.plans import Intent, Plan, Turn
+from orders.payments.plans import AttemptContext, Intent, Plan
 
 log = structlog.get_logger(__name__)
 
@@ -64,7 +64,7 @@ def authorize(
         reason = declined.args
     except MandateError as error:
         reason = (error.code, error.reason)
-    except (Refusal, DatabaseError) as error:
+    except (ServiceError, DatabaseError) as error:
         log.warning("authorization_unchecked", card=card.id, error=type(error).__name__)
         reason = _likely_reason(card, request, now=now)
     return _record(card, request, claim, reason, now=now)
@@ -135,7 +135,7 @@ def _record(
     _add(authorization, entry, request.seller, now)
     rows: Rows = [authorization]
     if code:
-        audit_entry = audit_lines.refused(
+        audit_entry = audit_entries.refused(
             claim,
             mutation_type=Operation.Type.CARD_SPEND,
             code=code,
@@ -157,16 +157,16 @@ class _Spend:
     request: AuthorizationRequest
     now: datetime
 
-    def read(self, turn: Turn) -> tuple[Turn, Card, CardAuthorization]:
+    def read(self, turn: AttemptContext) -> tuple[AttemptContext, Card, CardAuthorization]:
         card, reference = lock_card(self.card_id), self.request.reference
         card.merchant = self.merchant
         rows = CardAuthorization.objects.select_for_update(no_key=True)
         stored = rows.filter(card=card, reference=reference).first()
         if stored is None:
             return turn, card, new_authorization(card, reference, now=self.now)
-        return turn, card, remembered(stored)
+        return turn, card, track_changes(stored)
 
-    def decide(self, seen: tuple[Turn, Card, CardAuthorization]) -> Plan:
+    def decide(self, seen: tuple[AttemptContext, Card, CardAuthorization]) -> Plan:
         (turn, card, authorization), request = seen, self.request
         if request.sequence in authorization.entries:
             raise Declined("duplicate", "The request has already been decided.")
@@ -193,5 +193,5 @@ class _Spend:
             inbound=True,
         )
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         """`authorize` records declines itself."""

@@ -12,10 +12,10 @@ from typing import cast
 import structlog
 from django.db import connection, transaction
 
-from idempotency.rows import Rows, remembered, write
+from idempotency.rows import Rows, track_changes, write
 from orders.cards.backstop_limits import card_limits, next_review_at
 from orders.clock import database_now
-from orders.core import audit_lines, events
+from orders.core import audit_entries, events
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.issuing import AdjustableLimits, MergedLimits, can_set_limits, issuer_for
 from orders.handlers.registry import handler_for
@@ -31,7 +31,7 @@ MAX_UPDATES = 3
 def follow_limits(mandate: Mandate, *, now: datetime) -> None:
     """Schedule an update of the cards, in the transaction that changes the locked mandate."""
     cards = mandate.cards.exclude(target=Card.Target.CLOSED).select_for_update(no_key=True)
-    for card in filter(has_backstop, map(remembered, cards.order_by("id"))):
+    for card in filter(has_backstop, map(track_changes, cards.order_by("id"))):
         card.limits_due_at = now
         rows: Rows = [card]
         if _is_idle(card):  # otherwise it is read after its next write
@@ -104,7 +104,7 @@ def _record(
         card.provider_limits, card.stricter_limits = confirmed, stricter
         facts = {"card_id": card.id, "limits": confirmed, "stricter_limits": stricter}
         rows.append(
-            audit_lines.noted(
+            audit_entries.noted(
                 "set_card_limits", actor=actor, facts=facts, merchant_id=card.merchant_id, now=now
             )
         )

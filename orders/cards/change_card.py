@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.cards.responses import (
     ACCEPTED,
@@ -18,19 +18,19 @@ from orders.cards.responses import (
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.rules.mandate_rules import usable_mandate
 from orders.core.spending.confirmations import Confirmation, use_confirmation
-from orders.errors import Refusal, first_or_404
+from orders.errors import ServiceError, first_or_404
 from orders.mails.security_notices import spending_notice
 from orders.models import Card, Operation
 from orders.payments.accept import move_money
 from orders.payments.movements import card_status
-from orders.payments.plans import Plan, Turn
+from orders.payments.plans import AttemptContext, Plan
 
 Status, Type = Card.Status, Operation.Type
 
 
 def freeze_card(
     *, claim: Claim, card_id: str, respond_async: bool = False, now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Decline the card's payments from now on, and deactivate it at the provider.
 
     Returns 200 with the card, or 202 until the provider has confirmed.
@@ -41,14 +41,16 @@ def freeze_card(
     return _stop(Type.FREEZE, claim, card_id, respond_async=respond_async, now=now)
 
 
-def close_card(*, claim: Claim, card_id: str, respond_async: bool = False, now: datetime) -> Answer:
+def close_card(
+    *, claim: Claim, card_id: str, respond_async: bool = False, now: datetime
+) -> ActionResponse:
     """Like `freeze_card`, but permanent."""
     return _stop(Type.CLOSE, claim, card_id, respond_async=respond_async, now=now)
 
 
 def unfreeze_card(
     *, claim: Claim, card_id: str, confirmation: Confirmation | None = None, now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Let a frozen card spend again once the provider confirms. Returns 200 or 202 with the card.
 
     Raises:
@@ -61,7 +63,7 @@ def unfreeze_card(
 
 
 def write_plan(
-    card: Card, type_: Operation.Type, turn: Turn, rows: Rows, *, queued: bool = False
+    card: Card, type_: Operation.Type, turn: AttemptContext, rows: Rows, *, queued: bool = False
 ) -> Plan:
     """Return the plan for an update of a locked card."""
     return Plan(
@@ -85,7 +87,7 @@ def _find(claim: Claim, card_id: str) -> Card:
 
 def _stop(
     type_: Operation.Type, claim: Claim, card_id: str, *, respond_async: bool, now: datetime
-) -> Answer:
+) -> ActionResponse:
     request = _Stop(_find(claim, card_id).id, type_, respond_async, now)
     response = move_money(request, claim, respond_async=respond_async, now=now)
     if response.status == ACCEPTED or response.status >= SERVER_ERROR:
@@ -104,7 +106,7 @@ class _Stop:
     now: datetime
     mandate_id: str = ""
 
-    def read(self, turn: Turn) -> Plan:
+    def read(self, turn: AttemptContext) -> Plan:
         card = card_status.lock_card(self.card_id)
         if self.type == Type.CLOSE:
             if card.status == Status.FAILED:
@@ -125,7 +127,7 @@ class _Stop:
     def decide(self, seen: Plan) -> Plan:
         return seen
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         note_refusal(claim, refusal, mutation_type=self.type, now=self.now)
 
 
@@ -136,7 +138,7 @@ class _Unfreeze:
     confirmation: Confirmation | None
     now: datetime
 
-    def read(self, turn: Turn) -> Plan:
+    def read(self, turn: AttemptContext) -> Plan:
         card, claim = card_status.lock_card(self.card_id), turn.claim
         usable_mandate(turn.mandate, actor=claim.actor, now=turn.key.told_at)
         if card.target != Card.Target.CLOSED and card_status.open_writes(card.id):
@@ -160,5 +162,5 @@ class _Unfreeze:
     def decide(self, seen: Plan) -> Plan:
         return seen
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         note_refusal(claim, refusal, mutation_type=Type.UNFREEZE, now=self.now)

@@ -8,7 +8,7 @@ from datetime import datetime
 import orjson
 from django.conf import settings
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.cards.backstop_limits import mandate_limits, next_review_at, smallest_periodic_limit
 from orders.cards.responses import (
@@ -22,14 +22,14 @@ from orders.cards.responses import (
 from orders.cards.system_writes import start_write
 from orders.core.rules.mandate_rules import Spend, refuse_out_of_scope, usable_mandate
 from orders.core.spending.confirmations import Confirmation, use_confirmation
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.handlers.issuing import can_set_limits
 from orders.mails.security_notices import spending_notice
 from orders.models import Card, Mandate, Merchant, Operation
 from orders.models.cards import new_card_id
 from orders.payments.accept import move_money
 from orders.payments.movements import card_status
-from orders.payments.plans import Plan, Turn
+from orders.payments.plans import AttemptContext, Plan
 
 
 def create_card(
@@ -40,7 +40,7 @@ def create_card(
     handler: str = "stripe",
     confirmation: Confirmation | None = None,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Create and activate a card. Returns 201 with the card, or 202 while it is not ready.
 
     The activation has an internal key that is derived from the card's id, so a retry replays its
@@ -88,7 +88,7 @@ class _Issue:
     confirmation: Confirmation | None
     now: datetime
 
-    def read(self, turn: Turn) -> tuple[Turn, Card, Rows]:
+    def read(self, turn: AttemptContext) -> tuple[AttemptContext, Card, Rows]:
         claim = turn.claim
         mandate = usable_mandate(turn.mandate, actor=claim.actor, now=turn.key.told_at)
         # Card networks report no SKUs, so this also refuses a mandate that limits them.
@@ -120,7 +120,7 @@ class _Issue:
             rows += spending_notice(claim, change, now=self.now)
         return turn, card, rows
 
-    def decide(self, seen: tuple[Turn, Card, Rows]) -> Plan:
+    def decide(self, seen: tuple[AttemptContext, Card, Rows]) -> Plan:
         turn, card, rows = seen
         assert turn.mandate is not None, "`read` checked the mandate"
         limits = card.provider_limits or limits_for(turn.mandate)
@@ -138,5 +138,5 @@ class _Issue:
             earlier=turn.earlier,
         )
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         note_refusal(claim, refusal, mutation_type=Operation.Type.CARD_ISSUE, now=self.now)

@@ -8,7 +8,7 @@ from django.db import connection, transaction
 
 from audit.record import record
 from orders.cards.responses import CardNotAllowed
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.errors import Invalid, ServiceUnavailable
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.issuing import EphemeralKey, EphemeralKeyRejected, issuer_for
@@ -35,7 +35,7 @@ def create_ephemeral_key(*, card: Card, nonce: str, actor: str, now: datetime) -
             "The provider did not return a key. Retry with a new nonce. If this persists, check"
             " the permissions of the merchant's provider key."
         ) from None
-    entry = audit_lines.noted(
+    entry = audit_entries.noted(
         "show_card", actor=actor, facts={"card_id": card.id}, merchant_id=card.merchant_id, now=now
     )
     with transaction.atomic(durable=True):

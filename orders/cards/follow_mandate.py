@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import datetime
 
 from idempotency.responses import Claim
-from idempotency.rows import remembered, write
-from orders.core import audit_lines
+from idempotency.rows import track_changes, write
+from orders.core import audit_entries
 from orders.handlers.issuing import CardState
 from orders.models import Card, Mandate
 from orders.payments.movements import card_status
@@ -19,7 +19,7 @@ def follow_mandate(mandate: Mandate, claim: Claim, *, now: datetime) -> None:
     Resuming unfreezes only the cards that the suspension froze.
     """
     cards = mandate.cards.exclude(provider_state=CardState.CANCELED)
-    for card in map(remembered, cards.select_for_update(no_key=True).order_by("id")):
+    for card in map(track_changes, cards.select_for_update(no_key=True).order_by("id")):
         before, from_status = (card.target, card.frozen_reason), card.status
         if mandate.status == Mandate.Status.REVOKED:
             card.target = Card.Target.CLOSED
@@ -31,7 +31,7 @@ def follow_mandate(mandate: Mandate, claim: Claim, *, now: datetime) -> None:
             continue
         card.failures = 0
         rows = card_status.updated(card, now=now)
-        entry = audit_lines.decided(
+        entry = audit_entries.decided(
             claim,
             "sync_card",
             from_status=from_status,

@@ -8,7 +8,7 @@ from zoneinfo import ZoneInfo
 import structlog
 
 from idempotency.rows import Rows
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.rules.mandate_rules import PERIODS
 from orders.core.spending.limit_history import limit_at
 from orders.core.spending.mandate_usage import (
@@ -87,7 +87,7 @@ def raise_alarm(
         "currency": card.currency,
         "detail": detail,
     }
-    entry = audit_lines.noted(
+    entry = audit_entries.noted(
         "unapproved_card_spend", actor=actor, facts=facts, merchant_id=card.merchant_id, now=now
     )
     entry.from_status, entry.to_status = from_status, card.status

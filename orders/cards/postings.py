@@ -8,20 +8,20 @@ from datetime import date, datetime
 from django.db import transaction
 
 from idempotency.responses import Claim
-from idempotency.rows import Rows, remembered, write
+from idempotency.rows import Rows, track_changes, write
 from orders.cards import amounts, backstop, overspending
 from orders.cards.authorizations import lock_authorization, next_read_at
 from orders.cards.internal_keys import internal_claim
 from orders.clock import database_now
 from orders.core.rules.mandate_rules import Spend
 from orders.core.spending.mandate_usage import day_of
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.handlers.issuing import ProviderTransaction
 from orders.models import Card, CardAuthorization, Operation
 from orders.payments.accept import accept
 from orders.payments.effects import reservations
 from orders.payments.movements import card_spend, card_status
-from orders.payments.plans import Plan, Turn
+from orders.payments.plans import AttemptContext, Plan
 from orders.payments.settle import settle
 
 
@@ -59,7 +59,7 @@ def restore(card: Card, refund: ProviderTransaction, *, now: datetime) -> None:
     parts = amounts.split_refund(refund.amount, refund.authorization, current)
     # Oldest first, so that concurrent commits lock the mandate's daily sums in one order.
     for reference in filter(parts.__contains__, current):
-        purchase = remembered(purchases.select_for_update(no_key=True).get(reference=reference))
+        purchase = track_changes(purchases.select_for_update(no_key=True).get(reference=reference))
         purchase.restored, purchase.updated_at = purchase.restored + parts[reference], now
         write([purchase, *_count(card, purchase, _approvals(purchase))])
     backstop.follow_spending(card, now=now)
@@ -159,7 +159,9 @@ class _Unapproved:
     actor: str
     now: datetime
 
-    def read(self, turn: Turn) -> tuple[Turn, Card, CardAuthorization, date, Rows]:
+    def read(
+        self, turn: AttemptContext
+    ) -> tuple[AttemptContext, Card, CardAuthorization, date, Rows]:
         """Check the limits under the mandate's lock, so that concurrent excesses add up."""
         card, now = card_status.lock_card(self.card_id), self.now
         authorization = lock_authorization(card, self.reference, now=now)
@@ -176,7 +178,7 @@ class _Unapproved:
                 )
         return turn, card, authorization, day, rows
 
-    def decide(self, seen: tuple[Turn, Card, CardAuthorization, date, Rows]) -> Plan:
+    def decide(self, seen: tuple[AttemptContext, Card, CardAuthorization, date, Rows]) -> Plan:
         turn, card, authorization, day, rows = seen
         covered = authorization.held + authorization.captured - authorization.unapproved
         return Plan(
@@ -193,5 +195,5 @@ class _Unapproved:
             inbound=True,
         )
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         """Money that has moved is never refused."""

@@ -5,27 +5,27 @@ from __future__ import annotations
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
-from idempotency.rows import remembered
+from idempotency.responses import ActionResponse, Claim
+from idempotency.rows import track_changes
 from orders.cards import postings
 from orders.clock import database_now
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.api_objects.card_documents import CardAuthorizationDocument
 from orders.core.responses import done
 from orders.currencies import format_amount
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.mails.security_notices import spending_notice
 from orders.payments.movements.card_status import lock_card
 from orders.payments.retries import keys
 
 
-class NoHoldKept(Refusal):
+class NoHoldKept(ServiceError):
     """The authorisation is still pending, or holds nothing."""
 
     code = "invalid_transition"
 
 
-def release_hold(*, claim: Claim, authorization_id: str, now: datetime) -> Answer:
+def release_hold(*, claim: Claim, authorization_id: str, now: datetime) -> ActionResponse:
     """Return a hold of the card `claim.subject` to its mandate; 200 with the authorisation.
 
     Raises:
@@ -48,11 +48,11 @@ def release_hold(*, claim: Claim, authorization_id: str, now: datetime) -> Answe
         }
         amount = format_amount(authorization.held, card.currency)
         summary = f"released a hold of {amount} on the card ending in {card.last4}"
-        remembered(authorization)
+        track_changes(authorization)
         authorization.held, authorization.version = 0, authorization.version + 1
         authorization.hold_ends_at = authorization.updated_at = released_at
         postings.post(card, authorization, is_open=False, actor=claim.actor, now=released_at)
-        entry = audit_lines.decided(claim, "release_card_hold", facts=facts, now=now)
+        entry = audit_entries.decided(claim, "release_card_hold", facts=facts, now=now)
         return keys.Change(
             answer=done(CardAuthorizationDocument.of(authorization)),
             rows=[entry, *spending_notice(claim, summary, now=now)],

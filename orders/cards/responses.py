@@ -5,19 +5,19 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import datetime
 
-from idempotency.responses import Answer, Claim
-from orders.core import audit_lines
+from idempotency.responses import ActionResponse, Claim
+from orders.core import audit_entries
 from orders.core.api_objects.card_documents import current_document, with_operation
 from orders.core.responses import RETRY_AFTER, done
 from orders.core.rules.mandate_rules import MandateError
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import Card
 from orders.payments.retries import keys
 
 CREATED, ACCEPTED, SERVER_ERROR = 201, 202, 500
 
 
-class CardNotAllowed(Refusal):
+class CardNotAllowed(ServiceError):
     """The card's status does not allow the request."""
 
     code = "invalid_transition"
@@ -27,7 +27,7 @@ class CardNotAllowed(Refusal):
         super().__init__(message, violations=[message], card_id=card.id)
 
 
-class CardBusy(Refusal):
+class CardBusy(ServiceError):
     """Another write of the card is queued or in flight."""
 
     code = "operation_in_progress"
@@ -36,7 +36,7 @@ class CardBusy(Refusal):
         super().__init__("Another change to the card is in progress.", card_id=card.id)
 
 
-def card_response(card_id: str, *, status: int) -> Answer:
+def card_response(card_id: str, *, status: int) -> ActionResponse:
     """Return the card's current state as a response that is never stored."""
     card = with_operation(Card.objects.all()).get(id=card_id)
     response = done(current_document(card), status=status)
@@ -47,13 +47,15 @@ def card_response(card_id: str, *, status: int) -> Answer:
     return replace(response, headers=headers)
 
 
-def note_refusal(claim: Claim, refusal: Refusal, *, mutation_type: str, now: datetime) -> None:
+def note_refusal(claim: Claim, refusal: ServiceError, *, mutation_type: str, now: datetime) -> None:
     """Log a rejected request, and audit it if the mandate or the card's status was the cause."""
     entry = None
     if isinstance(refusal, MandateError):
-        entry = audit_lines.denied_by_mandate(claim, refusal, mutation_type=mutation_type, now=now)
+        entry = audit_entries.denied_by_mandate(
+            claim, refusal, mutation_type=mutation_type, now=now
+        )
     elif isinstance(refusal, CardNotAllowed | CardBusy):
-        entry = audit_lines.refused(
+        entry = audit_entries.refused(
             claim,
             mutation_type=mutation_type,
             code=refusal.code,

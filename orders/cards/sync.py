@@ -17,7 +17,7 @@ from orders.cards.authorizations import next_read_at
 from orders.cards.internal_keys import ACTOR
 from orders.cards.system_writes import freeze_if_unusable, start_write
 from orders.clock import database_now
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.issuing import CardState, ProviderCard, issuer_for
 from orders.handlers.registry import handler_for
@@ -85,7 +85,7 @@ def _record(read_before: Card, snapshot: ProviderCard, *, actor: str) -> bool:
         return True
     rows = card_status.updated(card, now=now)
     facts = {"card_id": card.id, "card": asdict(snapshot)}
-    entry = audit_lines.noted(
+    entry = audit_entries.noted(
         "sync_card", actor=actor, facts=facts, merchant_id=card.merchant_id, now=now
     )
     entry.from_status, entry.to_status = from_status, card.status

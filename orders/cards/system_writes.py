@@ -11,7 +11,7 @@ from datetime import datetime
 import uuid6
 from django.db import transaction
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
 from orders.cards.change_card import write_plan
 from orders.cards.internal_keys import ACTOR, internal_claim
@@ -19,18 +19,18 @@ from orders.cards.responses import CardBusy
 from orders.clock import database_now
 from orders.core import locks
 from orders.core.rules.mandate_rules import MandateError, usable_mandate, why_unusable
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import Card, Operation
 from orders.payments.accept import move_money
 from orders.payments.movements import card_status
-from orders.payments.plans import Plan, Turn
+from orders.payments.plans import AttemptContext, Plan
 
 Type = Operation.Type
 
 
 def start_write(
     card: Card, type_: Operation.Type, *, request_id: str = "", now: datetime
-) -> Answer | None:
+) -> ActionResponse | None:
     """Send a write if the card still needs it. Returns None if it was refused."""
     # The request that creates a card and the worker share the activation's key.
     suffix = "" if type_ == Type.ACTIVATE else f":{uuid6.uuid7().hex}"
@@ -41,7 +41,7 @@ def start_write(
         return move_money(_Write(card.id, type_, mandate_id, now), claim, now=now)
     except MandateError:
         freeze_if_unusable(card)
-    except Refusal:
+    except ServiceError:
         pass  # The card stays due, so `sync` tries again if it still needs the write.
     return None
 
@@ -63,7 +63,7 @@ class _Write:
     mandate_id: str
     now: datetime
 
-    def read(self, turn: Turn) -> Plan:
+    def read(self, turn: AttemptContext) -> Plan:
         card = card_status.lock_card(self.card_id)
         if card_status.needed_write(card) != self.type or card_status.open_writes(card.id):
             raise CardBusy(card)
@@ -74,5 +74,5 @@ class _Write:
     def decide(self, seen: Plan) -> Plan:
         return seen
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         """Losing a race to another write is not worth an audit entry."""

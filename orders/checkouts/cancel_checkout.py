@@ -6,14 +6,14 @@ from datetime import datetime
 
 from idempotency import request_log
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
-from orders.core import access, audit_lines
+from idempotency.responses import ActionResponse, Claim
+from orders.core import access, audit_entries
 from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import read_checkout, with_buyer_url
 from orders.core.responses import CheckoutResponder, done
 from orders.core.rules.checkout_rules import refuse_unless_open
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import CheckoutSession
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
@@ -21,7 +21,7 @@ from orders.payments.retries.keys import Change
 
 def cancel_checkout(
     *, claim: Claim, respond: CheckoutResponder | None = None, base_url: str = "", now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Cancel an open checkout permanently; 200 with the session. Safe to repeat.
 
     No idempotency record is stored if nothing changes or the key is empty. `respond` is called only
@@ -32,7 +32,7 @@ def cancel_checkout(
         ClosedAfterRestore: the checkout may have been paid before the database was restored.
     """
 
-    def render(checkout: CheckoutSession) -> Answer:
+    def render(checkout: CheckoutSession) -> ActionResponse:
         document = checkout_document(checkout, now=now)
         return done(with_buyer_url(document, actor=claim.actor, base_url=base_url))
 
@@ -45,7 +45,7 @@ def cancel_checkout(
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
         refuse_after_restore(checkout.merchant)
         checkout.cancel()
-        entry = audit_lines.of_checkout(
+        entry = audit_entries.of_checkout(
             claim, mutation_type="cancel_checkout", to_status="canceled", now=now
         )
         response = respond(checkout) if respond else render(checkout)
@@ -53,7 +53,7 @@ def cancel_checkout(
 
     try:
         response = keys.change_once(claim, cancel, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         keys.note_checkout_refusal(claim, error, mutation_type="cancel_checkout", now=now)
         raise
     return keys.finish(claim, response, now=now)

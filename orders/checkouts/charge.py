@@ -36,7 +36,7 @@ from orders.core.rules.checkout_rules import (
 from orders.core.rules.decline_limits import refuse_after_declines
 from orders.core.rules.mandate_rules import Spend, refuse_without_mandate, why_unusable
 from orders.core.spending.mandate_requirement import is_enforced
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import CheckoutSession, Mandate, Operation
 from orders.models.orders import Order, derive_order_id
 from orders.payments.effects.merchant_orders import paid_by_another
@@ -45,7 +45,7 @@ from orders.payments.orphans import (
     no_such_checkout,
 )
 from orders.payments.outcomes.hand_offs import new_link
-from orders.payments.plans import Plan, Turn, UnlockedRead
+from orders.payments.plans import AttemptContext, Plan, UnlockedRead
 from orders.payments.retries import keys
 
 
@@ -78,7 +78,7 @@ class ChargeSnapshot:
     needs_recovery: bool = False
     mandate: Mandate | None = None
     offer: Offer | None = None
-    objection: Refusal | None = None  # to a payment with a saved method
+    objection: ServiceError | None = None  # to a payment with a saved method
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -101,7 +101,9 @@ class Charge(Completion):
         if isinstance(found, ClaimedKey):
             return found
         key = unused_key(claim, operation_id=operation_id, now=found.read_at)
-        turn = Turn(claim=claim, key=key, operation_id=operation_id, mandate=found.mandate)
+        turn = AttemptContext(
+            claim=claim, key=key, operation_id=operation_id, mandate=found.mandate
+        )
         checkout = access.visible_checkout(found.checkout, actor=claim.actor)
         snapshot = ChargeSnapshot(
             actor=claim.actor,
@@ -118,7 +120,7 @@ class Charge(Completion):
             turn=turn, snapshot=snapshot, guard=found.guard(snapshot.planned_order_id)
         )
 
-    def read(self, turn: Turn) -> ChargeSnapshot:
+    def read(self, turn: AttemptContext) -> ChargeSnapshot:
         """Lock the checkout and read its state.
 
         Raises:
@@ -127,7 +129,7 @@ class Charge(Completion):
         """
         claim, earlier = turn.claim, turn.earlier
         planned_order_id = earlier.planned_order_id if earlier else _planned_order_id(turn)
-        objection: Refusal | None = None
+        objection: ServiceError | None = None
         if self.payment.is_approved:  # a budget is locked before a checkout
             objection = lock_approved_method(
                 self._consent_id(turn), merchant_id=claim.merchant, actor=claim.actor
@@ -167,7 +169,7 @@ class Charge(Completion):
         base_url = self.base_url or settings.SARVEX_URL
         return new_link(claim, base_url=base_url) if self.payment.return_url else ""
 
-    def _objection(self, turn: Turn, checkout: CheckoutSession) -> Refusal | None:
+    def _objection(self, turn: AttemptContext, checkout: CheckoutSession) -> ServiceError | None:
         if not self.payment.is_saved or self.payment.is_approved:
             return None
         actor, mandate = turn.claim.actor, turn.mandate
@@ -178,7 +180,7 @@ class Charge(Completion):
         )
         return BuyerRequired(reason) if reason else None
 
-    def _consent_id(self, turn: Turn) -> str:
+    def _consent_id(self, turn: AttemptContext) -> str:
         """A retry repeats the first attempt's request, and so charges that attempt's method."""
         sent = turn.earlier.handler_request if turn.earlier else {}
         return str(sent.get("consent", self.payment.consent_id))
@@ -282,7 +284,7 @@ class Charge(Completion):
             spend=Spend(skus=checkout.skus) if snapshot.mandate else None,
         )
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         """Record a state conflict in the audit log."""
         withdraw_quote(claim, refusal, self.quoter)
         email = (self.buyer or {}).get("email")
@@ -309,7 +311,7 @@ def _refuse_if_changed_since(earlier: Operation, checkout: CheckoutSession) -> N
     )
 
 
-def _planned_order_id(turn: Turn, *, salt: int = 0) -> str:
+def _planned_order_id(turn: AttemptContext, *, salt: int = 0) -> str:
     return derive_order_id(
         claimed_at=turn.key.first_seen_at,
         merchant=turn.claim.merchant,
@@ -319,7 +321,7 @@ def _planned_order_id(turn: Turn, *, salt: int = 0) -> str:
     )
 
 
-def _free_order_id(turn: Turn) -> str:
+def _free_order_id(turn: AttemptContext) -> str:
     """Return the first derived id that no order has; found before the provider is asked."""
     salt = 1
     while Order.objects.filter(id=_planned_order_id(turn, salt=salt)).exists():

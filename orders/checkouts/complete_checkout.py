@@ -7,7 +7,7 @@ from datetime import datetime
 from functools import partial
 from typing import Any
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import place_free_order
 from orders.checkouts.completions import Completion
@@ -33,7 +33,7 @@ def complete_checkout(
     requires_mandate: bool = False,
     respond_async: bool = False,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Run `place_order` for a script. The arguments are the fields of `Completion`."""
     if payment and payment.repeat_of:
         purchaser = replace(purchaser, repeat_of=payment.repeat_of)
@@ -52,7 +52,7 @@ def complete_checkout(
     return place_order(request, claim)
 
 
-def place_order(request: Completion, claim: Claim) -> Answer:
+def place_order(request: Completion, claim: Claim) -> ActionResponse:
     """Create the order with a new charge, a recovered one or none, at most once whatever the key.
 
     A retry gets the first request's response. An unknown outcome is a 202 with the operation,

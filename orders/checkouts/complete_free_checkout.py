@@ -6,14 +6,14 @@ from django.db import IntegrityError
 
 from audit.record import new_mutation_id
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
 from orders.base.constraints import violated_rule
 from orders.checkouts.completions import Completion
 from orders.checkouts.offers import new_quoter, read_offer, take_offer, withdraw_quote
 from orders.checkouts.repeats import check_repeat
 from orders.checkouts.terms import refuse_other_total
-from orders.core import access, audit_lines, locks
+from orders.core import access, audit_entries, locks
 from orders.core.api_objects.order_documents import order_document
 from orders.core.checkouts import read_checkout
 from orders.core.responses import done
@@ -31,7 +31,7 @@ from orders.core.rules.mandate_rules import (
 )
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.core.spending.mandate_requirement import is_enforced
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.models import Order
 from orders.models.orders import derive_order_id
 from orders.payments.effects.merchant_orders import ONE_PAYMENT, paid_by_another
@@ -39,7 +39,7 @@ from orders.payments.effects.new_orders import create_order
 from orders.payments.retries import keys
 
 
-def place_free_order(request: Completion, claim: Claim) -> Answer:
+def place_free_order(request: Completion, claim: Claim) -> ActionResponse:
     """Create the order at most once; 200 with the order.
 
     A mandate must allow the items. Nothing is spent, so its limits are not used.
@@ -101,7 +101,7 @@ def place_free_order(request: Completion, claim: Claim) -> Answer:
             buyer=buyer or checkout.buyer,
             mandate=mandate,
         )
-        entry = audit_lines.of_order(
+        entry = audit_entries.of_order(
             order, "create", origin=origin, to_status=Order.Status.CREATED, preconditions=PASSED
         )
         entry.mutation_id = entry_id
@@ -112,7 +112,7 @@ def place_free_order(request: Completion, claim: Claim) -> Answer:
         try:
             response = keys.change_once(claim, complete, mandate_id=mandate_id, now=now)
             return keys.finish(claim, response, now=now)
-        except Refusal as error:
+        except ServiceError as error:
             withdraw_quote(claim, error, quoter)
             order_id = error.members.get("order_id") or ""
             keys.note_checkout_refusal(

@@ -10,12 +10,12 @@ from django.conf import settings
 from django.db import IntegrityError
 
 from idempotency.claims import answered, first_record, unused_key
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import later, run_write
 from idempotency.statements import fetch_row
 from orders.base.locales import supported_locale
 from orders.checkouts.repeats import with_repeat_warning
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import with_buyer_url
 from orders.core.responses import CheckoutResponder, created
@@ -68,7 +68,9 @@ class Basket:
         return self.subtotal + extras
 
 
-def create_checkout(*, claim: Claim, basket: Basket, base_url: str = "", now: datetime) -> Answer:
+def create_checkout(
+    *, claim: Claim, basket: Basket, base_url: str = "", now: datetime
+) -> ActionResponse:
     """Open a checkout with a fixed price; 201 with the session.
 
     A retry under the same key replays the first response. Without a key, no idempotency record is
@@ -88,7 +90,7 @@ def create_checkout(*, claim: Claim, basket: Basket, base_url: str = "", now: da
     )
 
 
-def insert_unlocked(claim: Claim, change: Change, *, now: datetime) -> Answer | None:
+def insert_unlocked(claim: Claim, change: Change, *, now: datetime) -> ActionResponse | None:
     """Commit a new checkout, and the response of the claim's unused key, in one statement.
 
     Returns None if another request took the key first. `keys.respond_once` must then decide.
@@ -139,7 +141,7 @@ def open_checkout(
     checkout.id, checkout.created_at = new_checkout_id(), now
     checkout.queue_for_indexing()
     checkout_claim = replace(claim, subject=checkout.id)
-    entry = audit_lines.of_checkout(
+    entry = audit_entries.of_checkout(
         checkout_claim, mutation_type="create_checkout", to_status="open", now=now
     )
     if respond:

@@ -11,7 +11,7 @@ from idempotency.rows import write
 from orders.base.actor_names import is_guest
 from orders.base.emails import is_same_email
 from orders.checkouts.seen_totals import mark_seen, seen_by
-from orders.core import audit_lines, locks
+from orders.core import audit_entries, locks
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.models import CheckoutSession
 
@@ -31,7 +31,7 @@ def join_account(claim: Claim, *, only_for: str, now: datetime) -> None:
         return
     checkout.pricing = checkout.pricing | {"agent": claim.actor, "guest": guest}
     mark_seen(checkout, actor=claim.actor, seen=seen_by(checkout, guest))
-    entry = audit_lines.of_checkout(
+    entry = audit_entries.of_checkout(
         claim, mutation_type="update_checkout", to_status="open", now=now
     )
     entry.handler_response = {

@@ -22,7 +22,7 @@ from orders.core import locks
 from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.currencies import format_amount
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import CheckoutSession
 from orders.payments.effects import stock
 from orders.stores.base import UnknownProducts
@@ -50,7 +50,7 @@ class Offer:
     available: dict[str, int]
     email: str | None = None
     is_locked: bool = True
-    objection: Refusal | None = None  # to holding the stock
+    objection: ServiceError | None = None  # to holding the stock
 
 
 def new_quoter() -> Quoter:
@@ -156,7 +156,7 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
     return stock.new_holds(checkout, wanted)
 
 
-def withdraw_quote(claim: Claim, error: Refusal, quoter: Quoter) -> None:
+def withdraw_quote(claim: Claim, error: ServiceError, quoter: Quoter) -> None:
     """Mark the quote as withdrawn, so that a retry cannot use it if the store is down."""
     if quoter.has_response and isinstance(error, OutOfStock | CheckoutNotReady | PriceChanged):
         with transaction.atomic(durable=True):

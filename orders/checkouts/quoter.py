@@ -11,7 +11,7 @@ import structlog
 from orders.checkouts.delivery import check_delivery, store_cart
 from orders.clock import database_now
 from orders.core.rules.checkout_rules import CheckoutInProgress
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import Merchant, StockHold, Store
 from orders.payments.plans import AskFirst
 from orders.stores.allowance import count_store_call
@@ -27,7 +27,7 @@ log = structlog.get_logger(__name__)
 MAX_QUOTES = 6
 
 
-class StoreNotReached(Refusal):
+class StoreNotReached(ServiceError):
     """The store gave no price. The cause is logged, since it is not for an agent to see."""
 
     code = "store_unavailable"

@@ -14,7 +14,7 @@ from typing import NoReturn
 from idempotency.claims import State
 from idempotency.fingerprints import fingerprint
 from idempotency.guarded import NeedsLocks
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.checkouts.charge import Charge, ChargeSnapshot
 from orders.core.charge_details import Payment
 from orders.core.rules.checkout_rules import refuse_other_amount
@@ -27,7 +27,7 @@ from orders.payments.orphans import (
     lost_order_id,
     orphan_to_take_up,
 )
-from orders.payments.plans import Intent, Plan, Turn
+from orders.payments.plans import AttemptContext, Intent, Plan
 from orders.payments.retries.keyless import complete_without_key
 from orders.payments.submit import submit
 
@@ -57,7 +57,7 @@ class RecoveringCharge(Charge):
         """Always take locks: an unlocked read would not find the existing payment."""
         raise NeedsLocks
 
-    def read(self, turn: Turn) -> RecoverySnapshot:
+    def read(self, turn: AttemptContext) -> RecoverySnapshot:
         """Lock the checkout and find the existing payment.
 
         Raises:
@@ -87,7 +87,7 @@ class RecoveringCharge(Charge):
         return self._plan(replace(seen, mandate=mandate if counts else None), [])
 
 
-def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> Answer:
+def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> ActionResponse:
     """Run a completion again that raised `NeedsRecovery`."""
     recovery, now = RecoveringCharge(**vars(charge)), charge.now
     pay = partial(move_money, recovery, respond_async=respond_async, now=now)
@@ -116,7 +116,7 @@ def take_up_charge(operation_id: str, *, actor: str, now: datetime) -> None:
         submit(intent, actor=actor)
 
 
-def take_up_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> Answer:
+def take_up_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> ActionResponse:
     """Create the order for an orphan at the request of staff; 200 with the order.
 
     Raises:

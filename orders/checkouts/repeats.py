@@ -31,7 +31,7 @@ from orders.core.rules.repeat_rules import (
     items_of,
     repeated_items,
 )
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import CheckoutSession, Consent
 from orders.stores.quotes import Message
 
@@ -102,7 +102,7 @@ class Repeat(NamedTuple):
         return bool(repeat_of) and repeat_of in names
 
 
-class RepeatedPurchase(Refusal):
+class RepeatedPurchase(ServiceError):
     """The buyer would pay for the same items again, and the request does not say so."""
 
     code = "repeated_purchase"

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from django.db import transaction
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
 from orders.checkouts.repeats import with_repeat_warning
 from orders.core import access, locks
@@ -90,7 +90,7 @@ def show_checkout(principal: Principal, checkout_id: str, *, now: datetime) -> d
     return with_repeat_warning(document, checkout, actor=principal.actor, now=now)
 
 
-def show_new_total(*, claim: Claim, respond: CheckoutResponder, now: datetime) -> Answer:
+def show_new_total(*, claim: Claim, respond: CheckoutResponder, now: datetime) -> ActionResponse:
     """Store the open checkout as the key's response, so that only another key can pay its total."""
 
     def show(key: ClaimedKey | None) -> keys.Change:

@@ -11,7 +11,7 @@ from typing import Any
 from django.conf import settings
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from idempotency.statements import fetch_row
 from orders.base.actor_names import CONNECTIONS, GUESTS, is_guest
@@ -31,12 +31,12 @@ from orders.checkouts.limited_codes import quote_cart
 from orders.checkouts.quoter import Quoter
 from orders.checkouts.repeats import note_page_changes, with_repeat_warning
 from orders.checkouts.seen_totals import mark_seen, seen_totals
-from orders.core import access, audit_lines
+from orders.core import access, audit_entries
 from orders.core.checkouts import checkout_as_it_stands, read_checkout, with_buyer_url
 from orders.core.responses import CheckoutResponder, done
 from orders.core.rules.checkout_rules import NotYourCart, refuse_unless_open
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Invalid, NotFound, Refusal
+from orders.errors import Invalid, NotFound, ServiceError
 from orders.models import CheckoutSession, Merchant
 from orders.models.compiled import column_list, next_object
 from orders.payments.retries import keys
@@ -77,7 +77,7 @@ def create_store_checkout(
     respond: CheckoutResponder | None = None,
     base_url: str = "",
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Open a checkout at the store's prices; 201 with the session. `fields` are the API's.
 
     A retry under the same key gets the first response without another call to the store.
@@ -115,7 +115,9 @@ def create_store_checkout(
     if row := fetch_row(_READ, [*parameters_for(store_cart(cart)), claim.merchant, claim.key]):
         merchant = next_object(Merchant, iter(row), defer=_MERCHANT_DEFERRED)
         quoter = _quoter(load_snapshot(row[-1], currency=merchant.currency))
-        with suppress(Refusal):  # a duplicate may have succeeded, so decide again under the key
+        with suppress(
+            ServiceError
+        ):  # a duplicate may have succeeded, so decide again under the key
             if response := insert_unlocked(claim, create(merchant, quoter), now=now):
                 return response
     quoter = _quoter()
@@ -133,7 +135,7 @@ def update_checkout(
     by_buyer: bool = False,
     is_seen: bool = True,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Replace the given fields of an open checkout and price it again; 200 with the session.
 
     Without changes it only applies the store's current prices. Nothing else changes a price.
@@ -176,7 +178,7 @@ def update_checkout(
                 checkout.pricing |= {"buyer_version": checkout.version, "is_shared": False}
             _assign(checkout, claim.actor)
             checkout.queue_for_indexing()
-            entry = audit_lines.of_checkout(
+            entry = audit_entries.of_checkout(
                 claim, mutation_type="update_checkout", to_status="open", now=now
             )
             entry.handler_response = {
@@ -197,7 +199,7 @@ def update_checkout(
 
     try:
         response = keys.change_once(claim, update, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         keys.note_checkout_refusal(claim, error, mutation_type="update_checkout", now=now)
         raise
     return keys.finish(claim, response, now=now)

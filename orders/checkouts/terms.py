@@ -22,7 +22,7 @@ from orders.core.charge_details import SAVED
 from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
 from orders.core.spending.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
 from orders.currencies import format_amount
-from orders.errors import NotFound, Refusal, ServiceUnavailable
+from orders.errors import NotFound, ServiceError, ServiceUnavailable
 from orders.models import CheckoutSession, Mandate, Operation
 from orders.models.mandates import UNENDED_SQL
 from orders.payments.retries.keys import KeyReused, RequestInProgress
@@ -128,7 +128,7 @@ def keep_mandate_on_error(claim: Claim, mandate_id: str) -> Iterator[None]:
             if mandate_id:
                 _save_unprocessed_mandate(claim, mandate_id)
         raise
-    except Refusal:
+    except ServiceError:
         if mandate_id:
             with suppress(NotFound), transaction.atomic(durable=True):
                 checkout = access.locked_checkout(claim)

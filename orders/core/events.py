@@ -18,8 +18,8 @@ from orders.accounting.shipping_holds import shipping_holds
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.api_objects.order_documents import order_document
 from orders.core.api_objects.provider_documents import ExternalMovementWithOrderDocument
-from orders.core.audit_lines import Origin
-from orders.core.purchase_status.flags import Sign
+from orders.core.audit_entries import Origin
+from orders.core.purchase_status.flags import StatusFlag
 from orders.models import Beneficiary, Card, ExternalMovement, Mandate, Operation, Order, Payout
 
 # Providers report time in whole seconds. Without this margin, a look-up could run before the
@@ -142,7 +142,7 @@ def _order_payload(order: Order) -> dict[str, Any]:
     if order.fraud_warning:
         document["fraud_warning"] = order.fraud_warning
     if order.charged_twice:
-        document["status_detail"] = Sign.CHARGED_TWICE
+        document["status_detail"] = StatusFlag.CHARGED_TWICE
     return document
 
 

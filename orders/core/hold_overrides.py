@@ -6,8 +6,8 @@ from collections.abc import Collection, Sequence
 
 from idempotency.rows import Rows
 from orders.accounting.shipping_holds import Hold
-from orders.core import audit_lines
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries
+from orders.core.audit_entries import Origin
 from orders.models import Order
 
 
@@ -18,7 +18,7 @@ def override_entries(
     overridden = {hold.code.value: hold.message for hold in holds if hold.code in despite}
     if not overridden:
         return []
-    entry = audit_lines.of_order(
+    entry = audit_entries.of_order(
         order,
         "override_holds",
         origin=origin,

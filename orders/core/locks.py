@@ -21,7 +21,7 @@ from django.db.models import Exists, F, FilteredRelation, Q, QuerySet
 from django.db.models.expressions import RawSQL
 
 from idempotency.models import IdempotencyRecord
-from idempotency.rows import remembered
+from idempotency.rows import track_changes
 from orders.models import (
     CheckoutSession,
     Mandate,
@@ -63,7 +63,7 @@ def merchant(merchant_id: str) -> Merchant | None:
     """
     rows = Merchant.objects.select_for_update(of=("self",), no_key=True)
     locked = rows.filter(id=merchant_id).first()
-    return remembered(locked) if locked else None
+    return track_changes(locked) if locked else None
 
 
 def order_payments(merchant_id: str) -> str:
@@ -145,21 +145,21 @@ def _operation_without_checkout(operation_id: str) -> Operation:
     rows = Operation.objects.select_for_update(of=("record", subject, "self"), no_key=True)
     rows = rows.select_related("record", subject, "merchant")
     locked = rows.get(id=operation_id, **{f"{subject}__status__isnull": False})
-    remembered(locked.record)
-    remembered(getattr(locked, subject))
-    return remembered(locked)
+    track_changes(locked.record)
+    track_changes(getattr(locked, subject))
+    return track_changes(locked)
 
 
 def order(order_id: str) -> Order:
     """Lock an order, and read its merchant and checkout. Raises `Order.DoesNotExist`."""
     rows = Order.objects.select_for_update(of=("self",), no_key=True)
-    return remembered(rows.select_related("merchant", "checkout__merchant").get(id=order_id))
+    return track_changes(rows.select_related("merchant", "checkout__merchant").get(id=order_id))
 
 
 def refund_request(request_id: str) -> RefundRequest:
     """Lock a refund request, after its order. Raises `RefundRequest.DoesNotExist`."""
     rows = RefundRequest.objects.select_for_update(of=("self",), no_key=True)
-    return remembered(rows.select_related("order").get(id=request_id))
+    return track_changes(rows.select_related("order").get(id=request_id))
 
 
 def order_and_checkout(order_id: str) -> Order:
@@ -171,7 +171,7 @@ def order_and_checkout(order_id: str) -> Order:
         .get(id=checkout_id)
     )
     locked = order(order_id)
-    locked.checkout = remembered(checkout)
+    locked.checkout = track_changes(checkout)
     return locked
 
 

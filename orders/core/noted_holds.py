@@ -14,7 +14,7 @@ from django.db.models.functions import Coalesce
 from idempotency.rows import Rows
 from orders.accounting.owed_units import may_be_for_goods
 from orders.accounting.shipping_holds import REQUEST_HOLDS, Code, shipping_holds
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.events import order_updated
 from orders.models import Order, OrderRequest
 

@@ -8,14 +8,14 @@ from typing import Any
 import orjson
 
 from idempotency.models import IdempotencyRecord
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.base.decline_codes import visible_code
-from orders.base.verbs import VERBS
+from orders.base.operation_types import VERBS
 from orders.core.api_objects.operation_documents import (
     operation_and_order_document,
     operation_document,
 )
-from orders.errors import PROBLEM_TYPE, REFUSALS, problem
+from orders.errors import ERROR_TYPES, PROBLEM_TYPE, problem
 from orders.handlers.base import (
     ALREADY_CAPTURED,
     AMOUNT_NOT_ALLOWED,
@@ -32,25 +32,27 @@ RETRY_AFTER_A_PERSON = "3600"
 RETRY_AFTER = "5"  # seconds; about when an unknown outcome is first looked up
 
 # Builds a custom response to a checkout change, which is stored instead of the default response.
-CheckoutResponder = Callable[[CheckoutSession], Answer]
+CheckoutResponder = Callable[[CheckoutSession], ActionResponse]
 
 
-def done(document: dict[str, Any], *, status: int = 200) -> Answer:
+def done(document: dict[str, Any], *, status: int = 200) -> ActionResponse:
     """Return a success response. It becomes final once it is stored."""
-    return Answer(status=status, body=orjson.dumps(document), headers={"Content-Type": JSON_TYPE})
+    return ActionResponse(
+        status=status, body=orjson.dumps(document), headers={"Content-Type": JSON_TYPE}
+    )
 
 
-def created(document: dict[str, Any], *, location: str) -> Answer:
+def created(document: dict[str, Any], *, location: str) -> ActionResponse:
     """Return the 201 for a new object."""
     headers = {"Content-Type": JSON_TYPE, "Location": location}
-    return Answer(status=201, body=orjson.dumps(document), headers=headers)
+    return ActionResponse(status=201, body=orjson.dumps(document), headers=headers)
 
 
-def answer_of(operation: Operation) -> Answer:
+def answer_of(operation: Operation) -> ActionResponse:
     """Return the response to a retry, given the operation's current state."""
     record = operation.record
     if record.state == IdempotencyRecord.State.ANSWERED and record.operation_id == operation.id:
-        return Answer(
+        return ActionResponse(
             status=record.answer_status or 200,
             body=bytes(record.answer_body or b""),
             headers=record.answer_headers,
@@ -63,7 +65,7 @@ def answer_of(operation: Operation) -> Answer:
     return under_way(operation, order=operation.order)
 
 
-def under_way(operation: Operation, *, order: Order | None = None) -> Answer:
+def under_way(operation: Operation, *, order: Order | None = None) -> ActionResponse:
     """Return a 202 with the URL to poll for the outcome. This response is never stored.
 
     The response for a capture, void or refund includes the order. `order` defaults to the one
@@ -73,7 +75,7 @@ def under_way(operation: Operation, *, order: Order | None = None) -> Answer:
     if operation.error_code == KEY_TAKEN_ELSEWHERE:
         return _manual_resolution_response(operation)
     order = order or operation._state.fields_cache.get("order")
-    return Answer(
+    return ActionResponse(
         status=202,
         body=orjson.dumps(operation_and_order_document(operation, order)),
         headers={
@@ -84,13 +86,13 @@ def under_way(operation: Operation, *, order: Order | None = None) -> Answer:
     )
 
 
-def _manual_resolution_response(operation: Operation) -> Answer:
+def _manual_resolution_response(operation: Operation) -> ActionResponse:
     """Return the 409 for an operation that retrying cannot resolve."""
     is_charge = operation.type == Operation.Type.CHARGE
     code = "checkout_in_progress" if is_charge else "operation_in_progress"
     summary = f"Nothing was {VERBS[operation.type].money} by this request."
-    return Answer(
-        status=REFUSALS[code].status,
+    return ActionResponse(
+        status=ERROR_TYPES[code].status,
         body=problem(
             code,
             f"{summary} {operation.error_message} The merchant must identify the other request and"
@@ -106,7 +108,7 @@ def _manual_resolution_response(operation: Operation) -> Answer:
 STATE_CODES = {ALREADY_CAPTURED}
 
 
-def declined(operation: Operation, outcome: Outcome) -> Answer:
+def declined(operation: Operation, outcome: Outcome) -> ActionResponse:
     """Return the error response for a final decline or rejection by the provider."""
     code = "payment_requires_action" if outcome.requires_action else "payment_declined"
     for_merchant = not operation.actor.startswith("agent:")
@@ -123,8 +125,8 @@ def declined(operation: Operation, outcome: Outcome) -> Answer:
         code = "provider_rejected"
     if operation.type != Operation.Type.CHARGE and operation.order_id:
         fields["order_id"] = operation.order_id
-    return Answer(
-        status=REFUSALS[code].status,
+    return ActionResponse(
+        status=ERROR_TYPES[code].status,
         body=problem(
             code,
             operation.error_message,
@@ -142,15 +144,15 @@ def why_nothing_was_sent(operation: Operation) -> str:
     return f"{operation.error_message} {summary}. Retry the request with the same Idempotency-Key."
 
 
-def nothing_was_sent(operation: Operation) -> Answer:
+def nothing_was_sent(operation: Operation) -> ActionResponse:
     """Return the retryable error for an operation that had no effect."""
     code = "payment_handler_unavailable"
     if operation.misconfigured:
         code = "payment_handler_misconfigured"
     elif operation.pending_reason == NOT_SETTLED:
         code = NOT_SETTLED
-    kind = REFUSALS[code]
-    return Answer(
+    kind = ERROR_TYPES[code]
+    return ActionResponse(
         status=kind.status,
         body=problem(
             code,

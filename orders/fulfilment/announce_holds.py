@@ -16,7 +16,7 @@ from orders.anomalies.likely_duplicates import known_repeats
 from orders.base.inline import Inline
 from orders.clock import Stopwatch
 from orders.core import locks
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.noted_holds import note_holds
 from orders.models import Order
 from orders.search.merchant_scope import is_among

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.store_changes import CANCELLED, is_cancelled_in_store
 from orders.core.rules.item_rules import ItemChoice, amount_to_capture
@@ -21,7 +21,7 @@ def capture_order(
     items: ItemChoice | None = None,
     respond_async: bool = False,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Capture the payment of the claim's order, and confirm it; 200 with the operation.
 
     `amount` is in minor units, and the provider releases the rest; None captures everything. With

@@ -5,21 +5,23 @@ from __future__ import annotations
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
 from orders.accounting.shipping_holds import shipping_holds
 from orders.core.api_objects.order_documents import order_document
 from orders.core.responses import done
 from orders.core.rules.order_rules import refuse_unless_allowed, refuse_while_settling
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.payments.effects import balance
 from orders.payments.modify import note_refusal, order_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 
 
-def confirm_order(*, claim: Claim, stock_available: bool | None = None, now: datetime) -> Answer:
+def confirm_order(
+    *, claim: Claim, stock_available: bool | None = None, now: datetime
+) -> ActionResponse:
     """Confirm the claim's captured order; 200 with the order.
 
     `stock_available` updates the order's stock flag, unless it is None. An out-of-stock order
@@ -50,7 +52,7 @@ def confirm_order(*, claim: Claim, stock_available: bool | None = None, now: dat
 
     try:
         response = keys.change_once(claim, confirm, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         note_refusal(claim, error, verb="confirm", also_write=save_stock, now=now)
         raise
     return keys.finish(claim, response, now=now)

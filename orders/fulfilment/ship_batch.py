@@ -8,7 +8,7 @@ from functools import partial
 
 from idempotency.responses import Claim
 from orders.clock import Stopwatch
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.fulfilment.ship_order import ship_order
 from orders.models import Order, ShipmentBatch, ShipmentLine
 
@@ -57,7 +57,7 @@ def _ship(line: ShipmentLine, claim: Claim, *, now: datetime) -> None:
             is_by_user=True,
             now=now,
         )
-    except Refusal as error:
+    except ServiceError as error:
         # After a retryable error, the line stays ready.
         status = Status.READY if error.kind.retryable else Status.REFUSED
         detail = error.detail

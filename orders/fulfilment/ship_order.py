@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.order_account import account_of
 from orders.accounting.owed_units import is_only_owed, owed_units
@@ -15,7 +15,7 @@ from orders.anomalies.current_holds import holds_of
 from orders.base.order_items import PlannedParcel
 from orders.base.tracking_links import carrier_link
 from orders.core.api_objects.order_documents import order_document
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.hold_overrides import override_entries
 from orders.core.responses import done
 from orders.core.rules.item_rules import quantities_of
@@ -24,7 +24,7 @@ from orders.core.rules.order_rules import (
     refuse_unless_allowed,
 )
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.fulfilment.overrides import refuse_if_held
 from orders.fulfilment.parcel_contents import CHANGED, left_to_ship, parcel_contents, shipping_error
 from orders.fulfilment.replacement_contents import replacement_contents
@@ -55,7 +55,7 @@ def ship_order(
     despite_holds: Collection[str] = (),
     is_by_user: bool = False,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Add a parcel to the claim's confirmed order; 200 with the order.
 
     `quantities` maps a line's index to its units, and None ships all that are left. The order is
@@ -119,7 +119,7 @@ def ship_order(
 
     try:
         response = keys.change_once(claim, ship, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         note_refusal(claim, error, verb="ship", now=now)
         raise
     return keys.finish(claim, response, now=now)

@@ -9,17 +9,17 @@ from hashlib import sha256
 from typing import Any
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.order_units import parcels_of
 from orders.accounting.shipping_holds import shipping_holds
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.api_objects.order_documents import order_document
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.buyers.address_books import correct_address, redirect_address
 from orders.core.responses import done
 from orders.core.rules.order_rules import InvalidTransition
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.fulfilment.corrections import (
     SHIPMENT_FIELDS,
     corrected_parcel,
@@ -43,7 +43,7 @@ FIELDS = (*PARCEL_FIELDS, "shipping_address")
 
 def update_shipping(
     *, claim: Claim, changes: Mapping[str, Any], expected_version: str = "", now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Replace the `shipping_address` or a parcel's `SHIPMENT_FIELDS`; 200 with the order.
 
     `changes` can name the parcel with `shipment_id`. The default is the newest.
@@ -87,7 +87,7 @@ def update_shipping(
 
     try:
         response = keys.change_once(claim, update, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         _record_error(claim, error, now=now)
         raise
     return keys.finish(claim, response, now=now)
@@ -138,10 +138,10 @@ def _set_address(order: Order, address: dict[str, str] | None, *, now: datetime)
     order.shipping_address = address
 
 
-def _record_error(claim: Claim, error: Refusal, *, now: datetime) -> None:
+def _record_error(claim: Claim, error: ServiceError, *, now: datetime) -> None:
     entry = None
     if isinstance(error, InvalidTransition):
-        entry = audit_lines.refused(
+        entry = audit_entries.refused(
             claim,
             mutation_type=ShippingCorrection.MUTATION_TYPE,
             code=error.code,

@@ -5,14 +5,14 @@ from __future__ import annotations
 from datetime import datetime
 from functools import partial
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.core.rules.order_rules import all_reserved
 from orders.models import Operation
 from orders.payments.accept import move_money
 from orders.payments.modify import Modification
 
 
-def void_order(*, claim: Claim, respond_async: bool = False, now: datetime) -> Answer:
+def void_order(*, claim: Claim, respond_async: bool = False, now: datetime) -> ActionResponse:
     """Release the authorisation and cancel the claim's order; 200 with the operation.
 
     If the provider has already captured the payment, the response is a 409 and the order records

@@ -8,11 +8,11 @@ from django.conf import settings
 from django.core.exceptions import ValidationError
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.base.emails import validate_email
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.responses import done
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.mails.order_links import with_order_links
 from orders.mails.receipts import receipt
 from orders.mails.write import buyer_language, write_mail
@@ -25,7 +25,7 @@ NOT_SET_UP = "Email is not configured."
 NOT_PAID = "A receipt is available only after the payment is captured."
 
 
-class NothingPaid(Refusal):
+class NothingPaid(ServiceError):
     """The order has no captured payment."""
 
     code = "invalid_transition"
@@ -38,7 +38,7 @@ def why_no_receipt(order: Order) -> str:
     return "" if order.amount_captured or order.is_free else NOT_PAID
 
 
-def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> Answer:
+def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> ActionResponse:
     """Queue the order's receipt for the recipient, once per idempotency key.
 
     Returns a 200 with the email's id. The `Mail` row records the delivery status.
@@ -72,13 +72,13 @@ def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> Answer:
         )
         mail = next(row for row in rows if isinstance(row, Mail))
         # Only the `Mail` row stores the email address, and that row is pruned later.
-        entry = audit_lines.decided(
+        entry = audit_entries.decided(
             claim, "send_receipt", order=order, facts={"mail": mail.id}, now=now
         )
         return Change(rows=[*rows, entry], answer=done({"mail_id": mail.id}), result_id=mail.id)
 
     try:
         return keys.change_once(claim, send, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         keys.note_refusal(claim, error, None, now=now)
         raise

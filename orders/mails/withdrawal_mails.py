@@ -5,7 +5,7 @@ from __future__ import annotations
 from django.utils.translation import gettext as _
 
 from idempotency.rows import Rows
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.buyers.address_confirmations import confirmation_email
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.request_results import RequestResult

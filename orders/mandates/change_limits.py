@@ -13,18 +13,18 @@ from datetime import datetime
 from django.db.models import Max
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows, write
 from orders.base.mandate_terms import CHANGEABLE
 from orders.cards.backstop import follow_limits
 from orders.clock import database_now
-from orders.core import audit_lines, events, locks
+from orders.core import audit_entries, events, locks
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.responses import done
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.spending.confirmations import Confirmation, use_confirmation
 from orders.core.spending.mandate_usage import Usage, limits_of, read_usage
-from orders.errors import NotFound, Refusal
+from orders.errors import NotFound, ServiceError
 from orders.mails.security_notices import spending_notice
 from orders.models import LimitChange, Mandate
 from orders.payments.retries import keys
@@ -36,7 +36,7 @@ OWNER_ONLY = "This mandate is a buyer's budget. Only that buyer can raise it."
 Limits = Mapping[str, int | None]
 
 
-class CannotChange(Refusal):
+class CannotChange(ServiceError):
     """The mandate has ended, or its limits are not those that the caller saw."""
 
     code = "invalid_transition"
@@ -49,7 +49,7 @@ def change_limits(
     seen: Limits | None = None,
     confirmation: Confirmation | None = None,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Set the given limits of the mandate `claim.subject`, once per key; 200 with the mandate.
 
     Raising or removing a limit needs a confirmation wherever creating a mandate does. With `seen`,
@@ -138,7 +138,7 @@ def apply_limits(
         for name, value in changed.items()
     )
     facts = {"mandate_id": mandate.id, "before": before, "after": current_limits(mandate)}
-    entry = audit_lines.decided(claim, CHANGE_MANDATE, facts=facts, now=now)
+    entry = audit_entries.decided(claim, CHANGE_MANDATE, facts=facts, now=now)
     document = mandate_document(mandate, usage)
     event = events.resource_event(
         events.MANDATE_UPDATED, mandate, lambda: document, traceparent=claim.traceparent

@@ -16,11 +16,11 @@ from django.db.models import Q
 from django.db.models.functions import Now
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
 from orders.cards.follow_mandate import follow_mandate
 from orders.clock import database_now
-from orders.core import audit_lines, events, locks
+from orders.core import audit_entries, events, locks
 from orders.core.api_objects.mandate_documents import MandateChangeDocument, mandate_document
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.pending import WAITS_FOR_BUYER
@@ -36,7 +36,7 @@ from orders.core.spending.budget_pauses import (
 )
 from orders.core.spending.confirmations import Confirmation, use_confirmation
 from orders.core.spending.mandate_usage import read_usage
-from orders.errors import NotFound, Refusal
+from orders.errors import NotFound, ServiceError
 from orders.mails.security_notices import spending_notice
 from orders.mandates.change_limits import why_ended
 from orders.models import Mandate, Operation
@@ -52,7 +52,7 @@ TARGETS = {
 RECENT = timedelta(minutes=1)
 
 
-class CannotResume(Refusal):
+class CannotResume(ServiceError):
     """The mandate has ended, or is a budget that only its buyer can resume."""
 
     code = "invalid_transition"
@@ -60,7 +60,7 @@ class CannotResume(Refusal):
 
 def change_mandate(
     *, claim: Claim, action: str, confirmation: Confirmation | None = None, now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Suspend, resume or revoke the mandate `claim.subject`; 200 with a `MandateChangeDocument`.
 
     The status, the cancellations and the stored response are one transaction. Stopping a mandate
@@ -81,10 +81,10 @@ def change_mandate(
 
     try:
         response = keys.change_once(claim, change, mandate_id=claim.subject, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         entry = None
         if isinstance(error, CannotResume):
-            entry = audit_lines.refused(
+            entry = audit_entries.refused(
                 claim,
                 mutation_type="resume_mandate",
                 code=error.code,
@@ -157,7 +157,7 @@ def apply_change(
     if is_changed:
         ids = {name: [operation.id for operation in rows] for name, rows in lists.items()}
         remaining = {"pauses": mandate.pauses} if mandate.owner_id else {}
-        entry = audit_lines.decided(
+        entry = audit_entries.decided(
             claim,
             f"{action}_mandate",
             from_status=before,

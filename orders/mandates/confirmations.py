@@ -6,14 +6,14 @@ from collections.abc import Callable
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
-from idempotency.rows import remembered
+from idempotency.responses import ActionResponse, Claim
+from idempotency.rows import track_changes
 from orders.base.actor_names import PEOPLE
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.responses import created, done
 from orders.core.spending.confirmations import Confirmation, audit_facts, new_intent
 from orders.core.spending.payment_approvals import deadline_of, why_not_payable
-from orders.errors import Invalid, NotFound, Refusal
+from orders.errors import Invalid, NotFound, ServiceError
 from orders.mails.security_notices import notify_managers
 from orders.mandates.confirmation_documents import confirmation_document
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
@@ -30,13 +30,13 @@ SUBJECTS: dict[str, type[Mandate | Card | Beneficiary]] = {
 }
 
 
-class NotAPerson(Refusal):
+class NotAPerson(ServiceError):
     """An API key or a system process tried to decide an intent."""
 
     code = "forbidden"
 
 
-class CannotDecide(Refusal):
+class CannotDecide(ServiceError):
     """The intent's status does not allow this decision."""
 
     code = "invalid_transition"
@@ -49,7 +49,7 @@ def create_confirmation(
     check_body: Callable[[], None],
     base_url: str,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Ask for approval of a request by `claim.actor`, at most once for the key; 201.
 
     `check_body` raises if the action's own route would reject the body. A replay skips it.
@@ -62,7 +62,7 @@ def create_confirmation(
         _check_subject(request, merchant_id=claim.merchant)
         check_body()
         intent = new_intent(request, claim, now=now)
-        entry = audit_lines.decided(
+        entry = audit_entries.decided(
             claim,
             "create_confirmation",
             to_status=intent.status,
@@ -78,7 +78,7 @@ def create_confirmation(
     return keys.respond_once(claim, create, now=now)
 
 
-def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
+def approve_confirmation(*, claim: Claim, now: datetime) -> ActionResponse:
     """Approve the intent `claim.subject` and restart its lifetime. A repeat changes nothing.
 
     Raises:
@@ -97,7 +97,7 @@ def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
             raise CannotDecide(reason, violations=[reason])
         if reason := why_not_payable(intent, now=now):
             raise CannotDecide(reason, violations=[reason])
-        remembered(intent).approve()
+        track_changes(intent).approve()
         intent.expires_at = deadline_of(intent, now=now) if intent.is_payment else now + LIFETIME
         if not intent.is_payment:  # managers were already asked by email
             change = f"approved the request {intent.id} of {intent.actor} ({intent.action})"
@@ -107,7 +107,7 @@ def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
     return keys.respond_once(claim, approve, now=now)
 
 
-def reject_confirmation(*, claim: Claim, now: datetime) -> Answer:
+def reject_confirmation(*, claim: Claim, now: datetime) -> ActionResponse:
     """Reject the intent `claim.subject`, or withdraw its unused approval.
 
     Raises:
@@ -123,7 +123,7 @@ def reject_confirmation(*, claim: Claim, now: datetime) -> Answer:
         if status == Status.USED:
             reason = "The approval has already been used."
             raise CannotDecide(reason, violations=[reason])
-        remembered(intent).reject()
+        track_changes(intent).reject()
         if intent.is_payment:
             intent.expires_at = now + REJECTION_LIFETIME
         return _decided(intent, claim, "reject_confirmation", from_status=status, now=now)
@@ -159,7 +159,7 @@ def _decided(
     intent: ConfirmationIntent, claim: Claim, mutation_type: str, *, from_status: str, now: datetime
 ) -> keys.Change:
     intent.decided_by, intent.decided_at = claim.actor, now
-    entry = audit_lines.decided(
+    entry = audit_entries.decided(
         claim,
         mutation_type,
         from_status=from_status,

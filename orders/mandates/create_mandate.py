@@ -9,11 +9,11 @@ from functools import cache
 from zoneinfo import available_timezones
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
 from orders.base.actor_names import is_one_line
 from orders.base.mandate_terms import Terms
-from orders.core import audit_lines, events, locks
+from orders.core import audit_entries, events, locks
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.responses import created
 from orders.core.spending.confirmations import Confirmation, use_confirmation
@@ -36,7 +36,7 @@ def create_mandate(
     seen: Limits | None = None,
     confirmation: Confirmation | None = None,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Create a mandate at most once for the claim's key; 201 with the mandate.
 
     With `seen`, the mandate to replace must still have those limits.
@@ -100,7 +100,7 @@ def write_mandate(
         usage = read_usage(mandate.id, now=now)
     document = mandate_document(mandate, usage)
     facts = {"mandate_id": mandate.id} | {name: document[name] for name in _FIELDS}
-    entry = audit_lines.decided(claim, "create_mandate", to_status="active", facts=facts, now=now)
+    entry = audit_entries.decided(claim, "create_mandate", to_status="active", facts=facts, now=now)
     event = events.resource_event(
         events.MANDATE_UPDATED, mandate, lambda: document, traceparent=claim.traceparent
     )

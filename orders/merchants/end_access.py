@@ -12,7 +12,7 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from audit.record import record
 from orders.core import locks
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.key_revocation import revoke_locked
 from orders.core.revocation_log import Kind, log_for_user
 from orders.mails.security_notices import notify_managers

@@ -12,7 +12,7 @@ from django.urls import reverse
 from django.utils.crypto import salted_hmac
 
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.revocation_log import Kind, log_revocation, serial_key
 from orders.errors import Invalid
 from orders.mails.account_mails import can_mail_links, queue_invitation

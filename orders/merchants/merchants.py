@@ -19,7 +19,7 @@ from orders.base.actor_names import (
     is_one_line,
     reads_as_person,
 )
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.key_revocation import revoke_locked
 from orders.currencies import is_currency
 from orders.mails.security_notices import notify_managers
@@ -162,7 +162,7 @@ def create_api_key(
         if existing_key := ApiKey.objects.filter(merchant=merchant, hash=digest).first():
             return full_key, existing_key
     full_key, key = _new_key(merchant, role, name=name, created_by=actor, intent=intent)
-    record([audit_lines.of_api_key(key, "create_api_key", actor=actor, now=now)])
+    record([audit_entries.of_api_key(key, "create_api_key", actor=actor, now=now)])
     change = f"created the {role} API key {key.prefix}, named “{key.name}”"
     notify_managers(merchant_id, change, actor=actor, now=now)
     if requires_mandate:

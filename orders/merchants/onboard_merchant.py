@@ -7,7 +7,7 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.merchants.invitations import Invitee, IssuedInvitation, issue, issued_before
 from orders.merchants.merchants import AlreadyThere, insert_merchant
 from orders.models import Merchant

@@ -13,7 +13,7 @@ from django.utils.crypto import salted_hmac
 
 from audit.record import record
 from orders.base.emails import spellings
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.mails.account_mails import queue_password_reset
 from orders.mails.write import link
 from orders.merchants.accounts import actor_for, matches_email

@@ -15,7 +15,7 @@ from django.db.models import QuerySet
 
 from audit.record import record
 from orders.base.public_keys import from_jwk, parse_public_key, thumbprint, to_jwk
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.revocation_log import Kind, log_revocation, serial_key
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant

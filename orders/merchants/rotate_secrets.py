@@ -17,7 +17,7 @@ from audit.prune import renew_evidence
 from audit.record import record
 from audit.verify import needs_former_secret
 from orders.core import locks
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.models import (
     Merchant,
     Operation,

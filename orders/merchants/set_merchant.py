@@ -12,7 +12,7 @@ from django.db import transaction
 
 from audit.record import record
 from orders.accounting.shipping_holds import LACKS_OPTIONAL_ADDRESS
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.noted_holds import announce_later
 from orders.currencies import row_of
 from orders.mails.security_notices import notify_managers

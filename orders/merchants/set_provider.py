@@ -9,7 +9,7 @@ from typing import Any
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.errors import NotFound
 from orders.handlers.registry import label_of
 from orders.mails.security_notices import notify_managers

@@ -7,7 +7,7 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.revocation_log import Kind, log_for_user
 from orders.errors import Invalid
 from orders.mails.security_notices import notify_managers

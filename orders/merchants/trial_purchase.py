@@ -8,7 +8,7 @@ from hashlib import sha256
 
 import orjson
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.checkouts.complete_checkout import Payment, complete_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
 from orders.errors import Invalid
@@ -49,7 +49,7 @@ def create_test_checkout(*, merchant: Merchant, handler: str, claim: Claim, now:
 
 def make_test_purchase(
     *, merchant: Merchant, handler: str, claim: Claim, now: datetime
-) -> tuple[str, Answer]:
+) -> tuple[str, ActionResponse]:
     """Return the checkout's id and the payment's response. A repeated claim buys nothing more.
 
     Raises:

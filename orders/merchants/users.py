@@ -14,7 +14,7 @@ from django.utils import timezone
 from audit.record import record
 from orders.base.actor_names import has_unseen
 from orders.base.emails import validate_email
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.revocation_log import Kind, log_for_user
 from orders.mails.security_notices import notify_managers
 from orders.merchants.accounts import username_of

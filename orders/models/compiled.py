@@ -18,7 +18,7 @@ from django.db.models.base import ModelState
 from django.db.models.functions import Cast
 from django_fsm import ConcurrentTransitionMixin
 
-from idempotency.rows import remembered
+from idempotency.rows import track_changes
 from idempotency.statements import fetch_all
 from orders.base.inline import PlannedOnce, sql_of
 
@@ -105,7 +105,7 @@ def next_object(
     row._state.adding, row._state.db = False, DEFAULT_DB_ALIAS
     if isinstance(row, ConcurrentTransitionMixin):
         row._update_initial_state()
-    return remembered(row, version)
+    return track_changes(row, version)
 
 
 def column_list(model: type[models.Model], alias: str, *, defer: tuple[str, ...] = ()) -> str:

@@ -453,7 +453,7 @@ class Order(QuickTransitions, QuickInit):
         )
         return is_fully_covered and self.status in self.UNSHIPPED
 
-    def tell_payment_status(self) -> None:
+    def update_payment_status(self) -> None:
         """Derive `payment_status` from the amounts. Does nothing before a capture."""
         if not self.amount_captured:
             return

@@ -8,7 +8,7 @@ from datetime import datetime
 from django.db import transaction
 
 from idempotency.fingerprints import fingerprint
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows, write
 from orders.accounting.order_account import OFFLINE
 from orders.accounting.refund_records import read_account
@@ -38,7 +38,7 @@ from orders.order_requests.records import RequestRefused, origin_of, recorded, r
 from orders.payments.accept import move_money
 from orders.payments.effects import balance, refunded_items
 from orders.payments.modify import Modification, Refund, order_of
-from orders.refunds.refund_by_person import MARK, AboveLimit, left_within_limit
+from orders.refunds.refund_by_user import MARK, AboveLimit, left_within_limit
 from orders.refunds.refund_order import hold_refund
 from orders.refunds.refund_request_rules import Seen, refuse_unseen_offline_refund
 from orders.refunds.unassigned_rules import doubt_about
@@ -58,7 +58,9 @@ class Decision:
     is_limited: bool = False
 
 
-def accept_request(*, claim: Claim, request_id: str, decision: Decision, now: datetime) -> Answer:
+def accept_request(
+    *, claim: Claim, request_id: str, decision: Decision, now: datetime
+) -> ActionResponse:
     """Accept a request of the claim's order. Respond as its refund or void does.
 
     That operation has the request's own key, so any number of callers send it once, and all get
@@ -177,7 +179,7 @@ class _Accept:
     now: datetime
 
     @transaction.atomic(durable=True)
-    def without_payment(self) -> Answer:
+    def without_payment(self) -> ActionResponse:
         request = request_of(order_of(self.claim), self.request_id)
         if request.status != OrderRequest.Status.ACCEPTED or latest_operations([request]):
             items, rows = self._checked_plan(request, None).items, []

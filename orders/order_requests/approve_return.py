@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.core.api_objects.request_documents import request_document
 from orders.core.request_results import RequestResult
 from orders.core.responses import done
@@ -15,7 +15,7 @@ from orders.payments.modify import order_of
 from orders.payments.retries import keys
 
 
-def approve_return(*, claim: Claim, request_id: str, message: str, now: datetime) -> Answer:
+def approve_return(*, claim: Claim, request_id: str, message: str, now: datetime) -> ActionResponse:
     """Approve a return of the claim's order; 200 with the request, still pending. Safe to repeat.
 
     Raises:

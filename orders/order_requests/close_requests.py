@@ -6,9 +6,9 @@ from datetime import datetime
 
 from django.db import transaction
 
-from idempotency.rows import remembered, write
+from idempotency.rows import track_changes, write
 from orders.core import locks
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.request_results import overtaken, pending_requests
 from orders.core.rules.request_rules import CLOSED_BY, WITHDRAWN_BY, closure_of
 from orders.models import Order, OrderRequest
@@ -38,7 +38,7 @@ def withdraw(request: OrderRequest, *, origin: Origin) -> None:
 
 
 def _close(request: OrderRequest, decided_by: str, origin: Origin) -> None:
-    remembered(request).decline()
+    track_changes(request).decline()
     # An approval's instructions no longer apply.
     request.decided_by, request.decided_at, request.message = decided_by, origin.now, ""
     write(recorded(request, origin=origin))

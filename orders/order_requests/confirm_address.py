@@ -6,7 +6,7 @@ from django.db import transaction
 
 from idempotency.rows import write
 from orders.core import locks
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.rules.address_request_rules import needs_buyer
 from orders.core.rules.request_rules import is_open
 from orders.order_requests.close_requests import withdraw

@@ -10,13 +10,13 @@ from typing import Any
 from django.utils.translation import gettext_noop
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.accounting.line_items import line_name
 from orders.accounting.order_units import units_of
 from orders.base.actor_names import connection_id_of
 from orders.base.geography.addresses import store_address
 from orders.core.api_objects.request_documents import request_document
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.buyers.address_books import buyers_of, read_book
 from orders.core.request_results import RequestResult, results_of
 from orders.core.responses import created, done
@@ -57,7 +57,7 @@ class NewRequest:
 
 def create_request(
     *, claim: Claim, new: NewRequest, retry_window: timedelta = timedelta(0), now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Make a request for the claim's order, which the caller must be allowed to read; 201.
 
     Under any key, a request for the same items or address returns the earlier one with 200 if that

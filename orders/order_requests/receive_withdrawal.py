@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from django.db import transaction
 from django.utils.translation import gettext_noop
 
-from idempotency.rows import remembered, write
+from idempotency.rows import track_changes, write
 from orders.accounting.order_units import parcels_of, units_of
 from orders.core import locks
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.buyers.eu_purchases import withdrawable_units
 from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.request_rules import is_open
@@ -66,7 +66,9 @@ def receive_withdrawal(*, order_id: str, statement: Statement, origin: Origin) -
         if request.statement["entered"] == statement.entered
         and (position >= statement.position or _is_untouched(request))
     ]
-    request = remembered(repeats[0]) if repeats else _new_request(order, statement, earlier, origin)
+    request = (
+        track_changes(repeats[0]) if repeats else _new_request(order, statement, earlier, origin)
+    )
     rows = acknowledge(request, statement.email, origin=origin)
     mail_ids = [*request.statement["mails"], *(row.id for row in rows if isinstance(row, Mail))]
     request.withdrawal = request.statement | {"mails": mail_ids}

@@ -5,14 +5,14 @@ from __future__ import annotations
 from datetime import datetime
 
 from idempotency.responses import Claim
-from idempotency.rows import Rows, remembered
-from orders.core import audit_lines, events, mail_events
+from idempotency.rows import Rows, track_changes
+from orders.core import audit_entries, events, mail_events
 from orders.core.api_objects.request_documents import request_document
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.noted_holds import note_request
 from orders.core.request_results import CLOSED, PaymentAction, RequestResult
 from orders.core.rules.request_rules import Closure, closure_of
-from orders.errors import Refusal, first_or_404
+from orders.errors import ServiceError, first_or_404
 from orders.models import Order, OrderRequest
 
 MUTATION_TYPES = {
@@ -22,7 +22,7 @@ MUTATION_TYPES = {
 }
 
 
-class RequestRefused(Refusal):
+class RequestRefused(ServiceError):
     """The state of the order or of its requests forbids the action."""
 
     code = "invalid_transition"
@@ -34,7 +34,7 @@ class RequestRefused(Refusal):
 def request_of(order: Order, request_id: str) -> OrderRequest:
     """Read a request, which only the holder of its order's lock may change. Raises `NotFound`."""
     request = first_or_404(order.requests.filter(id=request_id), "No such request.")
-    return remembered(request)
+    return track_changes(request)
 
 
 def origin_of(claim: Claim, *, now: datetime) -> Origin:
@@ -59,7 +59,7 @@ def recorded(
     The entry has neither the reason nor the message, because it cannot be erased.
     """
     order, result = request.order, RequestResult(request, payment_action)
-    entry = audit_lines.of_order(
+    entry = audit_entries.of_order(
         order,
         mutation_type
         or MUTATION_TYPES.get(result.status, f"request_{result.noun}".replace(" ", "_")),

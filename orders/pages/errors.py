@@ -8,7 +8,7 @@ from django.contrib.auth.models import Group, Permission
 from django.db import InterfaceError, OperationalError
 from django.http import HttpRequest, HttpResponse
 
-from orders.errors import REFUSALS
+from orders.errors import ERROR_TYPES
 from orders.pages.rendering import error_page
 from orders.pages.roles import SHIPPERS
 
@@ -108,7 +108,7 @@ def failed(request: HttpRequest) -> HttpResponse:
                 " You can safely submit the same form again."
             ),
         )
-        page.headers["Retry-After"] = str(REFUSALS["service_unavailable"].retry_after)
+        page.headers["Retry-After"] = str(ERROR_TYPES["service_unavailable"].retry_after)
         return page
     return _error_page(
         request,

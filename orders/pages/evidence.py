@@ -9,7 +9,7 @@ from django.views.decorators.http import require_safe
 from orders.core import access
 from orders.models import Member
 from orders.pages.permissions import for_members, principal_of
-from orders.reports.give_evidence import give_evidence
+from orders.reports.export_evidence import give_evidence
 from orders.ui.snapshots import writes_on_get
 
 

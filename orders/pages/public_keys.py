@@ -27,7 +27,7 @@ from orders.models import ApiKey, ClientPublicKey, Member
 from orders.models.client_keys import public_keys_of
 from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
-from orders.ui.forms.steps import Step
+from orders.ui.forms.actions import Action
 from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
 from orders.ui.viewer import Viewer
@@ -112,9 +112,9 @@ def find_public_key(viewer: Viewer, public_key_id: int) -> ClientPublicKey:
     return first_or_404(keys, "No such public key.")
 
 
-class RevokePublicKey(Step[ClientPublicKey]):
+class RevokePublicKey(Action[ClientPublicKey]):
     route, permission, section = "revoke_public_key", "orders.change_apikey", "keys"
-    title, button_words, is_grave = "Revoke public key", "Revoke public key", True
+    title, submit_label, is_destructive = "Revoke public key", "Revoke public key", True
     about = "Request signing"
     effects = ["Requests signed with this key will fail within 5 seconds."]
 
@@ -151,9 +151,13 @@ class RevokePublicKey(Step[ClientPublicKey]):
         return f"The public key {self.row.key_id} is revoked."
 
 
-class AllowUnsigned(Step[ApiKey]):
+class AllowUnsigned(Action[ApiKey]):
     route, permission, section = "allow_unsigned_requests", "orders.change_apikey", "keys"
-    title, button_words, is_grave = "Stop requiring signatures", "Allow unsigned requests", True
+    title, submit_label, is_destructive = (
+        "Stop requiring signatures",
+        "Allow unsigned requests",
+        True,
+    )
     about = "Request signing"
     needs_password = True
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from orders.models import Member
-from orders.ui.spending.steps import WIDEN
+from orders.ui.spending.actions import WIDEN
 
 EVERY_MEMBER = frozenset({"orders.view_order", "orders.export_lists"})
 SHIPPERS = EVERY_MEMBER | {

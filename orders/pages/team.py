@@ -23,9 +23,9 @@ from orders.merchants.team import (
 )
 from orders.models import ApiKey, Member
 from orders.pages.permissions import for_managers, for_members, viewer_of
+from orders.ui.forms.action_forms import ActionForm
+from orders.ui.forms.actions import Action
 from orders.ui.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
-from orders.ui.forms.step_forms import StepForm
-from orders.ui.forms.steps import Step
 from orders.ui.invitations import (
     InviteForm,
     issued_response,
@@ -109,7 +109,7 @@ def find_member(viewer: Viewer, member_id: int) -> Member:
     return first_or_404(members.filter(id=member_id), "No such team member.")
 
 
-class MemberStep(Step[Member]):
+class MemberAction(Action[Member]):
     """An action on a current member who is not the last manager."""
 
     permission, section = "orders.change_member", "team"
@@ -132,13 +132,13 @@ class MemberStep(Step[Member]):
         return [*facts, ("API keys they created", names)] if names else facts
 
 
-class RoleForm(StepForm):
+class RoleForm(ActionForm):
     role = _role_field()
 
 
-class ChangeRole(MemberStep):
+class ChangeRole(MemberAction):
     route, form_class = "change_role", RoleForm
-    title, button_words = "Change role", "Save"
+    title, submit_label = "Change role", "Save"
 
     def initial(self) -> dict[str, Any]:
         return {"role": self.row.role}
@@ -158,9 +158,9 @@ class ChangeRole(MemberStep):
         return f"{self.row.user.username} is now a {form_data['role']}."
 
 
-class RemoveMember(MemberStep):
+class RemoveMember(MemberAction):
     route, form_class = "end_access", EndAccessForm
-    title, button_words, is_grave = "Remove member", "Remove member", True
+    title, submit_label, is_destructive = "Remove member", "Remove member", True
     effects = [REMOVAL_EFFECTS]
 
     def notice(self) -> str:

@@ -17,25 +17,25 @@ from orders.pages import (
     redirects,
     settings,
     team,
+    webhook_actions,
     webhook_deliveries,
-    webhook_steps,
     webhooks,
 )
 from orders.pages.agents.urls import AGENTS
 from orders.pages.evidence import evidence
 from orders.pages.invitation import invitation_page
-from orders.pages.key_step import RequireMandate, RevokeKey, WaiveMandate
+from orders.pages.key_action import RequireMandate, RevokeKey, WaiveMandate
 from orders.pages.permissions import for_viewers
+from orders.pages.request_lookup import asked
 from orders.pages.setup import checklist, profile_check, store_views
-from orders.pages.setup.provider_step import connect_provider
+from orders.pages.setup.provider_action import connect_provider
 from orders.pages.setup.provider_switch import DisableProvider, EnableProvider, connected_provider
 from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
 from orders.pages.store.urls import STORE
-from orders.pages.what_happened import asked
 from orders.ui.email import own_email
+from orders.ui.forms.actions import Action, ActionView, Row
 from orders.ui.forms.claims import INTENT
-from orders.ui.forms.steps import Row, Step, StepView
-from orders.ui.forms.webhook_steps import Delete, RedeliverSince
+from orders.ui.forms.webhook_actions import Delete, RedeliverSince
 from orders.ui.spending.approvals import approval_page
 from orders.ui.urls import shared_paths
 from orders.ui.viewer import Viewer
@@ -84,9 +84,9 @@ def _key(viewer: Viewer, prefix: str) -> ApiKey:
 
 
 def _action(
-    route: str, action_class: type[Step[Row]], find: Callable[..., Row], name: str
+    route: str, action_class: type[Action[Row]], find: Callable[..., Row], name: str
 ) -> URLPattern:
-    return path(route, for_viewers(StepView(action_class, find)), name=name)
+    return path(route, for_viewers(ActionView(action_class, find)), name=name)
 
 
 KEY, MEMBER = "keys/<key-prefix:prefix>", "team/<int:member_id>"
@@ -145,14 +145,14 @@ urlpatterns = [
     path("webhooks/new", webhooks.create, name="create-webhook"),
     path("webhooks/platform", webhooks.register_platform, name="register-platform-webhook"),
     path(ENDPOINT, webhooks.webhook, name="webhook"),
-    path(f"{ENDPOINT}/test", webhook_steps.test, name="test-webhook"),
-    path(f"{ENDPOINT}/enable", webhook_steps.enable, name="enable-webhook"),
-    path(f"{ENDPOINT}/disable", webhook_steps.disable, name="disable-webhook"),
-    path(f"{ENDPOINT}/secret", webhook_steps.rotate, name="rotate-webhook"),
+    path(f"{ENDPOINT}/test", webhook_actions.test, name="test-webhook"),
+    path(f"{ENDPOINT}/enable", webhook_actions.enable, name="enable-webhook"),
+    path(f"{ENDPOINT}/disable", webhook_actions.disable, name="disable-webhook"),
+    path(f"{ENDPOINT}/secret", webhook_actions.rotate, name="rotate-webhook"),
     _action(f"{ENDPOINT}/delete", Delete, _endpoint, name="delete-webhook"),
     _action(f"{ENDPOINT}/send-again", RedeliverSince, _endpoint, name="send-webhooks-again"),
     path(DELIVERY, webhook_deliveries.delivery, name="webhook-delivery"),
-    path(f"{DELIVERY}/send-again", webhook_steps.send_again, name="send-webhook-again"),
+    path(f"{DELIVERY}/send-again", webhook_actions.send_again, name="send-webhook-again"),
     path("settings", settings.settings, name="settings"),
     path("settings/time-zone", settings.change_time_zone, name="time-zone"),
     path("settings/receipts", settings.change_receipts, name="receipt-settings"),

@@ -14,13 +14,13 @@ from idempotency import request_log
 from idempotency.claims import ClaimedKey, State, claim_key, first_record, key_to_answer, take_again
 from idempotency.guarded import NeedsLocks, without_queries, write_guarded
 from idempotency.in_flight import flight_of, new_flight
-from idempotency.responses import Answer, Claim
-from idempotency.rows import remembered, version_of, write
+from idempotency.responses import ActionResponse, Claim
+from idempotency.rows import track_changes, version_of, write
 from orders.base.constraints import violated_rule
 from orders.clock import Stopwatch
 from orders.core import locks
 from orders.core.responses import under_way
-from orders.errors import Refusal, ServiceUnavailable
+from orders.errors import ServiceError, ServiceUnavailable
 from orders.handlers.registry import handler_for
 from orders.models import Operation
 from orders.models.operations import new_operation_id
@@ -28,7 +28,7 @@ from orders.payments import exclusive_tokens
 from orders.payments.effects.merchant_orders import ONE_PAYMENT
 from orders.payments.new_operations import plan_operation
 from orders.payments.orphans import taken_up
-from orders.payments.plans import AskFirst, Intent, MoneyRequest, ReadUnlocked, Turn
+from orders.payments.plans import AskFirst, AttemptContext, Intent, MoneyRequest, ReadUnlocked
 from orders.payments.retries import keys
 from orders.payments.retries.duplicates import answer_equal_request, follow
 from orders.payments.submit import submit
@@ -42,7 +42,7 @@ MOST_ROUNDS = 3
 
 def move_money(
     request: MoneyRequest[Seen], claim: Claim, *, respond_async: bool = False, now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Run a money request once: accept and submit it, or return an earlier attempt's result.
 
     With `respond_async`, return as soon as the operation is accepted. A worker submits it.
@@ -62,7 +62,7 @@ def move_money(
         for _ in range(MOST_ROUNDS):
             try:
                 accepted = accept(request, claim, respond_async=respond_async, now=now)
-            except Refusal as error:
+            except ServiceError as error:
                 request.note(claim, error)
                 raise
             if isinstance(accepted, ClaimedKey):
@@ -137,9 +137,9 @@ def accept(
                 taken_up(operation)
             # One transaction wrote both, so the key has the operation's version.
             record = key_to_answer(turn.key.record_id, min_window=claim.min_window)
-            record = remembered(record, version_of(operation) if turn.key.fresh else "")
+            record = track_changes(record, version_of(operation) if turn.key.fresh else "")
             return Intent(operation=operation, handler=handler, begun_at=begun_at, record=record)
-        except (NeedsLocks, Refusal):
+        except (NeedsLocks, ServiceError):
             # Without locks even an error may be stale, or the key may have been taken meanwhile.
             if read_unlocked is None:
                 raise
@@ -154,7 +154,9 @@ def accept(
             return _recover_intent(operation_id, planned=operation, begun_at=begun_at)
 
 
-def _acquire_key(claim: Claim, operation_id: str, *, mandate_id: str) -> Turn | ClaimedKey:
+def _acquire_key(
+    claim: Claim, operation_id: str, *, mandate_id: str
+) -> AttemptContext | ClaimedKey:
     """Lock the mandate and claim the key, or return the key if another request owns it."""
     mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
     key = claim_key(claim, operation_id=operation_id)
@@ -167,7 +169,9 @@ def _acquire_key(claim: Claim, operation_id: str, *, mandate_id: str) -> Turn | 
         if not is_free:
             return key
         earlier = Operation.objects.get(id=key.operation_id)
-    return Turn(claim=claim, key=key, operation_id=operation_id, earlier=earlier, mandate=mandate)
+    return AttemptContext(
+        claim=claim, key=key, operation_id=operation_id, earlier=earlier, mandate=mandate
+    )
 
 
 def _raise_unless_lost_race(error: IntegrityError) -> None:

@@ -13,9 +13,9 @@ from django.conf import settings
 from django.db import transaction
 
 from idempotency.responses import Claim
-from idempotency.rows import Rows, remembered, write
+from idempotency.rows import Rows, track_changes, write
 from orders.base.json_documents import time_text
-from orders.core import audit_lines, locks, mail_events
+from orders.core import audit_entries, locks, mail_events
 from orders.core.rules.mandate_rules import ApprovalRejected, ApprovalRequired, Spend
 from orders.core.spending.confirmations import Confirmation, audit_facts, new_intent, record_use
 from orders.core.spending.payment_approvals import deadline_of
@@ -53,7 +53,7 @@ def use_approval(operation: Operation, spend: Spend | None, claim: Claim, *, now
         if intent is None or intent.status_at(now) == Status.USED:
             return []
         if intent.status == Status.PENDING:  # nothing is left to decide
-            remembered(intent).expires_at = now
+            track_changes(intent).expires_at = now
             return [intent]
     if intent is None or intent.status_at(now) == Status.USED:
         raise ApprovalNotRequested(request, claim, mandate, intent, now)
@@ -65,7 +65,7 @@ def use_approval(operation: Operation, spend: Spend | None, claim: Claim, *, now
             mandate_id=mandate.id,
             confirmation_intent_id=intent.id,
         )
-    return record_use(remembered(intent), claim, used_for=operation.id, now=now)
+    return record_use(track_changes(intent), claim, used_for=operation.id, now=now)
 
 
 @dataclass(eq=False)
@@ -92,7 +92,7 @@ class ApprovalNotRequested(AskFirst):
                 return
             intent = new_intent(request, claim, now=now)
             intent.expires_at = deadline_of(intent, now=now)
-            entry = audit_lines.decided(
+            entry = audit_entries.decided(
                 claim,
                 "create_confirmation",
                 to_status=intent.status,

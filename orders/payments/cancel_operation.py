@@ -10,27 +10,27 @@ from django.db import transaction
 
 from audit.record import record
 from idempotency.claims import answered
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
-from orders.core import audit_lines, events, locks
+from orders.core import audit_entries, events, locks
 from orders.core.api_objects.operation_documents import operation_and_order_document
 from orders.core.responses import done
 from orders.core.rules.mandate_rules import MandateError
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import Operation
 from orders.payments.effects import reservations
 from orders.payments.effects.payment_details import without_sending_details
 from orders.payments.movements import MOVEMENTS
 
 
-class AlreadySent(Refusal):
+class AlreadySent(ServiceError):
     """The operation may have reached its provider, so it cannot be cancelled."""
 
     code = "invalid_transition"
 
 
-def cancel_operation(*, operation_id: str, claim: Claim, now: datetime) -> Answer:
+def cancel_operation(*, operation_id: str, claim: Claim, now: datetime) -> ActionResponse:
     """Cancel an accepted operation. This races the submitting worker, and exactly one wins.
 
     The cancellation is stored as the response for the operation's idempotency key, so a late retry
@@ -46,7 +46,7 @@ def cancel_operation(*, operation_id: str, claim: Claim, now: datetime) -> Answe
         with transaction.atomic(durable=True):
             record(
                 [
-                    audit_lines.refused(
+                    audit_entries.refused(
                         claim,
                         mutation_type="cancel_operation",
                         code=error.code,
@@ -61,7 +61,7 @@ def cancel_operation(*, operation_id: str, claim: Claim, now: datetime) -> Answe
 
 
 @transaction.atomic(durable=True)
-def _cancel(operation_id: str, claim: Claim, *, now: datetime) -> Answer:
+def _cancel(operation_id: str, claim: Claim, *, now: datetime) -> ActionResponse:
     operation = locks.operation(operation_id)
     if operation.status == Operation.Status.CANCELLED:
         return done(operation_and_order_document(operation, operation.order))
@@ -104,7 +104,7 @@ def cancel_unsent(
     _cancel_locked(operation, claim, now=now)
 
 
-def _cancel_locked(operation: Operation, claim: Claim, *, now: datetime) -> Answer:
+def _cancel_locked(operation: Operation, claim: Claim, *, now: datetime) -> ActionResponse:
     operation.cancel()
     operation.settled_at = now
     operation.handler_request = without_sending_details(operation)
@@ -113,11 +113,11 @@ def _cancel_locked(operation: Operation, claim: Claim, *, now: datetime) -> Answ
     rows += reservations.release(operation)
     if operation.type != Operation.Type.REFUND:  # A refund has its own event.
         rows.append(events.operation_updated(operation))
-    decision = audit_lines.decided(
+    decision = audit_entries.decided(
         claim, "cancel_operation", operation=operation, to_status=operation.status, now=now
     )
     response = done(operation_and_order_document(operation, operation.order))
     key = answered(operation.record, response, "", settings.SARVEX_REPLAY_WINDOW)
-    entry = audit_lines.completed(operation, response={"cancelled_by": claim.actor})
+    entry = audit_entries.completed(operation, response={"cancelled_by": claim.actor})
     write([key, decision, entry, *rows])
     return replace(response, final=True, expires_at=key.expires_at)

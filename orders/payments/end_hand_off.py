@@ -7,9 +7,9 @@ from django.db import transaction
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.clock import database_now
-from orders.core import audit_lines, locks
+from orders.core import audit_entries, locks
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.handlers.base import PROVIDER
 from orders.handlers.registry import label_of
 from orders.models import Operation
@@ -17,7 +17,7 @@ from orders.payments.look_up import look_up
 from orders.payments.outcomes import hand_offs
 
 
-class CannotEnd(Refusal):
+class CannotEnd(ServiceError):
     """The operation has no challenge that Sarvex can cancel."""
 
     code = "invalid_transition"
@@ -58,7 +58,7 @@ def _expire(operation_id: str, claim: Claim) -> CannotEnd | None:
     """`continue_charge` checks the deadline under the same lock, so only one of them proceeds."""
     operation, now = locks.operation(operation_id), database_now()
     if reason := why_cannot_end(operation):
-        entry = audit_lines.refused(
+        entry = audit_entries.refused(
             claim,
             mutation_type=hand_offs.END,
             code=CannotEnd.code,
@@ -72,5 +72,7 @@ def _expire(operation_id: str, claim: Claim) -> CannotEnd | None:
     if hand_offs.is_open(operation, now=now):
         refuse_after_restore(operation.merchant)
         operation.action_expires_at = operation.next_look_at = now
-        write([operation, audit_lines.decided(claim, hand_offs.END, operation=operation, now=now)])
+        write(
+            [operation, audit_entries.decided(claim, hand_offs.END, operation=operation, now=now)]
+        )
     return None

@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from hashlib import sha256
 
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.handlers.registry import capabilities_of
 from orders.payments.plans import Plan
 
 RULE = "one_live_charge_per_exclusive_token"
 
 
-class TokenInUse(Refusal):
+class TokenInUse(ServiceError):
     """Another checkout's charge has used the token, or may have."""
 
     code = "payment_method_unusable"

@@ -17,7 +17,7 @@ from django.conf import settings
 from django.db import connection, transaction
 from django.db.models import Q, QuerySet
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from idempotency.rows import write
 from orders.clock import Stopwatch, database_now
 from orders.core import locks
@@ -47,7 +47,7 @@ STALE = Outcome(
 )
 
 
-def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = "") -> Answer:
+def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = "") -> ActionResponse:
     """Look up an operation at the provider, settle the outcome, and return the operation's state.
 
     Only one concurrent caller queries the provider; the others get the current state. While the
@@ -56,7 +56,7 @@ def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = ""
     caller knows it.
     """
     started = _begin(operation_id, actor=actor, now=now, reference=reference)
-    if isinstance(started, Answer):
+    if isinstance(started, ActionResponse):
         return started
     request, operation, is_sender_done = started
     connection.close()
@@ -142,7 +142,7 @@ def _due(now: datetime) -> QuerySet[Operation]:
 @transaction.atomic(durable=True)
 def _begin(
     operation_id: str, *, actor: str, now: datetime, reference: str
-) -> Answer | tuple[LookUpRequest, Operation, bool]:
+) -> ActionResponse | tuple[LookUpRequest, Operation, bool]:
     """Take the look-up lease. A stale `submitting` operation first becomes `indeterminate`."""
     operation = locks.operation(operation_id)
     if operation.is_final or operation.submitted_at is None:
@@ -252,7 +252,7 @@ def query_provider(operation: Operation, request: LookUpRequest) -> Outcome:
 
 
 @transaction.atomic(durable=True)
-def _leave_to_sender(operation_id: str) -> Answer:
+def _leave_to_sender(operation_id: str) -> ActionResponse:
     operation = locks.operation(operation_id)
     if not operation.is_final:
         operation.looking_until = None

@@ -10,14 +10,14 @@ from typing import Any
 from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.base.order_items import PENDING
-from orders.core import audit_lines, events, locks
+from orders.core import audit_entries, events, locks
 from orders.core.responses import why_nothing_was_sent
 from orders.core.rules.order_rules import OrderRefusal, destination, refuse_if_perhaps_made
 from orders.core.rules.transitions import checks
-from orders.errors import NotFound, Refusal
+from orders.errors import NotFound, ServiceError
 from orders.handlers.registry import handler_for
 from orders.models import Operation, Order
-from orders.payments.plans import AskFirst, Plan, Turn
+from orders.payments.plans import AskFirst, AttemptContext, Plan
 from orders.payments.restore.lost_refunds import (
     lost_refund,
     may_have_lost_refunds,
@@ -54,7 +54,7 @@ class Modification:
     request: dict[str, Any] = field(default_factory=dict)
     mandate_id: str = ""  # the order's charge holds the reservation
 
-    def read(self, turn: Turn) -> OrderSeen:
+    def read(self, turn: AttemptContext) -> OrderSeen:
         """Lock the order. Raises `NotFound`."""
         return OrderSeen(order=order_of(turn.claim), earlier=turn.earlier)
 
@@ -84,7 +84,7 @@ class Modification:
             earlier=seen.earlier,
         )
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         """Record order state conflicts in the audit log."""
         note_refusal(claim, refusal, verb=self.type.value, now=self.now)
 
@@ -102,7 +102,7 @@ class Refund(Modification):
     compares_refunded: bool = False
     is_payment_read: bool = False
 
-    def read(self, turn: Turn) -> OrderSeen:
+    def read(self, turn: AttemptContext) -> OrderSeen:
         """Lock the order, and find any refund that this request has already created.
 
         Raises:
@@ -129,7 +129,7 @@ class PaymentUnread(AskFirst):
     With `is_doubtful`, the refund may already exist, so it is not sent unless the sync succeeds.
     """
 
-    def __init__(self, refund: Refund, turn: Turn, *, is_doubtful: bool) -> None:
+    def __init__(self, refund: Refund, turn: AttemptContext, *, is_doubtful: bool) -> None:
         super().__init__()
         self.refund, self.turn, self.is_doubtful = refund, turn, is_doubtful
 
@@ -152,7 +152,7 @@ class PaymentUnread(AskFirst):
                 raise
 
 
-class StillMisconfigured(Refusal):
+class StillMisconfigured(ServiceError):
     """The provider rejected the merchant's credentials earlier, and reads with them still fail."""
 
     code = "payment_handler_misconfigured"
@@ -177,7 +177,7 @@ def order_of(claim: Claim) -> Order:
 
 def note_refusal(
     claim: Claim,
-    refusal: Refusal,
+    refusal: ServiceError,
     *,
     verb: str,
     also_write: Callable[[], None] | None = None,
@@ -190,7 +190,7 @@ def note_refusal(
     """
     entry = None
     if isinstance(refusal, OrderRefusal):
-        entry = audit_lines.refused(
+        entry = audit_entries.refused(
             claim,
             mutation_type=verb,
             code=refusal.code,

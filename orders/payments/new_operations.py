@@ -7,7 +7,7 @@ from datetime import datetime
 
 from audit.record import new_mutation_id
 from idempotency.rows import Rows
-from orders.core import audit_lines, events
+from orders.core import audit_entries, events
 from orders.core.order_serials import serial_on_write
 from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode, refuse_unoffered_provider
 from orders.core.rules.restore_rules import refuse_after_restore
@@ -20,13 +20,13 @@ from orders.models.orders import request_digits
 from orders.payments import exclusive_tokens
 from orders.payments.approvals import use_approval
 from orders.payments.effects.reservations import reserve
-from orders.payments.plans import Plan, Turn
+from orders.payments.plans import AttemptContext, Plan
 from orders.payments.provider_time import begin_sending
 from orders.payments.retries.keys import KeyReused
 
 
 def plan_operation(
-    turn: Turn, plan: Plan, *, respond_async: bool, now: datetime
+    turn: AttemptContext, plan: Plan, *, respond_async: bool, now: datetime
 ) -> tuple[Operation, Handler, Rows]:
     """Return the operation, its handler and every row to write.
 
@@ -45,7 +45,7 @@ def plan_operation(
     approved = use_approval(operation, plan.spend, turn.claim, now=turn.key.told_at)
     if not (respond_async or plan.queued):
         begin_sending(operation, handler, at=turn.key.told_at, is_inbound=plan.inbound)
-    entry = audit_lines.attempted(operation, plan.preconditions)
+    entry = audit_entries.attempted(operation, plan.preconditions)
     changed = plan.changed
     if operation.is_excluded:
         changed = [row for row in changed if not isinstance(row, StockHold)]
@@ -54,7 +54,7 @@ def plan_operation(
 
 
 def _build_operation(
-    turn: Turn, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
+    turn: AttemptContext, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
 ) -> Operation:
     """Return an unsaved operation with everything that a worker needs to send it."""
     claim, key, earlier, merchant = turn.claim, turn.key, plan.earlier, subject.merchant

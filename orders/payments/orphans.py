@@ -10,45 +10,45 @@ from datetime import datetime
 from functools import partial
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.base.id_formats import ORDER_ID
 from orders.core.api_objects.provider_documents import OrphanChargeDocument
 from orders.core.locks import CheckoutToPay
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import CheckoutInProgress, paid_and_lost
 from orders.core.spending.lost_spends import release_lost
-from orders.errors import Invalid, NotFound, Refusal, ServiceUnavailable, first_or_404
+from orders.errors import Invalid, NotFound, ServiceError, ServiceUnavailable, first_or_404
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import request_digits
 from orders.payments.effects.balance import reopen_unless_held
 from orders.payments.outcomes.double_charges import update_charged_twice
-from orders.payments.plans import Turn
+from orders.payments.plans import AttemptContext
 from orders.payments.restore.hold_orphan import checkout_of, line_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 
 
-class OrphanNotHeld(Refusal):
+class OrphanNotHeld(ServiceError):
     """The charge already has an order or has been released."""
 
     code = "invalid_transition"
 
 
-class MoneyStillThere(Refusal):
+class MoneyStillThere(ServiceError):
     """The payment has not been fully refunded or voided at the provider."""
 
     code = "invalid_transition"
 
 
-def no_such_checkout(claim: Claim) -> Refusal:
+def no_such_checkout(claim: Claim) -> ServiceError:
     """Return the error for a missing checkout, which never existed or was lost after being paid."""
     charges = OrphanCharge.named(claim.merchant, {claim.subject})
     orphan = next((charge for charge in charges if charge.is_held), None)
     return paid_and_lost(orphan.reference) if orphan else NotFound("No such checkout.")
 
 
-def may_be_paid_already(turn: Turn, locked: CheckoutToPay) -> bool:
+def may_be_paid_already(turn: AttemptContext, locked: CheckoutToPay) -> bool:
     """Whether this key has a late charge, or an orphan may belong to this key or checkout."""
     if turn.earlier and turn.earlier.contradicted_by:
         return True
@@ -71,7 +71,7 @@ def is_paid_by(earlier: Operation | None, checkout: CheckoutSession) -> bool:
 
 
 def lost_charge(
-    turn: Turn,
+    turn: AttemptContext,
     earlier: Operation | None,
     checkout: CheckoutSession,
     *,
@@ -147,7 +147,7 @@ def orphan_to_take_up(*, merchant_id: str, orphan_id: int) -> OrphanCharge:
     return orphan
 
 
-def release_orphan(*, orphan_id: int, claim: Claim, reason: str, now: datetime) -> Answer:
+def release_orphan(*, orphan_id: int, claim: Claim, reason: str, now: datetime) -> ActionResponse:
     """Release an orphan at a user's request, so its checkout can be paid again. Responds with 200.
 
     The response body is the orphan, and no money moves. The user must already have refunded or
@@ -206,7 +206,7 @@ def _release(
     )
 
 
-def _orphan_of_request(turn: Turn) -> OrphanCharge | None:
+def _orphan_of_request(turn: AttemptContext) -> OrphanCharge | None:
     claim = turn.claim
     orphans = OrphanCharge.without_order().filter(merchant_id=claim.merchant)
     request_digest = request_digits(

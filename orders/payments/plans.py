@@ -13,7 +13,7 @@ from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.clock import Stopwatch
 from orders.core.rules.mandate_rules import Spend
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.handlers.base import Handler
 from orders.models import Beneficiary, Card, CheckoutSession, Mandate, Operation, Order, Payout
 from orders.models.operations import Subject
@@ -28,12 +28,12 @@ class AskFirst(Exception):
     """
 
     def ask(self) -> None:
-        """Take the step and keep its result for the next pass. May raise a `Refusal`."""
+        """Take the step and keep its result for the next pass. May raise a `ServiceError`."""
         raise NotImplementedError
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Turn:
+class AttemptContext:
     """A request's right to use an idempotency key: the key is new, or `earlier` was not sent.
 
     `operation_id` is the id of the operation to create. `mandate` is the request's mandate, locked;
@@ -92,18 +92,18 @@ class MoneyRequest(Protocol, Generic[Seen]):
         """The mandate to lock before the key; empty for none."""
         ...
 
-    def read(self, turn: Turn) -> Seen:
+    def read(self, turn: AttemptContext) -> Seen:
         """Lock the request's rows and return the snapshot that `decide` needs. Writes nothing."""
         ...
 
     def decide(self, seen: Seen) -> Plan:
-        """Return the plan, or raise a `Refusal` if the request is not allowed.
+        """Return the plan, or raise a `ServiceError` if the request is not allowed.
 
         May modify the snapshot in memory. Must not query the database or read a clock.
         """
         ...
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         """Record a rejected request in the audit log, in a separate transaction."""
         ...
 
@@ -112,7 +112,7 @@ class MoneyRequest(Protocol, Generic[Seen]):
 class UnlockedRead(Generic[Seen]):
     """A snapshot for an unused key, read without locks, and the guard that covers all of it."""
 
-    turn: Turn
+    turn: AttemptContext
     snapshot: Seen
     guard: Guard
 

@@ -21,11 +21,11 @@ from prometheus_client import Counter
 from idempotency.backoff import delay_by_age
 from idempotency.claims import answered, released
 from idempotency.guarded import Guard, NeedsLocks, without_queries, write_guarded
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from idempotency.rows import Rows, as_saved, later, write
 from orders.base.constraints import violated_rule
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
-from orders.core import audit_lines, events, locks
+from orders.core import audit_entries, events, locks
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.messages.operation_messages import CAUSES
 from orders.core.responses import declined, done, nothing_was_sent
@@ -60,7 +60,7 @@ ORDERS = Counter("sarvex_orders_created_total", "Orders that were made for charg
 
 def settle(
     operation_id: str, outcome: Outcome, *, actor: str, now: datetime, sent: Intent | None = None
-) -> Answer:
+) -> ActionResponse:
     """Commit an operation's outcome and all of its effects in one transaction.
 
     An operation that has already ended keeps its status, and its response is returned. If the
@@ -121,7 +121,7 @@ def settle_locked(
     actor: str,
     now: datetime,
     save: Callable[[Rows], None] | None = None,
-) -> Answer:
+) -> ActionResponse:
     """Settle an operation that the caller's transaction has already locked.
 
     `save` replaces `write` for a success.
@@ -161,7 +161,7 @@ def settle_locked(
     operation.error_code = operation.error_message = ""
     operation.succeed()
     effect = movement.succeed(operation, outcome, now=now)
-    entry = audit_lines.completed(
+    entry = audit_entries.completed(
         operation,
         response=response_for_audit(outcome, operation, actor),
         from_status=effect.from_status,
@@ -194,7 +194,9 @@ def _record_metrics(operation_type: str, *, new_orders: int) -> None:
         ORDERS.inc(new_orders)
 
 
-def _settle_failure(operation: Operation, outcome: Outcome, *, actor: str, now: datetime) -> Answer:
+def _settle_failure(
+    operation: Operation, outcome: Outcome, *, actor: str, now: datetime
+) -> ActionResponse:
     """Fail an operation. A decline is final; "not sent" releases the key for a retry."""
     key, is_declined = operation.record, outcome.result is Result.DECLINED
     if is_declined:
@@ -224,7 +226,7 @@ def _settle_failure(operation: Operation, outcome: Outcome, *, actor: str, now: 
         audit_response["failure"] = operation.error_code  # a late payment overwrites `error_code`
     if charge := error_charge_of(operation):
         audit_response["charged_in_error"] = asdict(charge)
-    entry = audit_lines.completed(operation, response=audit_response)
+    entry = audit_entries.completed(operation, response=audit_response)
     response = declined(operation, outcome) if is_declined else nothing_was_sent(operation)
     if is_declined:
         answered(key, response, "", settings.SARVEX_REPLAY_WINDOW)

@@ -10,7 +10,7 @@ from django.conf import settings
 from django.db import InterfaceError, OperationalError, connection, transaction
 from django.utils import timezone
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from idempotency.rows import later, write
 from orders.clock import Stopwatch, database_now
 from orders.core import locks
@@ -76,7 +76,9 @@ class SubmittedInsideTransaction(Exception):
     """A provider was about to be called with a transaction open."""
 
 
-def submit(intent: Intent, *, actor: str, known_outcome: Outcome | None = None) -> Answer | None:
+def submit(
+    intent: Intent, *, actor: str, known_outcome: Outcome | None = None
+) -> ActionResponse | None:
     """Send an operation that is committed as `submitting`, and settle the outcome.
 
     Committing that status before the call makes a crash recoverable: a `submitting` operation may

@@ -6,7 +6,7 @@ from itertools import chain
 
 from django.db.models import QuerySet
 
-from idempotency.rows import remembered
+from idempotency.rows import track_changes
 from orders.core import access, locks
 from orders.core.access import Principal
 from orders.errors import first_or_404
@@ -43,7 +43,7 @@ def lock_beneficiary(*, merchant_id: str, beneficiary_id: str) -> Beneficiary:
     rows = Beneficiary.objects.select_for_update(of=("self",), no_key=True)
     rows = rows.select_related("merchant").filter(merchant=merchant_id, id=beneficiary_id)
     locked = first_or_404(rows, "No such beneficiary.")
-    return remembered(locked)
+    return track_changes(locked)
 
 
 def lock_destination(beneficiary: Beneficiary) -> None:
@@ -54,4 +54,4 @@ def lock_destination(beneficiary: Beneficiary) -> None:
 
 def lock_payout(payout_id: str) -> Payout:
     rows = Payout.objects.select_for_update(of=("self",), no_key=True)
-    return remembered(rows.select_related("merchant", "beneficiary").get(id=payout_id))
+    return track_changes(rows.select_related("merchant", "beneficiary").get(id=payout_id))

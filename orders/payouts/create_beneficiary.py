@@ -10,14 +10,14 @@ from django.conf import settings
 from django.db import connection
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.api_objects.payout_documents import beneficiary_changed, beneficiary_document
 from orders.core.responses import done
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.core.spending.confirmations import Confirmation, use_confirmation
-from orders.errors import Refusal, invalid
+from orders.errors import ServiceError, invalid
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import (
     InvalidDestination,
@@ -31,7 +31,7 @@ from orders.mails.security_notices import security_notice
 from orders.models import Beneficiary, Merchant, Operation
 from orders.models.payouts import new_beneficiary_id
 from orders.payments.accept import move_money
-from orders.payments.plans import Plan, Turn
+from orders.payments.plans import AttemptContext, Plan
 from orders.payments.retries import keys
 from orders.payouts.access import lock_beneficiary
 from orders.payouts.recipients import ProviderUnavailable, status_fields
@@ -59,7 +59,7 @@ class Onboarding:
     now: datetime
     mandate_id: str = ""
 
-    def read(self, turn: Turn) -> tuple[Turn, Beneficiary, Rows]:
+    def read(self, turn: AttemptContext) -> tuple[AttemptContext, Beneficiary, Rows]:
         """Return the new or retried beneficiary, and the rows that use its confirmation."""
         claim, earlier = turn.claim, turn.earlier
         if earlier is None:
@@ -75,14 +75,14 @@ class Onboarding:
             rows += _notice(beneficiary, now=self.now)
         return turn, beneficiary, rows
 
-    def decide(self, seen: tuple[Turn, Beneficiary, Rows]) -> Plan:
+    def decide(self, seen: tuple[AttemptContext, Beneficiary, Rows]) -> Plan:
         (turn, beneficiary, confirmed), details = seen, self.details
         request = {"name": details.name, "email": details.email, "country": details.country}
         return onboarding_plan(
             beneficiary, request, earlier=turn.earlier, also=confirmed, now=self.now
         )
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         keys.note_refusal(claim, refusal, None, now=self.now)
 
 
@@ -101,7 +101,7 @@ def create_beneficiary(
     details: BeneficiaryDetails,
     confirmation: Confirmation | None = None,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Save a beneficiary; 201 with it, or 202 with the operation that creates its account.
 
     The response has no onboarding link: see `onboarding_links`.
@@ -195,7 +195,7 @@ def _save(
     )
     facts = {"beneficiary_id": beneficiary.id, "handler": beneficiary.handler}
     rows.append(
-        audit_lines.decided(claim, ROUTE, to_status=beneficiary.status, facts=facts, now=now)
+        audit_entries.decided(claim, ROUTE, to_status=beneficiary.status, facts=facts, now=now)
     )
     rows += _notice(beneficiary, now=now)
     response = done(beneficiary_document(beneficiary), status=201)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from idempotency.responses import Answer, Claim
-from idempotency.rows import Rows, remembered
-from orders.core import audit_lines
+from idempotency.responses import ActionResponse, Claim
+from idempotency.rows import Rows, track_changes
+from orders.core import audit_entries
 from orders.core.api_objects.payout_documents import payout_changed
 from orders.core.rules.mandate_rules import (
     MandateError,
@@ -18,12 +18,12 @@ from orders.core.rules.mandate_rules import (
     usable_mandate,
 )
 from orders.currencies import format_amount
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.handlers.payouts import provider_class
 from orders.models import Mandate, Operation, OrphanPayout, Payout
 from orders.models.payouts import new_payout_id
 from orders.payments.accept import move_money
-from orders.payments.plans import Plan, Turn
+from orders.payments.plans import AttemptContext, Plan
 from orders.payments.retries import keys
 from orders.payouts.access import lock_beneficiary, lock_destination, lock_payout
 
@@ -31,13 +31,13 @@ ROUTE = "execute_mandate"
 NOTHING_PAID = "Nothing was paid by this request. Do not retry with another reference."
 
 
-class PayoutReferenceUsed(Refusal):
+class PayoutReferenceUsed(ServiceError):
     """The payout would duplicate an open or paid one. See `Payout.rivals`."""
 
     code = "payout_reference_used"
 
 
-class BeneficiaryNotReady(Refusal):
+class BeneficiaryNotReady(ServiceError):
     """The beneficiary has no account at the provider, or none that needs onboarding."""
 
     code = "beneficiary_not_ready"
@@ -47,7 +47,7 @@ class BeneficiaryNotReady(Refusal):
 class ExecutionSnapshot:
     """The new or retried payout, and the payouts that hold its reference."""
 
-    turn: Turn
+    turn: AttemptContext
     mandate: Mandate
     payout: Payout
     rival: Payout | None = None
@@ -64,7 +64,7 @@ class Execution:
     reference: str
     now: datetime
 
-    def read(self, turn: Turn) -> ExecutionSnapshot:
+    def read(self, turn: AttemptContext) -> ExecutionSnapshot:
         """Lock the destination, to serialise its payouts across mandates."""
         mandate, earlier = turn.mandate, turn.earlier
         if mandate is None or not may_use(mandate, turn.claim.actor):
@@ -109,7 +109,7 @@ class Execution:
             return payout_plan(payout, turn, earlier=earlier, now=self.now)
         for orphan in [] if seen.rival else seen.orphans:
             if (orphan.amount, orphan.currency) == (payout.amount, payout.currency):
-                remembered(orphan).payout = payout
+                track_changes(orphan).payout = payout
                 lost = _lost_attempt(orphan)
                 return payout_plan(payout, turn, earlier=lost, also=[orphan], now=self.now)
         usable_mandate(seen.mandate, actor=turn.claim.actor, now=turn.key.told_at)
@@ -117,14 +117,14 @@ class Execution:
         _refuse_unpayable(payout)
         return payout_plan(payout, turn, earlier=earlier, now=self.now)
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         entry = None
         if isinstance(refusal, MandateError):
-            entry = audit_lines.denied_by_mandate(
+            entry = audit_entries.denied_by_mandate(
                 claim, refusal, mutation_type="payout", now=self.now
             )
         elif isinstance(refusal, PayoutReferenceUsed):
-            entry = audit_lines.refused(
+            entry = audit_entries.refused(
                 claim,
                 mutation_type="payout",
                 code=refusal.code,
@@ -144,7 +144,7 @@ def execute_mandate(
     reference: str,
     respond_async: bool = False,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Pay a beneficiary under the mandate `claim.subject`, and return the operation.
 
     The status is 200 when it is paid, 202 while it is pending or unknown, and 402 when the provider
@@ -165,7 +165,7 @@ def execute_mandate(
 
 def payout_plan(
     payout: Payout,
-    turn: Turn,
+    turn: AttemptContext,
     *,
     earlier: Operation | None,
     also: Rows | None = None,

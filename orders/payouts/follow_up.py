@@ -9,11 +9,11 @@ from datetime import datetime
 from idempotency.claims import State
 from idempotency.responses import Claim
 from orders.clock import database_now
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.handlers.base import ProviderUnreadable, Result
 from orders.models import Operation
 from orders.payments.accept import accept
-from orders.payments.plans import Intent, Plan, Turn
+from orders.payments.plans import AttemptContext, Intent, Plan
 from orders.payments.submit import submit
 from orders.payouts.access import lock_beneficiary, lock_payout
 from orders.payouts.create_beneficiary import onboarding_plan
@@ -40,7 +40,7 @@ class Recovery:
     def mandate_id(self) -> str:
         return self.late.mandate_id or ""
 
-    def read(self, turn: Turn) -> Plan:
+    def read(self, turn: AttemptContext) -> Plan:
         late = self.late
         if late.payout_id:
             plan = payout_plan(lock_payout(late.subject_id), turn, earlier=late, now=self.now)
@@ -54,7 +54,7 @@ class Recovery:
     def decide(self, seen: Plan) -> Plan:
         return seen
 
-    def note(self, claim: Claim, refusal: Refusal) -> None:
+    def note(self, claim: Claim, refusal: ServiceError) -> None:
         """Do nothing: there is no client request to log."""
 
 

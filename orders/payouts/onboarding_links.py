@@ -17,9 +17,9 @@ from django.db import connection
 from django.http import HttpRequest
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.base.json_documents import time_text
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.api_objects.payout_documents import beneficiary_document
 from orders.core.responses import done
 from orders.core.spending.confirmations import Confirmation, needs_confirmation, use_confirmation
@@ -54,7 +54,7 @@ def default_return_url(request: HttpRequest) -> str:
 
 def create_onboarding_link(
     *, claim: Claim, return_url: str, confirmation: Confirmation | None = None, now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Audit the request, and return the beneficiary `claim.subject` with a new link.
 
     Raises:
@@ -71,7 +71,9 @@ def create_onboarding_link(
         rows = use_confirmation(
             confirmation, claim, merchant=beneficiary.merchant, used_for=beneficiary.id, now=now
         )
-        entry = audit_lines.decided(claim, ROUTE, facts={"beneficiary_id": beneficiary.id}, now=now)
+        entry = audit_entries.decided(
+            claim, ROUTE, facts={"beneficiary_id": beneficiary.id}, now=now
+        )
         change = f"requested a link that can set the bank account of “{beneficiary.name}”"
         rows += security_notice(claim.merchant, change, actor=claim.actor, now=now)
         rows += revoke_renewals(beneficiary, now=now)
@@ -88,7 +90,9 @@ def create_onboarding_link(
         raise ProviderUnavailable(f"The onboarding link could not be created. {error}") from error
 
 
-def with_first_link(response: Answer, claim: Claim, *, return_url: str, now: datetime) -> Answer:
+def with_first_link(
+    response: ActionResponse, claim: Claim, *, return_url: str, now: datetime
+) -> ActionResponse:
     """Add a link to the response for a new account. The account exists even if this fails."""
     if response.status != 201:
         return response
@@ -102,7 +106,7 @@ def with_first_link(response: Answer, claim: Claim, *, return_url: str, now: dat
 
 
 def _is_stale_replay(
-    response: Answer, beneficiary: Beneficiary, claim: Claim, *, now: datetime
+    response: ActionResponse, beneficiary: Beneficiary, claim: Claim, *, now: datetime
 ) -> bool:
     """Whether a new link would need an approval, and the replayed request's own has expired."""
     if not (response.replayed and needs_confirmation(beneficiary.merchant, claim.actor)):
@@ -125,7 +129,7 @@ def provider_link(beneficiary: Beneficiary, return_url: str) -> OnboardingLink:
     return provider.onboarding_link(beneficiary.destination, return_url=return_url)
 
 
-def _with_link(response: Answer, link: OnboardingLink | None) -> Answer:
+def _with_link(response: ActionResponse, link: OnboardingLink | None) -> ActionResponse:
     document = orjson.loads(response.body) | {
         "onboarding_url": link and link.url,
         "onboarding_expires_at": link and time_text(link.expires_at),

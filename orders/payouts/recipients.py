@@ -7,7 +7,7 @@ from django.db import connection, transaction
 from idempotency.rows import write
 from orders.clock import database_now
 from orders.core.api_objects.payout_documents import beneficiary_changed
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.handlers.payouts import Recipient, UnknownRecipient, provider_for
 from orders.handlers.registry import handler_for
 from orders.models import Beneficiary
@@ -15,7 +15,7 @@ from orders.payouts.access import lock_beneficiary
 from orders.payouts.renewal_links import revoke_renewals
 
 
-class ProviderUnavailable(Refusal):
+class ProviderUnavailable(ServiceError):
     """The provider could not be read. Nothing has changed."""
 
     code = "payment_handler_unavailable"

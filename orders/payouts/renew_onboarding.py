@@ -17,7 +17,7 @@ from orders.models import Beneficiary
 from orders.payouts.access import lock_beneficiary
 from orders.payouts.onboarding_links import ROUTE, provider_link
 from orders.payouts.recipients import refresh_beneficiary
-from orders.payouts.renewal_audit import ACTOR, audit_entries, audit_entry
+from orders.payouts.renewal_audit import ACTOR, audit_entry, renewal_entries
 from orders.payouts.renewal_links import Renewal
 
 EMAIL_REQUESTED = "request_onboarding_email"
@@ -44,7 +44,7 @@ def request_email(renewal: Renewal, *, now: datetime) -> None:
     key = f"onboarding-email:{beneficiary.id}:{renewal.generation}"
     with transaction.atomic(durable=True):
         lock_beneficiary(merchant_id=beneficiary.merchant_id, beneficiary_id=beneficiary.id)
-        earlier = audit_entries(beneficiary, key, actor)
+        earlier = renewal_entries(beneficiary, key, actor)
         if earlier.filter(attempted_at__gt=now - EMAIL_INTERVAL).exists():
             return
         if earlier.filter(attempted_at__gt=now - timedelta(days=1)).count() >= MAX_EMAILS_PER_DAY:
@@ -58,7 +58,7 @@ def request_email(renewal: Renewal, *, now: datetime) -> None:
 
 def check_email(renewal: Renewal, *, now: datetime) -> int:
     """Return how often the emailed URL has been used. Raises `EmailExpired`."""
-    uses = audit_entries(renewal.beneficiary, *_key_and_actor(renewal)).count()
+    uses = renewal_entries(renewal.beneficiary, *_key_and_actor(renewal)).count()
     is_too_old = (now - EMAIL_VALID_FOR).timestamp() >= renewal.emailed_at
     if uses >= MAX_LINKS_PER_EMAIL or is_too_old or renewal.is_revoked():
         raise EmailExpired

@@ -7,13 +7,13 @@ from datetime import datetime
 from django.db.models import QuerySet
 
 from audit.models import MutationAttempt
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.models import Beneficiary
 
 ACTOR = "system:onboarding"
 
 
-def audit_entries(beneficiary: Beneficiary, key: str, actor: str) -> QuerySet[MutationAttempt]:
+def renewal_entries(beneficiary: Beneficiary, key: str, actor: str) -> QuerySet[MutationAttempt]:
     return MutationAttempt.objects.filter(
         merchant_id=beneficiary.merchant_id, idempotency_key=key, actor=actor
     )
@@ -23,7 +23,7 @@ def audit_entry(
     mutation_type: str, beneficiary: Beneficiary, key: str, actor: str, *, now: datetime
 ) -> MutationAttempt:
     facts = {"beneficiary_id": beneficiary.id}
-    entry = audit_lines.noted(
+    entry = audit_entries.noted(
         mutation_type, actor=actor, now=now, facts=facts, merchant_id=beneficiary.merchant_id
     )
     entry.idempotency_key = key

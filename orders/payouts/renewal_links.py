@@ -16,7 +16,7 @@ from idempotency.rows import Rows
 from orders.core.revocation_log import Kind, log_revocation
 from orders.mails.account_mails import can_mail_links
 from orders.models import Beneficiary
-from orders.payouts.renewal_audit import ACTOR, audit_entries, audit_entry
+from orders.payouts.renewal_audit import ACTOR, audit_entry, renewal_entries
 
 RENEW_PATH, CONTINUE_PATH = "onboarding/renew", "onboarding/continue"
 # Starts at the merchant's own link, which may have needed an approval. Renewals do not extend it.
@@ -94,7 +94,7 @@ def _renewal(
 
 
 def _last_revocation(beneficiary: Beneficiary) -> int:
-    entries = audit_entries(beneficiary, f"{REVOKED}:{beneficiary.id}", ACTOR)
+    entries = renewal_entries(beneficiary, f"{REVOKED}:{beneficiary.id}", ACTOR)
     return max(entries.values_list("id", flat=True), default=0)
 
 

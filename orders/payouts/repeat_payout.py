@@ -13,14 +13,14 @@ from django.conf import settings
 from django.db import connection
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.clock import Stopwatch, database_now
-from orders.core import audit_lines, locks
+from orders.core import audit_entries, locks
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.responses import done
 from orders.core.rules.mandate_rules import why_unusable
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Invalid, Refusal, first_or_404
+from orders.errors import Invalid, ServiceError, first_or_404
 from orders.handlers.base import Handler, Result
 from orders.handlers.calls import provider_call
 from orders.handlers.payouts import provider_class, provider_for
@@ -35,7 +35,7 @@ from orders.payments.settle import settle
 ROUTE = "repeat_payout"
 
 
-class NotRepeatable(Refusal):
+class NotRepeatable(ServiceError):
     """A repeat is not needed, or could pay twice."""
 
     code = "invalid_transition"
@@ -69,7 +69,7 @@ def repeat_payout(
     reason: str,
     accept_stopped_mandate: bool = False,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Audit the request, resend the payout once, and return the operation's current state.
 
     A retry with the same key sends nothing. If the mandate is suspended, revoked or expired, the
@@ -97,7 +97,7 @@ def repeat_payout(
         # From now on, marking it as failed requires the user to accept a late completion.
         locked.may_complete_late = True
         facts = {"payout_id": locked.payout_id, "accepted_stopped_mandate": bool(stopped)}
-        entry = audit_lines.decided(
+        entry = audit_entries.decided(
             claim, ROUTE, operation=locked, facts=facts, reason=reason, now=now
         )
         response = done(operation_document(locked))

@@ -10,7 +10,7 @@ from django.db import connection, transaction
 from idempotency.rows import write
 from orders.base.id_formats import OPERATION_ID
 from orders.clock import database_now
-from orders.core import audit_lines, locks
+from orders.core import audit_entries, locks
 from orders.core.api_objects.payout_documents import payout_changed
 from orders.core.spending.lost_spends import count_lost, hand_over, release_lost
 from orders.handlers.base import BY_HAND, CHECK_PREFIX, KEYS_TAKEN, PROVIDER, Outcome, Result
@@ -126,7 +126,7 @@ def _record_return(paid: Operation, current: ProviderPayout, *, actor: str) -> b
             "amount_returned": returned,
             "currency": payout.currency,
         }
-        entry = audit_lines.noted(
+        entry = audit_entries.noted(
             "payout_returned", actor=actor, now=now, facts=facts, merchant_id=payout.merchant_id
         )
         entry.operation_id = operation.id

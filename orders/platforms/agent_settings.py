@@ -12,7 +12,7 @@ from django.db import transaction
 from django.utils.encoding import punycode
 
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.errors import Invalid
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant

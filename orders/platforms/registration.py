@@ -9,7 +9,7 @@ from typing import Any
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.revocation_log import Kind, log_revocation, serial_key
 from orders.errors import Invalid, first_or_404
 from orders.mails.security_notices import notify_managers

@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from audit.record import record
 from orders.base.public_keys import thumbprint, to_jwk
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.merchants.lookup import find_merchant
 from orders.models import SigningKey
 from orders.models.secrets import decrypt, encrypt

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from orders.purchases.history_words import MOVEMENTS
+from orders.purchases.history_texts import MOVEMENTS
 from orders.purchases.timeline import EXTERNAL, MAIL, PROVIDER_CALL, HistoryEntry
 
 # Audit entries that the same request writes beside the entry of a payment or a shipment.

@@ -14,7 +14,7 @@ from django.utils.translation import gettext_noop
 from orders.clock import database_now
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.purchase_status import labels as words
-from orders.core.purchase_status.flags import IN_DOUBT, PurchaseFacts, Sign
+from orders.core.purchase_status.flags import IN_DOUBT, PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import IN_ERROR, state_of
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import CAPTURE_FAILED
@@ -28,18 +28,18 @@ Status = CheckoutSession.Status
 
 DO_NOT_PAY = gettext_noop("Do not pay again.")
 RETURN_TO_AGENT = gettext_noop("To finish this purchase, return to the app where you started it.")
-MERCHANT_ONLY = {Sign.FRAUD_WARNING, Sign.REFUND_TO_APPROVE, Sign.RESTORING}
+MERCHANT_ONLY = {StatusFlag.FRAUD_WARNING, StatusFlag.REFUND_TO_APPROVE, StatusFlag.RESTORING}
 # Other states keep the label and tone that the merchant sees.
 ORDER_TITLES = {
-    Sign.AUTHORISED: (gettext_noop("Order received"), "good"),
-    Sign.OUT_OF_STOCK: (gettext_noop("Order received"), "warn"),
-    Sign.TO_CONFIRM: (gettext_noop("Order received"), "good"),
-    Sign.TO_SHIP: (gettext_noop("Order confirmed"), "good"),
-    Sign.SHIPPED: (gettext_noop("Order shipped"), "good"),
-    Sign.PARTIALLY_REFUNDED: (gettext_noop("Order shipped"), "good"),
-    Sign.REFUND_TO_APPROVE: (gettext_noop("Refund not sent yet"), "warn"),
-    Sign.REFUNDED: (gettext_noop("Order refunded"), "idle"),
-    Sign.CANCELLED: (gettext_noop("Order cancelled"), "idle"),
+    StatusFlag.AUTHORISED: (gettext_noop("Order received"), "good"),
+    StatusFlag.OUT_OF_STOCK: (gettext_noop("Order received"), "warn"),
+    StatusFlag.TO_CONFIRM: (gettext_noop("Order received"), "good"),
+    StatusFlag.TO_SHIP: (gettext_noop("Order confirmed"), "good"),
+    StatusFlag.SHIPPED: (gettext_noop("Order shipped"), "good"),
+    StatusFlag.PARTIALLY_REFUNDED: (gettext_noop("Order shipped"), "good"),
+    StatusFlag.REFUND_TO_APPROVE: (gettext_noop("Refund not sent yet"), "warn"),
+    StatusFlag.REFUNDED: (gettext_noop("Order refunded"), "idle"),
+    StatusFlag.CANCELLED: (gettext_noop("Order cancelled"), "idle"),
 }
 _PROGRESS_TITLES = {
     "Partially collected": gettext_noop("Order partially collected"),
@@ -48,7 +48,7 @@ _PROGRESS_TITLES = {
     "Delivered": gettext_noop("Order delivered"),
     "Shipped": gettext_noop("Order shipped"),
 }
-FULFILLING = {Sign.TO_SHIP, Sign.SHIPPED, Sign.PARTIALLY_REFUNDED}
+FULFILLING = {StatusFlag.TO_SHIP, StatusFlag.SHIPPED, StatusFlag.PARTIALLY_REFUNDED}
 UNPAID_TITLES: dict[str, str] = {
     Status.OPEN: gettext_noop("Not paid yet"),
     Status.CANCELED: gettext_noop("Checkout cancelled"),
@@ -89,7 +89,7 @@ class BuyerStatus:
 
 
 CONFIRMING = BuyerStatus(
-    code=Sign.BEING_CHECKED.value,
+    code=StatusFlag.BEING_CHECKED.value,
     title=gettext_noop("Payment being confirmed"),
     tone="warn",
     message=gettext_noop(
@@ -140,17 +140,17 @@ def buyer_status(checkout: CheckoutSession, link: BuyerLink, *, now: datetime) -
 
 def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
     """Return the state of the buyer's own order."""
-    is_restoring = Sign.RESTORING in facts.signs
+    is_restoring = StatusFlag.RESTORING in facts.signs
     has_failed_capture = facts.differs.startswith(CAPTURE_FAILED)
-    if is_restoring and (Sign.CANCELLED in facts.signs or has_failed_capture):
+    if is_restoring and (StatusFlag.CANCELLED in facts.signs or has_failed_capture):
         return _translated(CONFIRMING)  # the restore may have lost a later payment
     # The store has already told the buyer about its own refund.
-    hidden = MERCHANT_ONLY - {Sign.REFUND_TO_APPROVE} if facts.store_notice else MERCHANT_ONLY
+    hidden = MERCHANT_ONLY - {StatusFlag.REFUND_TO_APPROVE} if facts.store_notice else MERCHANT_ONLY
     # `is_unshipped` only adds "do not ship" to the message.
     visible = replace(facts, signs=facts.signs - hidden, is_unshipped=False)
     state = state_of(visible, zone=zone)
-    flag = Sign(state.code)
-    if flag == Sign.DIFFERS_AT_PROVIDER and not has_failed_capture:
+    flag = StatusFlag(state.code)
+    if flag == StatusFlag.DIFFERS_AT_PROVIDER and not has_failed_capture:
         return replace(
             _translated(CONFIRMING),
             message=_("The shop is checking this payment."),
@@ -159,7 +159,7 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
     title, tone, message = state.word, state.tone, _to_buyer(state.headline)
     if flag in ORDER_TITLES:
         title, tone = _(ORDER_TITLES[flag][0]), ORDER_TITLES[flag][1]
-    if flag == Sign.BEING_CHECKED and facts.other_amount:  # which is stored in English
+    if flag == StatusFlag.BEING_CHECKED and facts.other_amount:  # which is stored in English
         message = _("Being checked: the payment provider reported a different amount.")
     if flag in FULFILLING and facts.progress.label:
         title = _(_PROGRESS_TITLES[facts.progress.label])
@@ -172,7 +172,8 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
         code=flag.value,
         message=message,
         advice=_("Recent changes may not be shown yet.") if is_restoring else advice,
-        is_pending=flag in (Sign.BEING_CHECKED, Sign.WAITING_FOR_PROVIDER, Sign.UNDER_WAY),
+        is_pending=flag
+        in (StatusFlag.BEING_CHECKED, StatusFlag.WAITING_FOR_PROVIDER, StatusFlag.UNDER_WAY),
     )
 
 
@@ -180,11 +181,11 @@ def _in_doubt(facts: PurchaseFacts, charge: Operation | None, zone: ZoneInfo) ->
     if charge is None:
         return _translated(CONFIRMING)
     state = state_of(facts, zone=zone)
-    needs_review = facts.error_charge or Sign.RESTORING in facts.signs
+    needs_review = facts.error_charge or StatusFlag.RESTORING in facts.signs
     can_end = not (charge.is_final or needs_review or why_cannot_end(charge))
     if can_end and not hand_offs.is_open(charge, now=database_now()):
         return replace(_translated(CANCELLING), challenge_id=charge.id)
-    if state.code == Sign.WAITING_FOR_BUYER and charge.hand_off_url:
+    if state.code == StatusFlag.WAITING_FOR_BUYER and charge.hand_off_url:
         return BuyerStatus(
             title=_("Confirm your payment"),
             tone="warn",
@@ -194,7 +195,7 @@ def _in_doubt(facts: PurchaseFacts, charge: Operation | None, zone: ZoneInfo) ->
             challenge_id=charge.id,
             can_end_challenge=can_end,
         )
-    if facts.error_charge or state.code == Sign.CHARGED_WITHOUT_ORDER:
+    if facts.error_charge or state.code == StatusFlag.CHARGED_WITHOUT_ORDER:
         advice = _("Do not pay again. Contact the shop if this does not change.")
         message = _to_buyer(state.headline) if state.code in IN_ERROR else _(CONFIRMING.message)
         return replace(_translated(CONFIRMING), message=message, advice=advice)

@@ -12,7 +12,7 @@ from django.db.models import (
 )
 
 from orders.base.inline import Inline
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.models import Operation
 from orders.models.compiled import rows_of
 from orders.purchases.purchase_conditions import FOUND_NO_CHARGE
@@ -48,18 +48,18 @@ KINDS = (REFUSED, UNKNOWN, UNDER_WAY, WITHOUT_ORDER)
 # their indexes first.
 RARE_KINDS = (UNKNOWN, UNDER_WAY, WITHOUT_ORDER, CONTRADICTED)
 # The kinds of charge that can put a checkout in each state.
-KINDS_OF: dict[Sign, tuple[Q, ...]] = {
-    Sign.CHARGED_WITHOUT_ORDER: (CONTRADICTED, WITHOUT_ORDER),
-    Sign.BEING_CHECKED: (UNKNOWN,),
-    Sign.RESTORING: KINDS,
-    Sign.WAITING_FOR_BUYER: (UNKNOWN,),
-    Sign.WAITING_FOR_PROVIDER: (UNKNOWN,),
-    Sign.UNDER_WAY: (UNDER_WAY,),
-    Sign.RELEASED_UNCONFIRMED: (REFUSED,),
-    Sign.LAPSED: (REFUSED, WITHOUT_ORDER),
-    Sign.NOT_CHARGED: (NOT_CHARGED,),
-    Sign.REFUSED: (REFUSED,),
-    Sign.NOT_SENT: (NOT_SENT,),
+KINDS_OF: dict[StatusFlag, tuple[Q, ...]] = {
+    StatusFlag.CHARGED_WITHOUT_ORDER: (CONTRADICTED, WITHOUT_ORDER),
+    StatusFlag.BEING_CHECKED: (UNKNOWN,),
+    StatusFlag.RESTORING: KINDS,
+    StatusFlag.WAITING_FOR_BUYER: (UNKNOWN,),
+    StatusFlag.WAITING_FOR_PROVIDER: (UNKNOWN,),
+    StatusFlag.UNDER_WAY: (UNDER_WAY,),
+    StatusFlag.RELEASED_UNCONFIRMED: (REFUSED,),
+    StatusFlag.LAPSED: (REFUSED, WITHOUT_ORDER),
+    StatusFlag.NOT_CHARGED: (NOT_CHARGED,),
+    StatusFlag.REFUSED: (REFUSED,),
+    StatusFlag.NOT_SENT: (NOT_SENT,),
 }
 
 

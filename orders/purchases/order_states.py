@@ -11,7 +11,7 @@ from django.db.models import F, Q, QuerySet
 
 from orders.base.inline import Inline
 from orders.core.mode_filters import IS_COUNTED
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.models import (
     ExternalMovement,
     Merchant,
@@ -99,25 +99,27 @@ def _restoring() -> list[Ids]:
 
 
 # Candidates for rare states, read from partial indexes. PostgreSQL would otherwise scan all orders.
-RARE: dict[Sign, Callable[[], list[Ids]]] = {
-    Sign.CHARGED_TWICE: _charged_twice,
-    Sign.DISPUTED: lambda: [_movements(ExternalMovement.Status.OPEN)],
-    Sign.INQUIRY: lambda: [_movements(ExternalMovement.Status.INQUIRY)],
-    Sign.BEING_CHECKED: lambda: _operations(Operation.Status.INDETERMINATE),
-    Sign.WAITING_FOR_PROVIDER: lambda: _operations(Operation.Status.INDETERMINATE),
-    Sign.FRAUD_WARNING: lambda: [
-        Order.objects.filter(ORDER_SIGNS[Sign.FRAUD_WARNING]).values_list("pk")
+RARE: dict[StatusFlag, Callable[[], list[Ids]]] = {
+    StatusFlag.CHARGED_TWICE: _charged_twice,
+    StatusFlag.DISPUTED: lambda: [_movements(ExternalMovement.Status.OPEN)],
+    StatusFlag.INQUIRY: lambda: [_movements(ExternalMovement.Status.INQUIRY)],
+    StatusFlag.BEING_CHECKED: lambda: _operations(Operation.Status.INDETERMINATE),
+    StatusFlag.WAITING_FOR_PROVIDER: lambda: _operations(Operation.Status.INDETERMINATE),
+    StatusFlag.FRAUD_WARNING: lambda: [
+        Order.objects.filter(ORDER_SIGNS[StatusFlag.FRAUD_WARNING]).values_list("pk")
     ],
-    Sign.UNDER_WAY: lambda: _operations(Operation.Status.ACCEPTED, Operation.Status.SUBMITTING),
-    Sign.DIFFERS_AT_PROVIDER: lambda: [
+    StatusFlag.UNDER_WAY: lambda: _operations(
+        Operation.Status.ACCEPTED, Operation.Status.SUBMITTING
+    ),
+    StatusFlag.DIFFERS_AT_PROVIDER: lambda: [
         Order.objects.filter(~Q(provider_differs=Inline(""))).values_list("pk")
     ],
-    Sign.REFUND_FAILED: _failed_refunds,
-    Sign.REFUND_PENDING: _pending_refunds,
-    Sign.RESTORING: _restoring,
-    Sign.OUT_OF_STOCK: _to_confirm,
-    Sign.TO_CONFIRM: _to_confirm,
-    Sign.REFUND_TO_APPROVE: lambda: [
+    StatusFlag.REFUND_FAILED: _failed_refunds,
+    StatusFlag.REFUND_PENDING: _pending_refunds,
+    StatusFlag.RESTORING: _restoring,
+    StatusFlag.OUT_OF_STOCK: _to_confirm,
+    StatusFlag.TO_CONFIRM: _to_confirm,
+    StatusFlag.REFUND_TO_APPROVE: lambda: [
         RefundRequest.objects.filter(status=Inline(RefundRequest.Status.WAITING)).values_list(
             "order_id"
         )
@@ -127,7 +129,7 @@ RARE: dict[Sign, Callable[[], list[Ids]]] = {
 
 def orders_in(
     rows: QuerySet[Order],
-    signs: Iterable[Sign],
+    signs: Iterable[StatusFlag],
     *,
     merchants: Sequence[str] | None,
     for_shipping: bool = False,
@@ -148,15 +150,15 @@ def orders_in(
     return rows.filter(_is_in(signs, for_shipping))
 
 
-def _is_in(flags: Iterable[Sign], for_shipping: bool) -> Q:
+def _is_in(flags: Iterable[StatusFlag], for_shipping: bool) -> Q:
     return reduce(or_, [has_state(flag, for_shipping=for_shipping) for flag in flags])
 
 
-def rare_ids(signs: Sequence[Sign], merchants: Merchants) -> list[str] | None:
+def rare_ids(signs: Sequence[StatusFlag], merchants: Merchants) -> list[str] | None:
     """Return the orders that may be in these states, or None if there could be too many."""
     if not all(flag in RARE for flag in signs):
         return None
-    if Sign.RESTORING in signs:  # its query names the merchants that are being restored now
+    if StatusFlag.RESTORING in signs:  # its query names the merchants that are being restored now
         rows = list(_candidates(merchants, *signs))
     else:
         rows = rows_of(_candidates, merchants, *signs)
@@ -164,7 +166,7 @@ def rare_ids(signs: Sequence[Sign], merchants: Merchants) -> list[str] | None:
     return list(ids) if len(ids) <= FEW else None
 
 
-def _candidates(merchants: Merchants, *flags: Sign) -> Ids:
+def _candidates(merchants: Merchants, *flags: StatusFlag) -> Ids:
     first, *others = [
         of_merchants(candidates, merchants).order_by()[: FEW + 1]
         for find in dict.fromkeys(RARE[flag] for flag in flags)
@@ -174,8 +176,8 @@ def _candidates(merchants: Merchants, *flags: Sign) -> Ids:
 
 
 def count_orders_in(
-    sign: Sign,
-    *others: Sign,
+    sign: StatusFlag,
+    *others: StatusFlag,
     merchants: Sequence[str] | None,
     limit: int,
     for_shipping: bool = False,
@@ -188,7 +190,7 @@ def count_orders_in(
     return count_of(_shown_among, None, *flags, limit=limit, ids=ids) if ids else 0
 
 
-def _shown_in(merchants: Merchants, for_shipping: bool, *flags: Sign) -> Ids:
+def _shown_in(merchants: Merchants, for_shipping: bool, *flags: StatusFlag) -> Ids:
     return (
         of_merchants(Order.objects.filter(IS_COUNTED, _is_in(flags, for_shipping)), merchants)
         .order_by()
@@ -196,5 +198,5 @@ def _shown_in(merchants: Merchants, for_shipping: bool, *flags: Sign) -> Ids:
     )
 
 
-def _shown_among(merchants: Merchants, *flags: Sign) -> Ids:
+def _shown_among(merchants: Merchants, *flags: StatusFlag) -> Ids:
     return _shown_in(merchants, False, *flags).filter(IsAnyOf(F("pk"), ids_parameter("ids")))

@@ -10,7 +10,7 @@ from orders.accounting.refunds_owed import AMOUNT_KEPT, AMOUNT_OWED, UncoveredRe
 from orders.base.inline import Inline
 from orders.core.mode_filters import IS_TEST
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.progress import HAS_NOTHING_TO_SHIP
 from orders.handlers.base import BY_HAND
 from orders.models import (
@@ -77,8 +77,8 @@ def _late_charges(**of: OuterRef) -> QuerySet[Operation]:
     return Operation.stray_charges().filter(~Q(contradicted_by=Inline("")), **of)
 
 
-ORDER_SIGNS: dict[Sign, Q] = {
-    Sign.CHARGED_TWICE: Q(
+ORDER_SIGNS: dict[StatusFlag, Q] = {
+    StatusFlag.CHARGED_TWICE: Q(
         Exists(
             _late_charges(checkout=OuterRef("checkout_id")).exclude(
                 contradicted_by=OuterRef("payment_reference")
@@ -87,26 +87,26 @@ ORDER_SIGNS: dict[Sign, Q] = {
     )
     | Q(Exists(second_payments().filter(checkout=OuterRef("checkout_id"))))
     | Q(Exists(OrphanCharge.held().filter(checkout_session_id=OuterRef("checkout_id")))),
-    Sign.DISPUTED: Q(_disputes(ExternalMovement.Status.OPEN), amount_disputed__gt=Inline(0)),
+    StatusFlag.DISPUTED: Q(_disputes(ExternalMovement.Status.OPEN), amount_disputed__gt=Inline(0)),
     # A lost dispute is final, so it must not hide a problem with refunding the remainder.
-    Sign.DISPUTE_LOST: Q(amount_disputed__gt=Inline(0))
+    StatusFlag.DISPUTE_LOST: Q(amount_disputed__gt=Inline(0))
     & ~OWES_REFUND
     & ~(Q(dispute_allows_refund=True) & _has_operation(IS_UNKNOWN, order=OuterRef("pk"))),
-    Sign.BEING_CHECKED: _has_operation(IS_UNKNOWN, order=OuterRef("pk")),
-    Sign.DIFFERS_AT_PROVIDER: ~Q(provider_differs=Inline("")),
-    Sign.REFUND_FAILED: OWES_REFUND,
-    Sign.RESTORING: IS_RESTORING & Q(status__in=MAY_HAVE_CHANGED),
-    Sign.REFUND_TO_APPROVE: Q(
+    StatusFlag.BEING_CHECKED: _has_operation(IS_UNKNOWN, order=OuterRef("pk")),
+    StatusFlag.DIFFERS_AT_PROVIDER: ~Q(provider_differs=Inline("")),
+    StatusFlag.REFUND_FAILED: OWES_REFUND,
+    StatusFlag.RESTORING: IS_RESTORING & Q(status__in=MAY_HAVE_CHANGED),
+    StatusFlag.REFUND_TO_APPROVE: Q(
         Exists(
             RefundRequest.objects.filter(
                 order=OuterRef("pk"), status=Inline(RefundRequest.Status.WAITING)
             )
         )
     ),
-    Sign.INQUIRY: Q(_disputes(ExternalMovement.Status.INQUIRY)),
-    Sign.WAITING_FOR_PROVIDER: _has_operation(WAITS_FOR_PROVIDER, order=OuterRef("pk")),
-    Sign.UNDER_WAY: Q(_being_sent(order=OuterRef("pk"))),
-    Sign.REFUND_PENDING: IS_BACK_OR_PENDING
+    StatusFlag.INQUIRY: Q(_disputes(ExternalMovement.Status.INQUIRY)),
+    StatusFlag.WAITING_FOR_PROVIDER: _has_operation(WAITS_FOR_PROVIDER, order=OuterRef("pk")),
+    StatusFlag.UNDER_WAY: Q(_being_sent(order=OuterRef("pk"))),
+    StatusFlag.REFUND_PENDING: IS_BACK_OR_PENDING
     & (
         Q(amount_refund_pending__gt=0)
         | Q(
@@ -117,23 +117,23 @@ ORDER_SIGNS: dict[Sign, Q] = {
             )
         )
     ),
-    Sign.REFUNDED: IS_BACK_OR_PENDING,
-    Sign.CANCELLED: Q(status=Order.Status.CANCELLED),
-    Sign.ITEMS_REFUNDED: HAS_NOTHING_TO_SHIP,
-    Sign.FRAUD_WARNING: ~Q(fraud_warning=Inline(""))
+    StatusFlag.REFUNDED: IS_BACK_OR_PENDING,
+    StatusFlag.CANCELLED: Q(status=Order.Status.CANCELLED),
+    StatusFlag.ITEMS_REFUNDED: HAS_NOTHING_TO_SHIP,
+    StatusFlag.FRAUD_WARNING: ~Q(fraud_warning=Inline(""))
     & Q(status__in=[Inline(status) for status in Order.UNSHIPPED]),
-    Sign.AUTHORISED: Q(payment_status=Inline(Order.Payment.AUTHORIZED)),
-    Sign.OUT_OF_STOCK: Q(status=Order.Status.CREATED, stock_available=False),
-    Sign.TO_CONFIRM: Q(status=Order.Status.CREATED),
-    Sign.TO_SHIP: Q(status=Inline(Order.Status.CONFIRMED)),
-    Sign.PARTIALLY_REFUNDED: Q(status=Order.Status.SHIPPED)
+    StatusFlag.AUTHORISED: Q(payment_status=Inline(Order.Payment.AUTHORIZED)),
+    StatusFlag.OUT_OF_STOCK: Q(status=Order.Status.CREATED, stock_available=False),
+    StatusFlag.TO_CONFIRM: Q(status=Order.Status.CREATED),
+    StatusFlag.TO_SHIP: Q(status=Inline(Order.Status.CONFIRMED)),
+    StatusFlag.PARTIALLY_REFUNDED: Q(status=Order.Status.SHIPPED)
     & (Q(amount_refunded__gt=0) | Q(amount_refunded_offline__gt=0)),
-    Sign.SHIPPED: Q(status=Order.Status.SHIPPED),
+    StatusFlag.SHIPPED: Q(status=Order.Status.SHIPPED),
 }
 # The failed refund of some items does not take an order out of the queue to ship.
 SHIPPING_SIGNS = ORDER_SIGNS | {
-    Sign.DISPUTE_LOST: Q(amount_disputed__gt=Inline(0)),
-    Sign.REFUND_FAILED: OWES_EVERYTHING,
+    StatusFlag.DISPUTE_LOST: Q(amount_disputed__gt=Inline(0)),
+    StatusFlag.REFUND_FAILED: OWES_EVERYTHING,
 }
 
 _CHARGES = Operation.objects.filter(type=Type.CHARGE, checkout=OuterRef("pk"))
@@ -148,23 +148,27 @@ _SENT_CHARGES = _CHARGES.exclude(submitted_at=None)
 # One attempt that may have been real is enough to make it a real purchase.
 IS_TEST_CHECKOUT = Q(Exists(_SENT_CHARGES)) & ~Q(Exists(_SENT_CHARGES.exclude(IS_TEST)))
 
-CHECKOUT_SIGNS: dict[Sign, Q] = {
-    Sign.CHARGED_WITHOUT_ORDER: Q(Exists(_late_charges(checkout=OuterRef("pk"))))
+CHECKOUT_SIGNS: dict[StatusFlag, Q] = {
+    StatusFlag.CHARGED_WITHOUT_ORDER: Q(Exists(_late_charges(checkout=OuterRef("pk"))))
     | Q(Exists(OrphanCharge.held().filter(checkout_session_id=OuterRef("pk"))))
     | Q(Exists(_CHARGES.filter(status=Status.SUCCEEDED, order=None, released_at=None))),
-    Sign.BEING_CHECKED: _has_operation(IS_UNKNOWN, checkout=OuterRef("pk")),
-    Sign.RESTORING: IS_RESTORING,
-    Sign.WAITING_FOR_BUYER: _has_operation(WAITS_FOR_BUYER, checkout=OuterRef("pk")),
-    Sign.WAITING_FOR_PROVIDER: _has_operation(WAITS_FOR_PROVIDER, checkout=OuterRef("pk")),
-    Sign.UNDER_WAY: Q(status=CheckoutSession.Status.COMPLETING),
-    Sign.RELEASED_UNCONFIRMED: Q(
+    StatusFlag.BEING_CHECKED: _has_operation(IS_UNKNOWN, checkout=OuterRef("pk")),
+    StatusFlag.RESTORING: IS_RESTORING,
+    StatusFlag.WAITING_FOR_BUYER: _has_operation(WAITS_FOR_BUYER, checkout=OuterRef("pk")),
+    StatusFlag.WAITING_FOR_PROVIDER: _has_operation(WAITS_FOR_PROVIDER, checkout=OuterRef("pk")),
+    StatusFlag.UNDER_WAY: Q(status=CheckoutSession.Status.COMPLETING),
+    StatusFlag.RELEASED_UNCONFIRMED: Q(
         Exists(_FAILED_CHARGES.filter(error_code=BY_HAND, may_complete_late=True))
     ),
-    Sign.LAPSED: Q(Exists(_CHARGES.exclude(released_at=None))),
-    Sign.NOT_CHARGED: Q(Exists(_FAILED_CHARGES.filter(FOUND_NO_CHARGE, ~Exists(_LATER_FAILURES)))),
-    Sign.REFUSED: Q(Exists(_FAILED_CHARGES.exclude(Q(error_code="not_sent") | FOUND_NO_CHARGE))),
-    Sign.NOT_SENT: Q(Exists(_FAILED_CHARGES)),
-    Sign.CANCELED: Q(status=CheckoutSession.Status.CANCELED),
-    Sign.EXPIRED: Q(status=CheckoutSession.Status.EXPIRED) | Q(expires_at__lte=Now()),
-    Sign.UNPAID: Q(),
+    StatusFlag.LAPSED: Q(Exists(_CHARGES.exclude(released_at=None))),
+    StatusFlag.NOT_CHARGED: Q(
+        Exists(_FAILED_CHARGES.filter(FOUND_NO_CHARGE, ~Exists(_LATER_FAILURES)))
+    ),
+    StatusFlag.REFUSED: Q(
+        Exists(_FAILED_CHARGES.exclude(Q(error_code="not_sent") | FOUND_NO_CHARGE))
+    ),
+    StatusFlag.NOT_SENT: Q(Exists(_FAILED_CHARGES)),
+    StatusFlag.CANCELED: Q(status=CheckoutSession.Status.CANCELED),
+    StatusFlag.EXPIRED: Q(status=CheckoutSession.Status.EXPIRED) | Q(expires_at__lte=Now()),
+    StatusFlag.UNPAID: Q(),
 }

@@ -45,7 +45,7 @@ from orders.core.messages.refund_failures import latest_failures
 from orders.core.messages.wording import provider_name
 from orders.core.mode_filters import IS_TEST, MERCHANT_IS_LIVE
 from orders.core.pending import amounts_unfunded
-from orders.core.purchase_status.flags import PurchaseFacts, Release, Sign
+from orders.core.purchase_status.flags import PurchaseFacts, Release, StatusFlag
 from orders.core.purchase_status.progress import progress_of
 from orders.core.purchase_status.states import UTC, PurchaseState, state_of
 from orders.core.purchase_status.warnings import duplicate_warning
@@ -70,11 +70,16 @@ Row = TypeVar("Row", Order, CheckoutSession)
 Operations = Mapping[str, list[Operation]]
 
 # The flags whose messages need related rows.
-OPEN = {Sign.BEING_CHECKED, Sign.WAITING_FOR_BUYER, Sign.WAITING_FOR_PROVIDER, Sign.UNDER_WAY}
-FAILED = {Sign.NOT_CHARGED, Sign.REFUSED, Sign.NOT_SENT}
-CHARGED = OPEN | FAILED | {Sign.CHARGED_WITHOUT_ORDER, Sign.LAPSED}
-WITH_OPERATIONS = {*OPEN, Sign.REFUND_FAILED, Sign.CANCELLED}
-WITH_DISPUTE = {Sign.DISPUTED, Sign.DISPUTE_LOST, Sign.INQUIRY}
+OPEN = {
+    StatusFlag.BEING_CHECKED,
+    StatusFlag.WAITING_FOR_BUYER,
+    StatusFlag.WAITING_FOR_PROVIDER,
+    StatusFlag.UNDER_WAY,
+}
+FAILED = {StatusFlag.NOT_CHARGED, StatusFlag.REFUSED, StatusFlag.NOT_SENT}
+CHARGED = OPEN | FAILED | {StatusFlag.CHARGED_WITHOUT_ORDER, StatusFlag.LAPSED}
+WITH_OPERATIONS = {*OPEN, StatusFlag.REFUND_FAILED, StatusFlag.CANCELLED}
+WITH_DISPUTE = {StatusFlag.DISPUTED, StatusFlag.DISPUTE_LOST, StatusFlag.INQUIRY}
 
 
 class _Mode(NamedTuple):
@@ -82,21 +87,21 @@ class _Mode(NamedTuple):
     is_excluded: bool
 
 
-def has_state(sign: Sign, *, for_shipping: bool = False) -> Q:
+def has_state(sign: StatusFlag, *, for_shipping: bool = False) -> Q:
     """Return the condition that an order is shown in a state."""
     return _first_true(sign, SHIPPING_SIGNS if for_shipping else ORDER_SIGNS)
 
 
-def checkout_has_state(sign: Sign) -> Q:
+def checkout_has_state(sign: StatusFlag) -> Q:
     """Return the condition that a checkout without an order is shown in a state."""
     return _first_true(sign, CHECKOUT_SIGNS)
 
 
-def _first_true(flag: Sign, flags: Mapping[Sign, Q]) -> Q:
+def _first_true(flag: StatusFlag, flags: Mapping[StatusFlag, Q]) -> Q:
     """Return the condition that a flag is set and no more severe flag is."""
     if flag not in flags:
         return Q(pk__in=[])
-    more_severe = [flags[other] for other in takewhile(flag.__ne__, Sign) if other in flags]
+    more_severe = [flags[other] for other in takewhile(flag.__ne__, StatusFlag) if other in flags]
     if not more_severe:
         return flags[flag]
     # PostgreSQL estimates that each condition matches half of the rows. Combined into one value
@@ -151,12 +156,14 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     flags, modes = _flags_of(Order, [row.id for row in rows])
     unsettled = [row.id for row in rows if flags[row.id] & WITH_OPERATIONS]
     operations = _operations(unsettled, by="order_id")
-    authorised = _capture_deadlines([row.id for row in rows if Sign.AUTHORISED in flags[row.id]])
-    charged_twice = [row.checkout_id for row in rows if Sign.CHARGED_TWICE in flags[row.id]]
+    authorised = _capture_deadlines(
+        [row.id for row in rows if StatusFlag.AUTHORISED in flags[row.id]]
+    )
+    charged_twice = [row.checkout_id for row in rows if StatusFlag.CHARGED_TWICE in flags[row.id]]
     late_charges, lost = _operations(charged_twice, by="checkout_id"), _lost_charges(charged_twice)
     disputes = _disputes([row.id for row in rows if flags[row.id] & WITH_DISPUTE])
-    requests = _requests([row.id for row in rows if Sign.REFUND_TO_APPROVE in flags[row.id]])
-    owed = amounts_owed([row.id for row in rows if Sign.REFUND_FAILED in flags[row.id]])
+    requests = _requests([row.id for row in rows if StatusFlag.REFUND_TO_APPROVE in flags[row.id]])
+    owed = amounts_owed([row.id for row in rows if StatusFlag.REFUND_FAILED in flags[row.id]])
     failures = latest_failures({order_id: operations[order_id] for order_id in owed})
     external_pending = pending_elsewhere(rows)
     unfunded = amounts_unfunded(
@@ -232,7 +239,7 @@ def facts_of_checkouts(checkouts: Iterable[CheckoutSession]) -> dict[str, Purcha
 
 def _flags_of(
     model: type[Order | CheckoutSession], ids: list[str]
-) -> tuple[dict[str, frozenset[Sign]], dict[str, _Mode]]:
+) -> tuple[dict[str, frozenset[StatusFlag]], dict[str, _Mode]]:
     """Return each row's status flags, and its mode."""
     flags, modes = {}, {}
     for row_id, is_test, is_live, *values in fetch(_statement(model), [ids]) if ids else ():
@@ -241,7 +248,7 @@ def _flags_of(
     return flags, modes
 
 
-def _flag_conditions(model: type[Order | CheckoutSession]) -> dict[Sign, Q]:
+def _flag_conditions(model: type[Order | CheckoutSession]) -> dict[StatusFlag, Q]:
     return ORDER_SIGNS if model is Order else CHECKOUT_SIGNS
 
 

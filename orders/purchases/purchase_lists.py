@@ -28,7 +28,7 @@ from django.db.models import (
 from orders.base.inline import Inline, exists_per_row
 from orders.core.mode_filters import MODES
 from orders.core.paging import place_of, rows_after
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.compiled import count_of, ids_parameter, rows_of
 from orders.purchases.charge_kinds import (
@@ -68,7 +68,7 @@ class PurchaseFilters:
     merchants: Sequence[str] | None
     is_staff: bool = False
     queue: WorkQueue | None = None
-    state: Sign | None = None
+    state: StatusFlag | None = None
     since: datetime | None = None
     before: datetime | None = None
     amount_min: int | None = None
@@ -77,13 +77,13 @@ class PurchaseFilters:
     text: str = ""
     time_zone: str = "UTC"
     orders: Q = EVERY_ORDER
-    without_order: tuple[Sign, ...] = ()
+    without_order: tuple[StatusFlag, ...] = ()
     date: DateFilter | None = None
     matches: Matches | None = None
     mode: str = ""
 
     @property
-    def signs(self) -> tuple[Sign, ...]:
+    def signs(self) -> tuple[StatusFlag, ...]:
         """The allowed states, or empty for any state."""
         first, *others = self._state_choices or [()]
         return tuple(flag for flag in first if all(flag in other for other in others))
@@ -95,10 +95,10 @@ class PurchaseFilters:
 
     @property
     def is_for_shipping(self) -> bool:
-        return self.queue is not None and Sign.TO_SHIP in self.queue.signs
+        return self.queue is not None and StatusFlag.TO_SHIP in self.queue.signs
 
     @property
-    def _state_choices(self) -> list[tuple[Sign, ...]]:
+    def _state_choices(self) -> list[tuple[StatusFlag, ...]]:
         state, queue = (self.state,) if self.state else (), self.queue.signs if self.queue else ()
         return [flags for flags in (state, queue, self.without_order) if flags]
 
@@ -327,7 +327,7 @@ def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:
 
     A checkout is already listed if it has an order, or a payment attempt in the requested state.
     """
-    if filters.orders or (filters.signs and Sign.CHARGED_WITHOUT_ORDER not in filters.signs):
+    if filters.orders or (filters.signs and StatusFlag.CHARGED_WITHOUT_ORDER not in filters.signs):
         return []
     ids = [checkout_id for (checkout_id,) in rows_of(_held_checkouts, filters.merchants, FEW)]
     if not ids:
@@ -350,7 +350,7 @@ def _held_checkouts(merchants: Merchants, limit: int) -> QuerySet[OrphanCharge, 
 
 def _payment_attempts(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
     """Return the newest charge of each checkout, where that has led to no order."""
-    wanted: list[tuple[Sign | None, Q]] = [
+    wanted: list[tuple[StatusFlag | None, Q]] = [
         (flag, kind) for flag in filters.signs for kind in KINDS_OF.get(flag, ())
     ]
     if not filters.signs:
@@ -375,12 +375,12 @@ def _charges(filters: PurchaseFilters) -> QuerySet[Operation]:
     if filters.matches is not None:
         found = CheckoutSession.objects.filter(filters.matches.checkouts.condition)
         charges = charges.filter(checkout__in=found)
-    if Sign.RESTORING in filters.signs:
+    if StatusFlag.RESTORING in filters.signs:
         charges = charges.filter(merchant__in=restoring_merchants())
     return charges
 
 
-def _is_shown_in(flag: Sign) -> Q:
+def _is_shown_in(flag: StatusFlag) -> Q:
     """Return the condition that a charge's checkout is shown in a state."""
     checkout = CheckoutSession.objects.filter(checkout_has_state(flag), pk=OuterRef("checkout"))
     return exists_per_row(checkout)

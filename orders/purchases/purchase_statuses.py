@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from django.db.models import Q
 
 from orders.base.inline import Inline
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.models import Order
 
 
@@ -17,7 +17,7 @@ class StatusFilter:
 
     label: str
     orders: Q = field(default_factory=Q)
-    without_order: tuple[Sign, ...] = ()
+    without_order: tuple[StatusFlag, ...] = ()
 
 
 def _payment(label: str, status: str) -> StatusFilter:
@@ -25,7 +25,12 @@ def _payment(label: str, status: str) -> StatusFilter:
 
 
 ANY = StatusFilter("Any")
-PENDING = (Sign.BEING_CHECKED, Sign.WAITING_FOR_BUYER, Sign.WAITING_FOR_PROVIDER, Sign.UNDER_WAY)
+PENDING = (
+    StatusFlag.BEING_CHECKED,
+    StatusFlag.WAITING_FOR_BUYER,
+    StatusFlag.WAITING_FOR_PROVIDER,
+    StatusFlag.UNDER_WAY,
+)
 PAYMENT_STATUSES = {
     "": ANY,
     "captured": _payment("Paid", Order.Payment.CAPTURED),
@@ -35,8 +40,8 @@ PAYMENT_STATUSES = {
     "voided": _payment("Voided", Order.Payment.VOIDED),
     "disputed": StatusFilter("Disputed", Q(amount_disputed__gt=Inline(0))),
     "pending": StatusFilter("Pending", without_order=PENDING),
-    "declined": StatusFilter("Declined", without_order=(Sign.REFUSED,)),
-    "failed": StatusFilter("Failed", without_order=(Sign.NOT_SENT, Sign.NOT_CHARGED)),
+    "declined": StatusFilter("Declined", without_order=(StatusFlag.REFUSED,)),
+    "failed": StatusFilter("Failed", without_order=(StatusFlag.NOT_SENT, StatusFlag.NOT_CHARGED)),
 }
 NOT_SHIPPED = [Inline(status) for status in Order.Status.values if status != Order.Status.SHIPPED]
 FULFILMENT_STATUSES = {

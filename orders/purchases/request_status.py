@@ -17,7 +17,7 @@ from orders.base.id_formats import EMAIL, KEY, unquoted
 from orders.core.messages import wording
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
-from orders.purchases.history_words import actor_name
+from orders.purchases.history_texts import actor_name
 from orders.purchases.keys import lost_sent_key_warning
 from orders.purchases.purchase_facts import full_state_of
 from orders.purchases.verdicts import checkout_verdict, key_verdict

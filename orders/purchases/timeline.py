@@ -17,7 +17,7 @@ from orders.core.events import FOR_MERCHANTS
 from orders.core.messages import wording
 from orders.mails import history as mail_history
 from orders.models import CheckoutSession, Operation, Order
-from orders.purchases import history_words
+from orders.purchases import history_texts
 from orders.purchases.order_records import (
     MOST,
     creation_records,
@@ -136,7 +136,7 @@ def _opened(checkout: CheckoutSession) -> HistoryEntry:
     return HistoryEntry(
         at=checkout.created_at,
         kind=CHECKOUT,
-        title=history_words.opened(checkout),
+        title=history_texts.opened(checkout),
         reference=checkout.id,
     )
 
@@ -203,7 +203,7 @@ def _sent(operations: Iterable[Operation]) -> Iterator[HistoryEntry]:
             yield HistoryEntry(
                 at=operation.submitted_at,
                 kind=PROVIDER_CALL,
-                title=history_words.sent(operation),
+                title=history_texts.sent(operation),
                 detail=f"Attempt {operation.retry_count + 1}." if operation.retry_count else "",
                 actor=operation.actor,
                 is_technical=True,
@@ -257,13 +257,13 @@ def _from_audit_log(
 def _is_interim(audit_entry: MutationAttempt) -> bool:
     """An amount mismatch is never interim, because it needs attention whatever the result."""
     if audit_entry.local_status == "indeterminate":
-        return not history_words.MISMATCH.match(audit_entry.error_message)
+        return not history_texts.MISMATCH.match(audit_entry.error_message)
     return (audit_entry.mutation_type, audit_entry.to_status) == ("external_refund", "pending")
 
 
 def _actor(audit_entry: MutationAttempt, operation: Operation | None) -> str:
     """Return the actor. Changes after an operation ended are attributed to the provider."""
-    if operation is not None and audit_entry.local_status in history_words.LATER:
+    if operation is not None and audit_entry.local_status in history_texts.LATER:
         return f"system:{operation.handler}-event"
     return str(audit_entry.handler_response.get("settled_by") or audit_entry.actor)
 
@@ -279,14 +279,14 @@ def _sentence(
     checkout: CheckoutSession,
     order_of: Mapping[str, Order],
     operation_of: Mapping[str, Operation],
-) -> history_words.Sentence:
+) -> history_texts.Sentence:
     if _was_above_limit(audit_entry):
-        return history_words.Sentence("Refund needs approval", audit_entry.error_message)
+        return history_texts.Sentence("Refund needs approval", audit_entry.error_message)
     operation = operation_of.get(audit_entry.operation_id)
-    moves_money = audit_entry.mutation_type in history_words.MOVEMENTS
+    moves_money = audit_entry.mutation_type in history_texts.MOVEMENTS
     if operation is not None and moves_money:
-        return history_words.of_operation(audit_entry, operation, checkout)
-    return history_words.of_order(audit_entry, order_of.get(audit_entry.order_id))
+        return history_texts.of_operation(audit_entry, operation, checkout)
+    return history_texts.of_order(audit_entry, order_of.get(audit_entry.order_id))
 
 
 def _kind(audit_entry: MutationAttempt) -> str:

@@ -24,7 +24,7 @@ from orders.anomalies.likely_duplicates import known_repeats
 from orders.anomalies.store_anomalies import MAX_SYNC_DELAY
 from orders.base.inline import Inline
 from orders.core.pending import unfunded_refunds
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.core.request_results import overtaken, pending_requests
 from orders.models import (
     Finding,
@@ -50,7 +50,7 @@ class WorkQueue:
 
     name: str
     words: str
-    signs: tuple[Sign, ...] = ()
+    signs: tuple[StatusFlag, ...] = ()
     checkout_ids: Callable[[Sequence[str] | None, bool], set[str]] | None = None
     is_hidden_when_empty: bool = False
     reaches: Callable[..., bool] | None = None
@@ -81,10 +81,10 @@ def _likely_duplicates(merchants: Sequence[str] | None, is_staff: bool) -> set[s
         for anomaly in anomalies(shop, now=timezone.now(), kinds=kinds, limit=FEW)
     ]
     ids = {checkout_id for anomaly in repeats for checkout_id in anomaly.checkout_ids}
-    if rare_ids([Sign.CHARGED_TWICE], merchants) == []:
+    if rare_ids([StatusFlag.CHARGED_TWICE], merchants) == []:
         return ids
     orders = of_merchants(Order.objects.all(), merchants)
-    twice = orders_in(orders, [Sign.CHARGED_TWICE], merchants=merchants)
+    twice = orders_in(orders, [StatusFlag.CHARGED_TWICE], merchants=merchants)
     return ids | set(twice.values_list("checkout_id", flat=True))
 
 
@@ -162,7 +162,7 @@ QUEUES = [
     WorkQueue(
         name="fraud_warning",
         words="Fraud warnings",
-        signs=(Sign.FRAUD_WARNING,),
+        signs=(StatusFlag.FRAUD_WARNING,),
         is_hidden_when_empty=True,
     ),
     WorkQueue(
@@ -177,17 +177,21 @@ QUEUES = [
     WorkQueue(
         name="to_confirm",
         words="To confirm",
-        signs=(Sign.TO_CONFIRM, Sign.OUT_OF_STOCK),
+        signs=(StatusFlag.TO_CONFIRM, StatusFlag.OUT_OF_STOCK),
         is_hidden_when_empty=True,
     ),
-    WorkQueue(name="to_ship", words="To ship", signs=(Sign.TO_SHIP,)),
-    WorkQueue(name="authorized", words="Authorised", signs=(Sign.AUTHORISED,)),
-    WorkQueue(name="disputed", words="Disputed", signs=(Sign.DISPUTED, Sign.INQUIRY)),
-    WorkQueue(name="refund_failed", words="Refund failed", signs=(Sign.REFUND_FAILED,)),
+    WorkQueue(name="to_ship", words="To ship", signs=(StatusFlag.TO_SHIP,)),
+    WorkQueue(name="authorized", words="Authorised", signs=(StatusFlag.AUTHORISED,)),
+    WorkQueue(name="disputed", words="Disputed", signs=(StatusFlag.DISPUTED, StatusFlag.INQUIRY)),
+    WorkQueue(name="refund_failed", words="Refund failed", signs=(StatusFlag.REFUND_FAILED,)),
     WorkQueue(
         name="being_checked",
         words="Being checked",
-        signs=(Sign.BEING_CHECKED, Sign.CHARGED_WITHOUT_ORDER, Sign.DIFFERS_AT_PROVIDER),
+        signs=(
+            StatusFlag.BEING_CHECKED,
+            StatusFlag.CHARGED_WITHOUT_ORDER,
+            StatusFlag.DIFFERS_AT_PROVIDER,
+        ),
     ),
     WorkQueue(
         name="needs_staff",

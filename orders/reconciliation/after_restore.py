@@ -21,7 +21,7 @@ from idempotency.models import OutboxEvent
 from idempotency.rows import write
 from orders.anomalies.anomaly_kinds import NOT_COMPARED
 from orders.clock import database_now
-from orders.core import audit_lines, locks
+from orders.core import audit_entries, locks
 from orders.core.events import ORDER_INTENT
 from orders.core.order_serials import skip_lost_numbers
 from orders.core.revocation_log import Kind
@@ -47,7 +47,7 @@ from orders.models.orphan_charges import CLOCK_SLACK
 from orders.payments.outcomes import absences
 from orders.payments.settle import settle_locked
 from orders.reconciliation.check_mandates import check_mandates
-from orders.reconciliation.differences import Comparison, Difference
+from orders.reconciliation.discrepancies import Comparison, Difference
 from orders.reconciliation.reconcile_provider import compare_older
 from orders.reconciliation.record_comparison import record_comparison
 from orders.reconciliation.restored_mandates import (
@@ -119,7 +119,7 @@ def close_merchants(since: datetime, *, actor: str, now: datetime) -> int:
         facts = {"since": since.isoformat(), "event_numbers_skipped": skipped}
         record(
             [
-                audit_lines.noted(
+                audit_entries.noted(
                     "close_after_restore",
                     actor=actor,
                     now=now,
@@ -361,7 +361,7 @@ def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
     now = database_now()
     since = merchant.restored_since and merchant.restored_since.isoformat()
     facts = {"since": since, **({"skipped_handlers": skipped} if skipped else {})}
-    entry = audit_lines.noted(
+    entry = audit_entries.noted(
         "open_after_restore", actor=actor, now=now, facts=facts, merchant_id=merchant.id
     )
     record([entry])

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from orders.cards import events as card_events
 from orders.clock import database_now
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import Outcome, ProviderEventData, ProviderPayment, Result
 from orders.models import Merchant, Operation, Order, ProviderEvent

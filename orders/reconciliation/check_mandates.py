@@ -9,7 +9,7 @@ from orders.anomalies.record import see
 from orders.anomalies.watch_anomalies import STATEMENT_TIMEOUT
 from orders.clock import database_now
 from orders.models import Finding, Merchant
-from orders.reconciliation.differences import Difference
+from orders.reconciliation.discrepancies import Difference
 
 # One statement, so both tables are read from the same snapshot.
 _WRONG_DAYS = """

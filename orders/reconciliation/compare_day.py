@@ -12,7 +12,7 @@ from orders.handlers.registry import handler_for, label_of
 from orders.models import ComparisonRun, Merchant
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.compare_payment import recheck_reviews
-from orders.reconciliation.differences import Comparison, Difference
+from orders.reconciliation.discrepancies import Comparison, Difference
 from orders.reconciliation.reconcile_provider import SLACK
 from orders.reconciliation.record_comparison import look_again, record_comparison
 from orders.reconciliation.schedule import next_step

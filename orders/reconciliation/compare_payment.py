@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from orders.anomalies.anomaly_kinds import ORDER_DIFFERED
 from orders.clock import database_now
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.currencies import format_amount
 from orders.handlers.base import ProviderPayment
 from orders.models import Merchant, Operation, Order, OrphanCharge
@@ -22,7 +22,7 @@ from orders.payments.sync.provider_changes import (
     read_payment,
     sync_payment,
 )
-from orders.reconciliation.differences import Difference
+from orders.reconciliation.discrepancies import Difference
 
 MONEY = ("authorized", "captured")
 MAX_REVIEWS = 50

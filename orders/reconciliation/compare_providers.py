@@ -15,7 +15,7 @@ from orders.models import ProviderComparison
 from orders.reconciliation import schedule
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.compare_payment import recheck_reviews
-from orders.reconciliation.differences import Comparison
+from orders.reconciliation.discrepancies import Comparison
 from orders.reconciliation.record_comparison import look_again, record_comparison
 
 log = structlog.get_logger(__name__)

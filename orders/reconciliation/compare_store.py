@@ -22,7 +22,7 @@ from orders.clock import database_now
 from orders.core import locks
 from orders.models import Finding, Order, Store, StoreOrder
 from orders.reconciliation import extra_copies
-from orders.reconciliation.differences import Difference
+from orders.reconciliation.discrepancies import Difference
 from orders.stores.base import ShippingDetails
 from orders.stores.compare import digest, shipping_digest
 from orders.stores.missed_syncs import has_closed_finding, schedule_missed_syncs

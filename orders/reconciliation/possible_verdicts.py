@@ -6,7 +6,7 @@ from orders.clock import database_now
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.messages.dashboards import dashboard_name
 from orders.currencies import format_amount
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.handlers.base import NO_SUCH_ID, PROVIDER, Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import Operation
@@ -21,7 +21,7 @@ BACK_FIRST = "Refund or void it in full in the {dashboard}, then mark it as fail
 SAME = {Result.SUCCEEDED: SUCCEEDED, Result.DECLINED: FAILED, Result.NOT_SENT: FAILED}
 
 
-class ProviderSaysOtherwise(Refusal):
+class ProviderSaysOtherwise(ServiceError):
     """The verdict conflicts with the operation's state at the provider."""
 
     code = "invalid_transition"

@@ -19,7 +19,7 @@ from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
 from orders.payments.outcomes.accounts import account_of
 from orders.reconciliation.compare_payment import compare_older_payment, compare_payment
-from orders.reconciliation.differences import Comparison, Difference
+from orders.reconciliation.discrepancies import Comparison, Difference
 
 log = structlog.get_logger(__name__)
 

@@ -15,7 +15,7 @@ from orders.handlers.registry import handler_for
 from orders.models import Merchant
 from orders.payouts import reconcile as payouts
 from orders.payouts.sync import Sync, sync_payout
-from orders.reconciliation.differences import Difference
+from orders.reconciliation.discrepancies import Difference
 
 PAYOUT, CARD = "payout", "card"
 CARD_SYNCED = "card_synced"

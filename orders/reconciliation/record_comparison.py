@@ -15,7 +15,7 @@ from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.models import Finding, Merchant
 from orders.reconciliation.compare_payment import compare_payment
-from orders.reconciliation.differences import Comparison, Difference
+from orders.reconciliation.discrepancies import Comparison, Difference
 from orders.reconciliation.reconcile_provider import noted, reconcile_provider
 from orders.reconciliation.reconcile_spending import PAYOUT, payout_matches, reconcile_spending
 

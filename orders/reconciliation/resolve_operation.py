@@ -12,17 +12,17 @@ from django.db import IntegrityError, transaction
 
 from audit.record import record
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.base.constraints import violated_rule
-from orders.core import audit_lines, events, locks
+from orders.core import audit_entries, events, locks
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.messages.operation_messages import RELEASED_UNCONFIRMED
 from orders.core.messages.wording import status_label
 from orders.core.responses import done
 from orders.currencies import format_amount
-from orders.errors import Invalid, NotFound, Refusal
+from orders.errors import Invalid, NotFound, ServiceError
 from orders.handlers.base import BUYER, BY_HAND, NO_SUCH_ID, OTHER_PAYMENT, Outcome, Result
 from orders.handlers.registry import handler_for, label_of
 from orders.models import Operation
@@ -45,13 +45,13 @@ from orders.reconciliation.possible_verdicts import (
 )
 
 
-class NotIndeterminate(Refusal):
+class NotIndeterminate(ServiceError):
     """The operation has already ended, or is still queued or being submitted."""
 
     code = "invalid_transition"
 
 
-class OnlyStaff(Refusal):
+class OnlyStaff(ServiceError):
     """The operation is not at a provider account that only its merchant uses."""
 
     code = "invalid_transition"
@@ -66,7 +66,7 @@ def resolve_operation(
     reason: str,
     now: datetime,
     accept_late_completion: bool = False,
-) -> Answer:
+) -> ActionResponse:
     """Settle an unknown or abandoned operation with a user's verdict; 200 with the operation.
 
     `verdict` is `succeeded` or `failed`, and has the same effects as a provider response. A
@@ -115,7 +115,7 @@ def resolve_operation(
         response = keys.change_once(claim, resolve, now=now)
     except (NotIndeterminate, OnlyStaff, ProviderSaysOtherwise) as rejection:
         with transaction.atomic(durable=True):
-            entry = audit_lines.refused(
+            entry = audit_entries.refused(
                 claim,
                 mutation_type="resolve_operation",
                 code=rejection.code,
@@ -265,7 +265,7 @@ def _resolve(
         facts["accepted_late_completion"] = True
     outcome = _outcome(operation, verdict, reference, provider_outcome)
     settle_locked(operation, outcome, actor=claim.actor, now=now)
-    entry = audit_lines.decided(
+    entry = audit_entries.decided(
         claim,
         "resolve_operation",
         operation=operation,

@@ -18,7 +18,7 @@ from orders.currencies import format_amount
 from orders.mandates.change_mandate import RESUME, SUSPEND, apply_change
 from orders.models import ConfirmationIntent, Consent, Mandate, Merchant, OrphanCharge, OrphanPayout
 from orders.models.operations import mandate_digits
-from orders.reconciliation.differences import Difference
+from orders.reconciliation.discrepancies import Difference
 
 ACTOR = "system:after-restore"
 ACTIVE, SUSPENDED, NOT_COUNTED = "mandate_active", "mandate_suspended", "payment_not_counted"

@@ -8,7 +8,7 @@ from django.db import transaction
 
 from audit.record import record
 from orders.clock import database_now
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.models import UnreadPeriod
 from orders.models.orphan_charges import CLOCK_SLACK
 from orders.reconciliation import after_restore

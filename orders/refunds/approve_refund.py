@@ -7,9 +7,9 @@ from datetime import datetime
 from functools import partial
 
 from idempotency.fingerprints import fingerprint
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
-from orders.core import audit_lines, locks
+from orders.core import audit_entries, locks
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import OrderRefusal
 from orders.errors import first_or_404
@@ -28,7 +28,7 @@ class OwnRequest(OrderRefusal):
     code = "forbidden"
 
 
-def approve_refund(*, request_id: str, claim: Claim, now: datetime) -> Answer:
+def approve_refund(*, request_id: str, claim: Claim, now: datetime) -> ActionResponse:
     """Approve a request and submit its refund; 200 with the operation.
 
     The approval and the operation are committed together under the request's idempotency key, so
@@ -105,7 +105,7 @@ def _approve(request: RefundRequest, order: Order, claim: Claim, *, now: datetim
     request.approve()
     request.decided_by, request.decided_at = claim.actor, now
     facts = {"refund_request": request.id, "amount": request.amount, "currency": request.currency}
-    entry = audit_lines.decided(
+    entry = audit_entries.decided(
         replace(claim, key=request.idempotency_key),
         "approve_refund",
         order=order,

@@ -7,18 +7,18 @@ from dataclasses import replace
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.accounting.order_account import SplitRefund
 from orders.accounting.refund_records import read_account
 from orders.accounting.shipping_holds import shipping_holds
-from orders.core import audit_lines, mail_events
+from orders.core import audit_entries, mail_events
 from orders.core.api_objects.order_documents import order_document
 from orders.core.failed_refunds import failed_refunds_of
 from orders.core.responses import done
 from orders.core.rules.item_rules import ItemChoice, are_free, plan_item_refund, value_of
 from orders.core.rules.order_rules import InvalidTransition, refuse_unless_allowed
 from orders.currencies import format_amount
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.models import Order
 from orders.models.orders import is_captured
 from orders.payments.effects import balance, refunded_items
@@ -39,7 +39,7 @@ def assign_amount(
     despite_shortfall: bool,
     expected_unassigned: int | None = None,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Record what an unassigned amount was for; 200 with the order. See `plan_assignment`."""
 
     def choose(order: Order) -> ItemChoice:
@@ -84,7 +84,7 @@ def plan_assignment(
     return replace(items, covers={source.reference: amount})
 
 
-def remove_free_items(*, claim: Claim, items: ItemChoice, now: datetime) -> Answer:
+def remove_free_items(*, claim: Claim, items: ItemChoice, now: datetime) -> ActionResponse:
     """Remove free units; 200 with the order. Raises the same errors as a refund of them."""
 
     def choose(order: Order) -> ItemChoice:
@@ -116,12 +116,12 @@ def _source(order: Order, unassigned: list[SplitRefund], name: str) -> SplitRefu
 
 def _remove_units(
     claim: Claim, action: str, choose: Callable[[Order], ItemChoice], *, now: datetime
-) -> Answer:
+) -> ActionResponse:
     def change(key: ClaimedKey | None) -> Change:
         order, origin = order_of(claim), keys.origin(claim, key, now=now)
         items = choose(order)
         refunded_items.without_refund(order, items)
-        entry = audit_lines.of_order(order, action, origin=origin, handler_response=items.dump())
+        entry = audit_entries.of_order(order, action, origin=origin, handler_response=items.dump())
         rows = [entry, *balance.items_changed(order, origin=origin)]
         rows += mail_events.items_removed(order, traceparent=origin.traceparent)
         document = order_document(order, holds=shipping_holds(order))
@@ -129,7 +129,7 @@ def _remove_units(
 
     try:
         response = keys.change_once(claim, change, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         keys.note_refusal(claim, error, None, now=now)
         raise
     return keys.finish(claim, response, now=now)

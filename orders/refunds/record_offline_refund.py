@@ -7,19 +7,19 @@ from dataclasses import replace
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.order_account import OFFLINE
 from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.store_changes import StoreChanges
 from orders.clock import database_now
-from orders.core import audit_lines, events, locks
+from orders.core import audit_entries, events, locks
 from orders.core.noted_holds import note_refund_request
 from orders.core.responses import done
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.models import OfflineRefund, Order, RefundRequest
 from orders.payments.effects import balance, refunded_items
 from orders.payments.effects.code_uses import return_code_uses
@@ -44,7 +44,7 @@ def why_no_offline_refund(order: Order, *, owed: int) -> str:
 
 def record_offline_refund(
     *, amount: int, note: str, expected_owed: int, claim: Claim, now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Record the refund once per key. The amount is then neither owed nor refundable.
 
     Raises:
@@ -62,7 +62,9 @@ def record_offline_refund(
     return _record(pay, note, claim, now=now)
 
 
-def record_request_as_paid(*, request_id: str, note: str, claim: Claim, now: datetime) -> Answer:
+def record_request_as_paid(
+    *, request_id: str, note: str, claim: Claim, now: datetime
+) -> ActionResponse:
     """Close a store's request for the claim's order, and take its items off without a refund.
 
     Raises:
@@ -93,7 +95,7 @@ def record_request_as_paid(*, request_id: str, note: str, claim: Claim, now: dat
 
 def _record(
     pay: Callable[[Order], tuple[int, Rows]], note: str, claim: Claim, *, now: datetime
-) -> Answer:
+) -> ActionResponse:
     def record(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
         amount, rows = pay(order)
@@ -108,7 +110,7 @@ def _record(
         return_code_uses(order)
         order.updated_at = now
         facts = {"amount": amount, "currency": order.currency}
-        entry = audit_lines.decided(
+        entry = audit_entries.decided(
             claim, "offline_refund", order=order, facts=facts, reason=note, now=now
         )
         shipping_rows = balance.complete_shipping(order, origin=keys.origin(claim, key, now=now))
@@ -120,7 +122,7 @@ def _record(
 
     try:
         return keys.change_once(claim, record, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         keys.note_refusal(claim, error, None, now=now)
         raise
 

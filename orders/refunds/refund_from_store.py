@@ -9,7 +9,7 @@ from functools import partial
 from django.db.models import Q
 
 from idempotency.models import IdempotencyRecord
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.fees import fees_of
 from orders.accounting.line_items import line_name
@@ -81,7 +81,7 @@ def refund_key(order: Order, refund: StoreRefund) -> str:
     return f"sarvex:store:{digest}"
 
 
-def refund_from_store(*, claim: Claim, refund: StoreRefund, now: datetime) -> Answer:
+def refund_from_store(*, claim: Claim, refund: StoreRefund, now: datetime) -> ActionResponse:
     """Refund exactly the form's amount, if the store showed the same refunds as Sarvex has.
 
     Raises:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from functools import partial
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.core.rules.item_rules import ItemChoice, amount_for_items, plan_item_refund
 from orders.core.rules.order_rules import (
@@ -37,7 +37,7 @@ def refund_order(
     items: ItemChoice | None = None,
     respond_async: bool = False,
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Refund the claim's order at most once per key; 200 with the operation.
 
     `amount` is in minor units of the order's currency; None refunds the remainder. The amount is

@@ -8,10 +8,10 @@ from django.db import transaction
 
 from idempotency.responses import Claim
 from idempotency.rows import write
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.rules.item_rules import ItemChoice, amount_for_items
 from orders.core.rules.order_rules import OrderRefusal, amount_to_refund, refuse_other_refunded
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.mails.notices import refund_requested
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import new_refund_request_id
@@ -50,7 +50,7 @@ def request_refund(
     """
     try:
         return _request(claim, amount, items, reason, seen, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         note_refusal(claim, error, verb="refund", now=now)
         raise
 
@@ -93,7 +93,7 @@ def _request(
     )
     request.save(force_insert=True)
     facts = {"refund_request": request.id, "amount": requested_amount, "currency": order.currency}
-    entry = audit_lines.decided(
+    entry = audit_entries.decided(
         claim, "request_refund", order=order, facts=facts, reason=reason, now=now
     )
     write([entry, *refund_requested(request, traceparent=claim.traceparent)])

@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
-from orders.core import audit_lines, locks
+from idempotency.responses import ActionResponse, Claim
+from orders.core import audit_entries, locks
 from orders.core.responses import done
 from orders.currencies import TABLE, format_amount, is_currency
 from orders.errors import Invalid, NotFound
@@ -18,7 +18,7 @@ from orders.payments.retries.keys import Change
 
 def set_refund_limit(
     *, merchant_id: str, currency: str | None = None, amount: int, claim: Claim, now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Set the merchant's limit in a currency, in its minor units, once for the claim's key.
 
     `currency` defaults to the merchant's. 0 lets support refund nothing. 200 with the limits.
@@ -37,7 +37,7 @@ def set_refund_limit(
         notify_if_raised(merchant, code, amount, actor=claim.actor, now=now)
         before = change_limit(merchant, code, amount)
         facts = {"before": before, "after": amount, "currency": code}
-        entry = audit_lines.decided(claim, "set_refund_limit", facts=facts, now=now)
+        entry = audit_entries.decided(claim, "set_refund_limit", facts=facts, now=now)
         limits = merchant.support_refund_limits
         response = done(
             {

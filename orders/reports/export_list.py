@@ -9,7 +9,7 @@ from django.db import transaction
 from audit.masking import MASKED
 from audit.record import record
 from idempotency.responses import Claim
-from orders.core import audit_lines
+from orders.core import audit_entries
 
 
 @transaction.atomic(durable=True)
@@ -17,4 +17,4 @@ def note_export(*, name: str, filters: dict[str, str], claim: Claim, now: dateti
     """Write an audit entry with the exported list's name and filters."""
     # A search text is often a buyer's name or address, and an entry cannot be erased.
     facts = {"list": name, "filters": filters | {"q": MASKED} if "q" in filters else filters}
-    record([audit_lines.decided(claim, "export_list", facts=facts, now=now)])
+    record([audit_entries.decided(claim, "export_list", facts=facts, now=now)])

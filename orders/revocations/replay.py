@@ -13,7 +13,7 @@ from django.db.models import QuerySet
 
 from audit.record import record
 from orders.clock import database_now
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.revocation_log import BATCH_SIZE, Kind, muted
 from orders.erasure.erase_buyer import CacheUnavailable, ErasureRefused
 from orders.models import Merchant, Revocation

@@ -13,7 +13,7 @@ from urllib3.util import parse_url
 
 from audit.record import record
 from orders.core import locks
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.errors import Invalid
 from orders.mails.security_notices import notify_managers
 from orders.models import Merchant, Store, StoreOrder

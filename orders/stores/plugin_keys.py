@@ -8,7 +8,7 @@ from django.db import transaction
 from django.db.models import QuerySet
 
 from audit.record import record
-from orders.core import audit_lines, locks
+from orders.core import audit_entries, locks
 from orders.core.key_revocation import revoke_locked
 from orders.errors import Invalid
 from orders.mails.security_notices import notify_managers
@@ -44,7 +44,7 @@ def replace_plugin_key(
     key = merchant.api_keys.create(
         role=ApiKey.Role.STORE, name="WooCommerce", prefix=prefix, hash=digest, created_by=actor
     )
-    record([audit_lines.of_api_key(key, "create_api_key", actor=actor, now=now)])
+    record([audit_entries.of_api_key(key, "create_api_key", actor=actor, now=now)])
     change = f"downloaded the WooCommerce plugin, whose key {prefix} can refund the shop's orders"
     notify_managers(merchant_id, change, actor=actor, now=now)
     return full_key, key

@@ -15,8 +15,8 @@ from orders.accounting.shipments import is_pickup
 from orders.base import storable
 from orders.base.erased import may_be_erased
 from orders.base.geography.places import is_reformatted
-from orders.core import audit_lines, events, locks
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, events, locks
+from orders.core.audit_entries import Origin
 from orders.core.buyers.address_books import note_stored_address
 from orders.models import Order, StockHold, StoreOrder
 from orders.models.refund_requests import STORE
@@ -164,7 +164,7 @@ def _apply_order_number(order: Order, stored: StoredOrder) -> None:
     order.merchant_order_id, origin = number, _origin()
     order.search = order_number_search(order)
     facts = {"stored_id": stored.id, "number": number}
-    entry = audit_lines.of_order(order, "store_order", origin=origin, handler_response=facts)
+    entry = audit_entries.of_order(order, "store_order", origin=origin, handler_response=facts)
     write([entry, *events.order_updated(order, origin=origin)])
 
 

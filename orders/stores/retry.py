@@ -9,8 +9,8 @@ from django.db.models import F
 from django.db.models.functions import Now
 
 from audit.record import record
-from orders.core import audit_lines, locks
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, locks
+from orders.core.audit_entries import Origin
 from orders.errors import first_or_404
 from orders.models import Order, Store, StoreOrder
 
@@ -48,5 +48,5 @@ def retry_store_order(*, order_id: str, actor: str, now: datetime) -> None:
     origin = Origin(actor=actor, request_id="", traceparent="", now=now)
     facts = {"state": row.state}
     record(
-        [audit_lines.of_order(order, "retry_store_order", origin=origin, handler_response=facts)]
+        [audit_entries.of_order(order, "retry_store_order", origin=origin, handler_response=facts)]
     )

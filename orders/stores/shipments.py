@@ -14,8 +14,8 @@ from orders.accounting.shipping_holds import shipping_holds
 from orders.base import storable
 from orders.base.erased import may_be_erased
 from orders.base.order_items import Parcel
-from orders.core import audit_lines, events
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, events
+from orders.core.audit_entries import Origin
 from orders.core.hold_overrides import override_entries
 from orders.core.rules.item_rules import quantities_of
 from orders.models import Order, StoreOrder
@@ -165,7 +165,7 @@ def _add_tracking(order: Order, carrier: str | None, number: str, origin: Origin
         set_parcel(order, {**last, "carrier": order.carrier, "tracking_number": number})
     order.search = shipping_search(order)
     facts = {"carrier": order.carrier, "tracking_number": number}
-    entry = audit_lines.of_order(order, "add_tracking", origin=origin, handler_response=facts)
+    entry = audit_entries.of_order(order, "add_tracking", origin=origin, handler_response=facts)
     write([entry, *events.order_updated(order, origin=origin)])
 
 

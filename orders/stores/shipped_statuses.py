@@ -9,7 +9,7 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.models import Order, Store, StoreOrder
 from orders.stores.records import StoredOrder, StoredStatus
 

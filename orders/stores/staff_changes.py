@@ -10,7 +10,7 @@ from django.db.models.functions import Now
 from idempotency.rows import write
 from orders.accounting.store_changes import StoreChanges, amount_unpaid, on_line
 from orders.base.shares import portion
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.events import order_updated
 from orders.core.noted_holds import note_refund_request
 from orders.mails.store_notices import changed_in_store

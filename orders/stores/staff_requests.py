@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import replace
 from math import ceil
 
-from idempotency.rows import remembered, write
+from idempotency.rows import track_changes, write
 from orders.accounting.order_account import account_of
 from orders.accounting.order_units import parcels_of, units_of
 from orders.accounting.refunds_owed import amounts_owed
@@ -17,8 +17,8 @@ from orders.accounting.store_changes import (
     on_line,
     rounding_of,
 )
-from orders.core import audit_lines
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries
+from orders.core.audit_entries import Origin
 from orders.core.request_results import units_in_open_return
 from orders.core.rules.fee_rules import name_fees
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
@@ -83,7 +83,7 @@ def update_request(
     if waiting:
         if all(getattr(waiting, name) == value for name, value in terms.items()):
             return waiting
-        remembered(waiting).refuse()
+        track_changes(waiting).refuse()
         waiting.decided_by, waiting.decided_at, waiting.note = STORE, origin.now, OUTDATED
         _save(waiting, "refuse_refund", OUTDATED, origin)
     if not amount:
@@ -142,7 +142,7 @@ def _value(order: Order, items: ItemChoice) -> int:
 
 def _save(request: RefundRequest, action: str, reason: str, origin: Origin) -> None:
     facts = {"refund_request": request.id, "amount": request.amount, "currency": request.currency}
-    entry = audit_lines.of_order(
+    entry = audit_entries.of_order(
         request.order,
         action,
         origin=replace(origin, idempotency_key=request.idempotency_key),

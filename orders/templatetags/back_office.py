@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from django import template
 
-from orders.admin import showing
+from orders.admin import formatting
 
 register = template.Library()
 
-register.filter("state", showing.state)
-register.filter("moment", showing.moment)
-register.filter("money", showing.money)
-register.filter("as_json", showing.as_json)
+register.filter("state", formatting.state)
+register.filter("moment", formatting.moment)
+register.filter("money", formatting.money)
+register.filter("as_json", formatting.as_json)
 
 
 @register.filter

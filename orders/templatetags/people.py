@@ -13,8 +13,8 @@ from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.purchases.actors import agent_name, buyer_side_name
-from orders.purchases.history_words import actor_name
-from orders.ui.forms.order_offers import edit_shipping_url
+from orders.purchases.history_texts import actor_name
+from orders.ui.forms.available_actions import edit_shipping_url
 from orders.ui.purchases.advice import advice_for
 from orders.ui.purchases.documents import dispute_dashboard
 from orders.ui.purchases.parcel_rows import parcel_rows

@@ -10,30 +10,30 @@ from django.urls.converters import StringConverter
 
 from orders.ui.dashboard.page import dashboard
 from orders.ui.exports import exports
-from orders.ui.forms.accept_request_step import AcceptRequest
-from orders.ui.forms.end_authentication_step import EndAuthentication
-from orders.ui.forms.offline_refund_step import PaidAnotherWay
-from orders.ui.forms.order_offers import ORDER_STEPS
-from orders.ui.forms.order_steps import OrderStep
-from orders.ui.forms.parcel_steps import PARCEL_STEPS, ParcelView
-from orders.ui.forms.request_steps import ApproveReturn, DeclineRequest, RequestView
-from orders.ui.forms.resend_step import Resend
-from orders.ui.forms.resolve_steps import CheckStatus, Resolve
-from orders.ui.forms.steps import StepView
+from orders.ui.forms.accept_request_action import AcceptRequest
+from orders.ui.forms.actions import ActionView
+from orders.ui.forms.available_actions import ORDER_ACTIONS
+from orders.ui.forms.end_authentication_action import EndAuthentication
+from orders.ui.forms.offline_refund_action import PaidAnotherWay
+from orders.ui.forms.order_actions import OrderAction
+from orders.ui.forms.parcel_actions import PARCEL_ACTIONS, ParcelView
+from orders.ui.forms.request_actions import ApproveReturn, DeclineRequest, RequestView
+from orders.ui.forms.resend_action import Resend
+from orders.ui.forms.resolve_actions import CheckStatus, Resolve
 from orders.ui.month_end import month_end
 from orders.ui.purchases import purchase_export, purchase_list, saved_views, ship_many
 from orders.ui.purchases.comments import comments, followed_up
 from orders.ui.purchases.customer_page import customer
 from orders.ui.purchases.documents import packing_slip, packing_slips, print_receipt
-from orders.ui.purchases.erase_step import EraseCustomer, find_checkout
+from orders.ui.purchases.erase_action import EraseCustomer, find_checkout
 from orders.ui.purchases.held_payments import find_operation
 from orders.ui.purchases.purchase_page import purchase
 from orders.ui.purchases.repeats import confirm
 from orders.ui.purchases.search_page import search_page
 from orders.ui.snapshots import writes_on_get
 from orders.ui.spending.urls import SPENDING
-from orders.ui.stores.request_steps import STORE_REQUEST_STEPS
-from orders.ui.stores.retry_step import RetryStoreOrder, find_store_order
+from orders.ui.stores.request_actions import STORE_REQUEST_ACTIONS
+from orders.ui.stores.retry_action import RetryStoreOrder, find_store_order
 from orders.ui.totals import totals
 from orders.ui.viewer import Guard, SharedView, Viewer
 
@@ -72,7 +72,7 @@ register_converter(CheckoutId, "checkout-id")
 register_converter(CommentId, "comment-id")
 
 
-STEPS: list[type[OrderStep]] = [*ORDER_STEPS, PaidAnotherWay, *STORE_REQUEST_STEPS]
+ACTIONS: list[type[OrderAction]] = [*ORDER_ACTIONS, PaidAnotherWay, *STORE_REQUEST_ACTIONS]
 OPERATION = "payments/<operation-id:operation_id>"
 PURCHASE = "<checkout-id:checkout_id>"
 ORDER = "<order-id:order_id>"
@@ -85,7 +85,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (
         "<purchase-id:purchase_id>/erase-customer",
         "erase-customer",
-        StepView(EraseCustomer, find_checkout, writes_on_get=True),  # a dry run, rolled back
+        ActionView(EraseCustomer, find_checkout, writes_on_get=True),  # a dry run, rolled back
     ),
     (f"{PURCHASE}/comments", "comments", comments),
     (f"{PURCHASE}/comments/<comment-id:comment_id>/done", "follow-up", followed_up),
@@ -95,20 +95,23 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     ("month-end", "month-end", month_end),
     ("exports", "exports", writes_on_get(exports)),
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
-    *((f"{ORDER}/{step.verb}", step.verb, StepView(step, Viewer.order)) for step in STEPS),
-    *((f"{PARCEL}/{step.verb}", f"parcel-{step.verb}", ParcelView(step)) for step in PARCEL_STEPS),
+    *((f"{ORDER}/{step.verb}", step.verb, ActionView(step, Viewer.order)) for step in ACTIONS),
+    *(
+        (f"{PARCEL}/{step.verb}", f"parcel-{step.verb}", ParcelView(step))
+        for step in PARCEL_ACTIONS
+    ),
     (f"{PARCEL}/resend", "parcel-resend", ParcelView(Resend)),
-    (f"{ORDER}/retry-sync", "retry-sync", StepView(RetryStoreOrder, find_store_order)),
+    (f"{ORDER}/retry-sync", "retry-sync", ActionView(RetryStoreOrder, find_store_order)),
     (
         f"{OPERATION}/end-authentication",
         "cancel-payment",
-        StepView(EndAuthentication, find_operation),
+        ActionView(EndAuthentication, find_operation),
     ),
-    (f"{OPERATION}/check", "check-payment", StepView(CheckStatus, find_operation)),
+    (f"{OPERATION}/check", "check-payment", ActionView(CheckStatus, find_operation)),
     (
         f"{OPERATION}/resolve",
         "resolve-payment",
-        StepView(Resolve, find_operation, writes_on_get=True),  # it asks the provider
+        ActionView(Resolve, find_operation, writes_on_get=True),  # it asks the provider
     ),
     (f"{REQUEST}/accept", AcceptRequest.verb, RequestView(AcceptRequest)),
     (f"{REQUEST}/approve", ApproveReturn.verb, RequestView(ApproveReturn)),

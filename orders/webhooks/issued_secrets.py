@@ -8,18 +8,18 @@ from hashlib import sha256
 
 import orjson
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.core.responses import done
 from orders.models import WebhookEndpoint
 from orders.webhooks.webhook_documents import NewWebhookEndpointDocument
 
 
-def response_to_store(endpoint: WebhookEndpoint, secret: str, *, status: int) -> Answer:
+def response_to_store(endpoint: WebhookEndpoint, secret: str, *, status: int) -> ActionResponse:
     """Return the response with a digest in place of the secret."""
     return done(NewWebhookEndpointDocument.of(endpoint, secret=_digest(secret)), status=status)
 
 
-def with_secret(stored: Answer, *, now: datetime) -> Answer:
+def with_secret(stored: ActionResponse, *, now: datetime) -> ActionResponse:
     """Put the secret back. It is null after the replay window, or once it no longer signs."""
     document = orjson.loads(stored.body)
     endpoint = WebhookEndpoint.objects.get(id=document["id"])

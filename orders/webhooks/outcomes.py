@@ -13,7 +13,7 @@ from django.db.models.functions import Now
 
 from idempotency.rows import write
 from orders.clock import database_now
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.mails.notices import webhook_disabled
 from orders.models import WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.claims import leased, release_backlog

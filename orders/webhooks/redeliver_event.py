@@ -13,9 +13,9 @@ from idempotency.claims import ClaimedKey
 from idempotency.delivery import redeliver
 from idempotency.models import OutboxEvent
 from idempotency.relay import relays
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.wake_ups import nudge_later, wake_senders
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.core.responses import done
 from orders.errors import NotFound
 from orders.payments.retries import keys
@@ -25,7 +25,7 @@ from orders.webhooks.send_webhook import redeliver_event as redeliver_webhooks
 AT_ONCE = 500  # events in one transaction
 
 
-def redeliver_event(*, event_id: str, claim: Claim, now: datetime) -> Answer:
+def redeliver_event(*, event_id: str, claim: Claim, now: datetime) -> ActionResponse:
     """Queue a delivered, dead-lettered or pending event, once per key; 200 with its id.
 
     Raises:
@@ -36,7 +36,7 @@ def redeliver_event(*, event_id: str, claim: Claim, now: datetime) -> Answer:
         _make_due(event_id)
         transaction.on_commit(nudge_later)
         facts = {"event_id": event_id}
-        entry = audit_lines.decided(claim, "redeliver_event", facts=facts, now=now)
+        entry = audit_entries.decided(claim, "redeliver_event", facts=facts, now=now)
         return Change(rows=[entry], answer=done(facts), result_id=event_id)
 
     return keys.change_once(claim, make_due, now=now)
@@ -54,7 +54,7 @@ def redeliver_events(*, event_ids: Sequence[str], actor: str, now: datetime) -> 
     for event_id in event_ids:
         _make_due(event_id)
     record(
-        audit_lines.noted(
+        audit_entries.noted(
             "redeliver_event",
             actor=actor,
             now=now,

@@ -13,7 +13,7 @@ from django.db.models.functions import Now
 from audit.record import record
 from idempotency.models import new_event_id
 from orders.base.json_documents import time_text
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.errors import Invalid, first_or_404
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 from orders.models.merchant_events import KEPT

@@ -16,7 +16,7 @@ from urllib3.util import parse_url
 from audit.record import record
 from orders.base.inline import Inline
 from orders.core import locks
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.core.revocation_log import Kind, log_revocation
 from orders.errors import Invalid, NotFound, first_or_404
 from orders.mails.security_notices import notify_managers

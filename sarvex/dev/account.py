@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 
 @dataclass(frozen=True)

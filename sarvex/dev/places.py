@@ -14,8 +14,8 @@ from pathlib import Path
 
 from sarvex.dev import liveness
 from sarvex.dev.account import Account, server_account
+from sarvex.dev.errors import Refused
 from sarvex.dev.private import write_private
-from sarvex.dev.refusals import Refused
 
 SOCKET_PATH_LIMIT = 107  # bytes, the kernel's limit for the whole path of a unix socket
 LONGEST_SOCKET_NAME = "/.s.PGSQL.65535"

@@ -8,8 +8,8 @@ import json
 import socket
 from pathlib import Path
 
+from sarvex.dev.errors import Refused
 from sarvex.dev.private import write_private
-from sarvex.dev.refusals import Refused
 
 # Above the commonly used ports and below the ephemeral range (from 32768 on Linux), so that a port
 # is likely to be free after a restart.

@@ -16,10 +16,10 @@ import psycopg
 from psycopg import sql
 
 from sarvex.dev import liveness, spawning
+from sarvex.dev.errors import Refused
 from sarvex.dev.places import Places
 from sarvex.dev.ports import port_for
 from sarvex.dev.programs import postgres_programs
-from sarvex.dev.refusals import Refused
 
 START_PATIENCE = 300.0  # seconds; crash recovery can be slow
 OWNER = "postgres"  # the superuser, used only to create the role and database below

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from string import Template
 
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 from sarvex.installation import RESOURCES
 
 PRODUCTION = RESOURCES / "Procfile"

@@ -12,8 +12,8 @@ import tempfile
 from pathlib import Path
 
 from sarvex.dev.account import Account
+from sarvex.dev.errors import Refused
 from sarvex.dev.places import Places
-from sarvex.dev.refusals import Refused
 from sarvex.installation import extra_hint
 
 

@@ -22,10 +22,10 @@ from sarvex.config.readers import whole
 from sarvex.config.variables import variables
 from sarvex.dev import burst, demo, endpoints, liveness, logs, ports, servers
 from sarvex.dev.console import progress, say, show
+from sarvex.dev.errors import Refused
 from sarvex.dev.places import places_of
 from sarvex.dev.private import write_private
 from sarvex.dev.procfile import DEVELOPMENT, commands_of
-from sarvex.dev.refusals import Refused
 from sarvex.dev.supervisor import MARK, Supervisor, end_marked
 from sarvex.dev.tether import follow_parent
 from sarvex.installation import IMPORT_ROOT, run_command, working_folder

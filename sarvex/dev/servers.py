@@ -15,8 +15,8 @@ from sarvex.config.readers import home_folder
 from sarvex.config.variables import variables
 from sarvex.dev import endpoints, postgres, spawning, valkey
 from sarvex.dev.endpoints import Endpoints
+from sarvex.dev.errors import Refused
 from sarvex.dev.places import Places, places_of
-from sarvex.dev.refusals import Refused
 from sarvex.installation import IMPORT_ROOT
 
 CHECKOUT = IMPORT_ROOT

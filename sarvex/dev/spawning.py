@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sarvex.dev import logs
 from sarvex.dev.account import Account
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 from sarvex.dev.tether import tethered
 
 # Keep references, because Python warns when a running child's `Popen` is garbage-collected.

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from sarvex.dev import liveness, logs
 from sarvex.dev.console import say, show
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 from sarvex.dev.tether import tethered
 
 # Set in every child's environment, so that a killed supervisor's orphans can be found.

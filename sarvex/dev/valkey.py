@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from sarvex.dev import liveness, spawning
+from sarvex.dev.errors import Refused
 from sarvex.dev.places import Places
 from sarvex.dev.ports import port_for
 from sarvex.dev.programs import valkey_program
-from sarvex.dev.refusals import Refused
 
 START_PATIENCE = 300.0
 

@@ -12,7 +12,7 @@ from idempotency import delivery
 from orders.clock import database_now
 from orders.models import Merchant, Operation, Order, ProviderEvent
 from orders.payments import look_up
-from orders.reconciliation.differences import Comparison
+from orders.reconciliation.discrepancies import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.sandbox.client import SandboxRefused
 from tests.support.shops.shop import new_key, open_shop_at

@@ -10,10 +10,10 @@ from celery.exceptions import Ignore
 from django.conf import settings
 
 from audit.chain import seal_trail
-from audit.handover import ChainMadeAnew, NotHandedOver, hand_over
+from audit.digest_export import ChainMadeAnew, NotHandedOver, hand_over
+from audit.exported_digests import read_witness
 from audit.models import Link
 from audit.tasks import hand_over_digests
-from audit.witness import read_witness
 from tests.audit.factories import a_saved_entry
 from tests.audit.forgeries import (
     AUDIT_TABLE,
@@ -124,7 +124,7 @@ class TestExportFile:
     def test_reveals_an_overdue_export(
         self, export_file: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr("audit.witness.GRACE", timedelta(0))
+        monkeypatch.setattr("audit.exported_digests.GRACE", timedelta(0))
         with rolled_back():
             three_sealed_entries()
             hand_over(str(export_file))

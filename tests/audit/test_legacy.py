@@ -21,7 +21,7 @@ from audit.evidence import proven
 from audit.models import CarryOver, LegacySeal, MutationAttempt
 from audit.proofs import problems
 from audit.prune import PRUNED, prune_trail, renew_evidence
-from audit.rounds import go_on_verifying
+from audit.scheduled_verification import go_on_verifying
 from audit.tasks import verify
 from audit.verify import broken_seals, is_whole, needs_former_secret
 from tests.audit.factories import a_saved_entry

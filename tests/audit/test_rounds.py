@@ -9,9 +9,9 @@ import pytest
 from django.conf import settings
 from django.db.models import F
 
-from audit.handover import hand_over
+from audit.digest_export import hand_over
 from audit.models import Link, Verification
-from audit.rounds import go_on_verifying
+from audit.scheduled_verification import go_on_verifying
 from audit.tasks import verify
 from audit.verify import is_whole, whole_at
 from tests.audit.forgeries import change, delete_an_entry, prune_all, three_sealed_entries
@@ -60,7 +60,7 @@ class TestPeriodicVerification:
     def test_resumes_after_reaching_its_batch_or_time_limit(
         self, monkeypatch: pytest.MonkeyPatch, max_links: int, minutes: int
     ) -> None:
-        monkeypatch.setattr("audit.rounds.MOST_LINKS", max_links)
+        monkeypatch.setattr("audit.scheduled_verification.MOST_LINKS", max_links)
         with rolled_back():
             for _ in range(3):
                 three_sealed_entries()

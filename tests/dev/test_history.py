@@ -11,7 +11,7 @@ from audit.chain import seal_trail
 from audit.verify import findings
 from idempotency.models import OutboxEvent
 from orders.models import Connection, Merchant, Order
-from orders.reconciliation.differences import Comparison
+from orders.reconciliation.discrepancies import Comparison
 from orders.reconciliation.read_balances import read_balance
 from orders.reconciliation.record_comparison import record_comparison
 from orders.reports.period_totals import period_totals

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from sarvex.dev import servers
 from sarvex.dev.console import say, show
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 from sarvex.dev.tether import follow_parent
 from tests.failover.checks import CHECKS
 from tests.failover.profiles import FULL, SHORT

@@ -15,7 +15,7 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 from tests.failover.client import request
 from tests.failover.rig import HOST, Failed, Rig, program
 

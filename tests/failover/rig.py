@@ -16,9 +16,9 @@ from typing import TypeVar
 import psutil
 
 from sarvex.dev import liveness, spawning
+from sarvex.dev.errors import Refused
 from sarvex.dev.places import places_of
 from sarvex.dev.ports import port_for
-from sarvex.dev.refusals import Refused
 from sarvex.dev.servers import CHECKOUT
 from sarvex.dev.tether import tethered
 

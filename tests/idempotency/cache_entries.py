@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import redis
 
 from idempotency import replay_cache, timeline
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from tests.idempotency.rows import DAY, a_response
 
 NOON = datetime(2026, 1, 2, 12, tzinfo=UTC)
@@ -26,13 +26,13 @@ def entries(server: redis.Redis) -> list[bytes]:
     return list(server.scan_iter(match=KEY_PATTERN, count=1000))
 
 
-def store(claim: Claim, response: Answer = RESPONSE, *, now: datetime = NOON) -> None:
+def store(claim: Claim, response: ActionResponse = RESPONSE, *, now: datetime = NOON) -> None:
     """Cache a response after reading the timeline, as every request does."""
     timeline.timeline()
     put(claim, response, now=now)
 
 
-def put(claim: Claim, response: Answer = RESPONSE, *, now: datetime = NOON) -> None:
+def put(claim: Claim, response: ActionResponse = RESPONSE, *, now: datetime = NOON) -> None:
     """Cache a response without reading the timeline first."""
     replay_cache.keep(
         merchant=claim.merchant,
@@ -43,7 +43,7 @@ def put(claim: Claim, response: Answer = RESPONSE, *, now: datetime = NOON) -> N
     )
 
 
-def find(claim: Claim, *, fingerprint: str = "", now: datetime = NOON) -> Answer | None:
+def find(claim: Claim, *, fingerprint: str = "", now: datetime = NOON) -> ActionResponse | None:
     return replay_cache.find(
         merchant=claim.merchant,
         key=claim.key,

@@ -15,8 +15,8 @@ from django.utils import timezone
 from idempotency import claims
 from idempotency.claims import ClaimedKey, claim_key
 from idempotency.models import IdempotencyRecord, OutboxEvent, new_event_id
-from idempotency.responses import Answer, Claim
-from idempotency.rows import remembered, write
+from idempotency.responses import ActionResponse, Claim
+from idempotency.rows import track_changes, write
 
 DAY = timedelta(days=1)
 CONCURRENCY = 50  # concurrent callers
@@ -39,9 +39,9 @@ def a_claim(**fields: Any) -> Claim:
     )
 
 
-def a_response(**fields: Any) -> Answer:
+def a_response(**fields: Any) -> ActionResponse:
     """Return a final response that expires in a day."""
-    return Answer(
+    return ActionResponse(
         **{
             "status": 200,
             "body": b'{"object":"order"}',
@@ -61,7 +61,7 @@ def claimed(claim: Claim, *, operation_id: str = "op_1") -> ClaimedKey:
 
 def locked(record_id: int) -> IdempotencyRecord:
     """Lock and return a record, ready for `write`."""
-    return remembered(IdempotencyRecord.objects.select_for_update().get(id=record_id))
+    return track_changes(IdempotencyRecord.objects.select_for_update().get(id=record_id))
 
 
 def release(record_id: int) -> bool:
@@ -83,8 +83,8 @@ def _transition(change: Callable[[IdempotencyRecord], IdempotencyRecord], record
 
 
 def store_response(
-    record_id: int, response: Answer, *, result_id: str, window: timedelta
-) -> Answer:
+    record_id: int, response: ActionResponse, *, result_id: str, window: timedelta
+) -> ActionResponse:
     """Store a key's final response."""
     with transaction.atomic():
         key = claims.answered(locked(record_id), response, result_id, window)
@@ -92,7 +92,7 @@ def store_response(
     return replace(response, final=True, expires_at=key.expires_at)
 
 
-def claim_and_store(claim: Claim, response: Answer | None = None) -> Answer:
+def claim_and_store(claim: Claim, response: ActionResponse | None = None) -> ActionResponse:
     """Claim a key and store a response that expires in a day."""
     key = claimed(claim)
     return store_response(key.record_id, response or a_response(), result_id="order_1", window=DAY)

@@ -11,7 +11,7 @@ from django.test.utils import CaptureQueriesContext
 
 from idempotency.claims import ClaimedKey, claim_key, read_key
 from idempotency.models import IdempotencyRecord
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from tests.audit.rules import rolled_back
 from tests.idempotency.rows import (
     CONCURRENCY,
@@ -193,7 +193,7 @@ class TestFiftyConcurrentClaims:
         claim = a_claim()
         written = Event()
 
-        def claim_and_replay() -> Answer | None:
+        def claim_and_replay() -> ActionResponse | None:
             result = claimed(claim)
             if result.fresh:
                 store_response(result.record_id, a_response(), result_id="", window=DAY)

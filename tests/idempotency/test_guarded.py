@@ -8,7 +8,7 @@ from django.db.models.expressions import RawSQL
 
 from idempotency.guarded import Guard, NeedsLocks, without_queries, write_guarded
 from idempotency.models import OutboxEvent
-from idempotency.rows import remembered, write
+from idempotency.rows import track_changes, write
 from idempotency.statements import fetch_row
 from orders.models import CheckoutSession
 from tests.idempotency.test_rows import event
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 def versioned_checkout(shop):
     rows = CheckoutSession.objects.annotate(xmin=RawSQL("xmin::text", []))
     checkout = rows.get(id=shop.checkout())
-    return remembered(checkout, checkout.xmin)
+    return track_changes(checkout, checkout.xmin)
 
 
 @pytest.mark.fast
@@ -37,7 +37,7 @@ def test_rolls_back_when_one_update_finds_no_row(acme):
 
 
 def test_needs_the_version_of_every_row(acme):
-    checkout = remembered(CheckoutSession.objects.get(id=acme.checkout()))
+    checkout = track_changes(CheckoutSession.objects.get(id=acme.checkout()))
 
     with pytest.raises(NeedsLocks):
         write_guarded([event(acme)], Guard(locked=[checkout]))

@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from idempotency import replay_cache
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from tests.idempotency.cache_entries import (
     NOON,
     RESPONSE,
@@ -131,7 +131,7 @@ class TestReplayCache:
         ids=["not final", "unknown", "without a window", "window closed", "window long closed"],
     )
     def test_stores_only_final_unexpired_responses(
-        self, server: redis.Redis, response: Answer
+        self, server: redis.Redis, response: ActionResponse
     ) -> None:
         claim = a_claim()
         store(claim, response)

@@ -11,7 +11,7 @@ from django.forms.models import model_to_dict
 
 from idempotency import rows
 from idempotency.models import OutboxEvent, new_event_id
-from idempotency.rows import NotRead, RowLost, later, remembered, write
+from idempotency.rows import NotRead, RowLost, later, track_changes, write
 from orders.clock import database_now
 from orders.models import CheckoutSession
 from orders.sandbox.client import SandboxControl
@@ -38,7 +38,7 @@ class TestWriting:
     @pytest.mark.fast
     @pytest.mark.parametrize("is_copied_afterwards", [False, True])
     def test_a_change_inside_a_json_field_fails(self, acme, is_copied_afterwards):
-        checkout = remembered(CheckoutSession.objects.get(id=acme.checkout()))
+        checkout = track_changes(CheckoutSession.objects.get(id=acme.checkout()))
         checkout.line_items[0]["name"] = "Other"
         if is_copied_afterwards:
             checkout.line_items = list(checkout.line_items)
@@ -48,7 +48,7 @@ class TestWriting:
 
     @pytest.mark.fast
     def test_writes_each_row_as_django_would(self, acme: Shop, stripe: SandboxControl) -> None:
-        checkout = remembered(CheckoutSession.objects.get(id=acme.checkout()))
+        checkout = track_changes(CheckoutSession.objects.get(id=acme.checkout()))
         first, second = (
             event(acme),
             event(acme, last_error="a\nb", lease_until=database_now(), attempts=3),
@@ -70,7 +70,7 @@ class TestWriting:
     def test_writes_nothing_after_a_concurrent_status_change(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        checkout = remembered(CheckoutSession.objects.get(id=acme.checkout()))
+        checkout = track_changes(CheckoutSession.objects.get(id=acme.checkout()))
         assert acme.call("POST", f"/checkout/{checkout.id}/cancel", role="merchant").status == 200
         row = event(acme)
         checkout.begin()

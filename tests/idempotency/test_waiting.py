@@ -16,7 +16,7 @@ from idempotency import replay_cache, waiting
 from idempotency.claims import ClaimedKey
 from idempotency.models import IdempotencyRecord
 from idempotency.redis_client import redis_client
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.waiting import GROWTH, LONGEST_PAUSE, wait_for_owner
 from tests.audit.rules import sql
 from tests.idempotency.rows import (
@@ -83,7 +83,7 @@ def without_redis(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     replay_cache.wake_up()
 
 
-def finish(owned: ClaimedKey) -> Answer:
+def finish(owned: ClaimedKey) -> ActionResponse:
     """Store the key's response, as its owner would."""
     return store_response(owned.record_id, a_response(), result_id="", window=DAY)
 
@@ -124,7 +124,7 @@ class TestWaiter:
         clock(after(1, cache_response))
         result = wait_for_owner(claim, at_most=TIMEOUT)
 
-        assert isinstance(result, Answer)
+        assert isinstance(result, ActionResponse)
         assert result.body == a_response().body
 
     def test_returns_when_the_owner_releases_the_key(self, clock: SetClock) -> None:
@@ -221,11 +221,13 @@ class TestWaiter:
 
 @pytest.mark.slow
 class TestFiftyWaiters:
-    def start(self, threads: Threads, claim: Claim) -> list[Future[ClaimedKey | Answer | None]]:
+    def start(
+        self, threads: Threads, claim: Claim
+    ) -> list[Future[ClaimedKey | ActionResponse | None]]:
         """Start fifty waiting threads, and return once all are running."""
         started = Barrier(CONCURRENCY + 1)
 
-        def wait() -> ClaimedKey | Answer | None:
+        def wait() -> ClaimedKey | ActionResponse | None:
             started.wait(TEST_TIMEOUT)
             return wait_for_owner(claim, at_most=TIMEOUT)
 

@@ -16,8 +16,8 @@ from django.conf import settings
 from django.http import HttpResponse
 from django.test import Client
 
-from orders.admin.lists import Looking
-from orders.admin.office import back_office
+from orders.admin.lists import ReadOnlyModelAdmin
+from orders.admin.registry import back_office
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.models import ProviderEvent
 from orders.sandbox.client import SandboxControl
@@ -92,7 +92,7 @@ class TestOddText:
         office, member = client_of(staff_of("finance")), client_of(member_of(acme, "manager"))
 
         for admin in back_office._registry.values():
-            assert isinstance(admin, Looking)
+            assert isinstance(admin, ReadOnlyModelAdmin)
             path = f"/admin/{admin.opts.app_label}/{admin.opts.model_name}/"
             assert without_errors(
                 get_with_odd_values(office, path, [*admin.filters().fields, "after"])

@@ -17,7 +17,7 @@ from hypothesis import HealthCheck, Phase, given
 from hypothesis import settings as fuzzing
 
 from orders.accounting.shipping_holds import Code
-from orders.errors import PROBLEM_TYPE, REFUSALS
+from orders.errors import ERROR_TYPES, PROBLEM_TYPE
 from orders.models import ConfirmationIntent
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_roles import OPEN_TO_ALL, all_routes
@@ -178,7 +178,7 @@ class TestTheDocument:
         fields |= {"amount_total"}
         fields |= {"repeat_of", "deduct_unassigned", *Code, *ConfirmationIntent.Action.values}
 
-        assert codes - set(REFUSALS) - fields == set()
+        assert codes - set(ERROR_TYPES) - fields == set()
 
     def test_is_built_once_for_concurrent_requests(self, monkeypatch: pytest.MonkeyPatch) -> None:
         builds, build = [], SchemaGenerator.get_schema

@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from audit.chain import seal_trail
 from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.models import Merchant, ProviderCredential
 from orders.models.secrets import encrypt
 from tests.orders.merchants.test_set_provider import run as set_provider

@@ -7,12 +7,12 @@ from typing import Any
 
 from django.core.management.base import CommandError, CommandParser
 
+from audit.exported_digests import NoWitness, contradictions, read_witness
 from audit.legacy import KEY_MISSING, last_seal
 from audit.management.base import SarvexCommand
 from audit.models import LegacySeal, Link, MutationAttempt
 from audit.snapshot import one_moment
 from audit.verify import report, unsealed_lines
-from audit.witness import NoWitness, contradictions, read_witness
 
 
 class Command(SarvexCommand):

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from idempotency.claims import ClaimedKey, read_key
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.api.acp import inputs
 from orders.api.acp.errors import AcpError, InvalidField
 from orders.api.acp.sellers import seller_of
@@ -18,7 +18,7 @@ from orders.api.protocols.shops import Shop
 from orders.core import access
 from orders.core.responses import RETRY_AFTER, done
 from orders.core.rules.checkout_rules import CheckoutNotReady, OutOfStock
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.mails.credential_notices import notify_if_missing
 from orders.payments.retries.keys import RequestInProgress
 from orders.stores.quotes import Message
@@ -46,16 +46,16 @@ class Request:
         return read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
 
 
-def create(request: Request) -> Answer:
+def create(request: Request) -> ActionResponse:
     fields, kept = inputs.create_fields(request.body)
     return checkouts.create(request.call, fields, client_data=_client_data(request, kept))
 
 
-def read(request: Request) -> Answer:
+def read(request: Request) -> ActionResponse:
     return checkouts.show(request.call, request.checkout_id)
 
 
-def update(request: Request) -> Answer:
+def update(request: Request) -> ActionResponse:
     call, checkout_id = request.call, request.checkout_id
     with checkouts.unless_lost(call, checkout_id):
         checkout = access.checkout(call.principal, checkout_id)
@@ -64,7 +64,7 @@ def update(request: Request) -> Answer:
     return checkouts.update(call, checkout_id, changes, client_data=_client_data(request, kept))
 
 
-def complete(request: Request) -> Answer:
+def complete(request: Request) -> ActionResponse:
     fields = inputs.complete_fields(request.body)
     if "payment" in fields:
         _check_handler(request, fields["payment"]["handler"])
@@ -88,10 +88,10 @@ def complete(request: Request) -> Answer:
         return done(document)
 
 
-def cancel(request: Request) -> Answer:
+def cancel(request: Request) -> ActionResponse:
     try:
         return checkouts.cancel(request.call, request.checkout_id)
-    except Refusal as error:
+    except ServiceError as error:
         if error.code not in ENDED:
             raise
         raise AcpError(error.detail, code=error.code, status=405, headers={"Allow": ""}) from error
@@ -111,7 +111,7 @@ def _check_handler(request: Request, handler: str) -> None:
         raise InvalidField("$.payment_data.handler_id", reason)
 
 
-def _store_errors(error: Refusal, session: Session) -> list[Message]:
+def _store_errors(error: ServiceError, session: Session) -> list[Message]:
     """Return the store's current errors. A repeated message keeps its more specific code."""
     codes = {message.message: message.code for message in session.messages}
     return [

@@ -15,7 +15,7 @@ from orders.api.protocols.buyer_advice import NO_TOKEN, buyer_advice
 from orders.api.protocols.calls import Call
 from orders.api.protocols.pay import MANDATE_REQUIRED, REPEAT_ADVICE
 from orders.checkouts.offers import PriceChanged
-from orders.errors import Refusal
+from orders.errors import ServiceError
 
 # Native codes that ACP names differently, with their status.
 RENAMED = {
@@ -32,7 +32,7 @@ PAYMENT_REQUIRED = "A handler_id and an instrument are required, because the tot
 TOKEN_PATH = re.compile(r"\$\.payment_data(\.instrument(\.credential(\.token)?)?)?")
 
 
-class AcpError(Refusal):
+class AcpError(ServiceError):
     """An error that only ACP has. `fields` are added to its body."""
 
     def __init__(

@@ -13,7 +13,7 @@ import orjson
 from django.http import HttpRequest, HttpResponse
 from rest_framework.exceptions import ValidationError
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.api.acp import checkouts, headers, schemas
 from orders.api.acp.discovery import discovery_document
 from orders.api.acp.errors import AcpError, InvalidField, add_buyer_advice, error_response
@@ -37,7 +37,7 @@ READ_METHODS = ("GET", "HEAD")
 class Action:
     """One of the five calls. A call without a `shape` has no body and no idempotency key."""
 
-    run: Callable[[checkouts.Request], Answer]
+    run: Callable[[checkouts.Request], ActionResponse]
     route: str = ""
     shape: Object | None = None
     read_body: Callable[[HttpRequest], Any] = read_body
@@ -129,7 +129,7 @@ def _read_request(request: HttpRequest, action: Action, checkout_id: str) -> che
     )
 
 
-def _run(action: Action, request: checkouts.Request) -> Answer:
+def _run(action: Action, request: checkouts.Request) -> ActionResponse:
     if not action.shape:
         return action.run(request)
     try:

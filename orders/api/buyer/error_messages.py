@@ -12,14 +12,14 @@ from orders.api.buyer.cart_problems import FIELD_NAMES as FIELD_NAMES
 from orders.api.buyer.cart_problems import buyer_sentence
 from orders.api.buyer.cart_problems import problem_text as problem_text
 from orders.checkouts.guest_holds import GuestHoldExceeded
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.handlers.payment_forms import FormUnavailable, TokenRejected
 from orders.handlers.vaults import VaultUnavailable
 
 log = structlog.get_logger(__name__)
 
 EXPECTED_ERRORS = (
-    Refusal,
+    ServiceError,
     ValidationError,
     FormUnavailable,
     TokenRejected,
@@ -84,7 +84,7 @@ def message_for(error: Exception) -> str:
     if isinstance(error, VaultUnavailable):
         log.warning("vault_unavailable", reason=str(error))
         return _(CANNOT_SAVE)
-    if isinstance(error, Refusal):
+    if isinstance(error, ServiceError):
         if error.code.startswith("mandate_"):
             return _(NOT_ALLOWED)
         return _(MESSAGES.get(error.code, NOT_ACCEPTED))

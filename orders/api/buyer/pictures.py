@@ -8,7 +8,7 @@ from django.db import connection
 
 from orders.api.capacity import slow_request
 from orders.api.protocols.caches import ExpiringCache
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import CheckoutSession, Product
 from orders.stores.allowance import count_store_call
 from orders.stores.base import StoreUnavailable
@@ -36,7 +36,7 @@ def pictures_of(checkout: CheckoutSession) -> dict[str, str]:
 
     pictures = {}
     connection.close()
-    with suppress(StoreUnavailable, Refusal), slow_request(merchant.id), time_limit(TIMEOUT):
+    with suppress(StoreUnavailable, ServiceError), slow_request(merchant.id), time_limit(TIMEOUT):
         for sku in skus[:MAX_STORE_REQUESTS]:
             pictures[sku] = _store_pictures.load((merchant.store.id, sku), read)
     return pictures

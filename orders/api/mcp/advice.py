@@ -6,7 +6,7 @@ from typing import Any
 
 from orders.api.mcp_server.jsonrpc import HTTP_ADVICE
 from orders.core.buyers.buyer_links import ID_PREFIX
-from orders.errors import Refusal
+from orders.errors import ServiceError
 
 HTTP_FIELDS = frozenset({"type", "title", "status", "detail", "operation"})
 
@@ -146,7 +146,7 @@ BY_CODE = {
 }
 
 
-class AdvisedError(Refusal):
+class AdvisedError(ServiceError):
     """An error whose next step differs from the usual one for its code."""
 
     def __init__(self, code: str, detail: str, next_step: str, **members: Any) -> None:

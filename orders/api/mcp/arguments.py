@@ -19,9 +19,9 @@ from orders.api.validation.inputs import (
     Amount,
     Integer,
     Matching,
-    Members,
+    StrictBooleanField,
+    StrictSerializer,
     Text,
-    Truth,
 )
 from orders.api.validation.order_inputs import ItemQuantityInput
 from orders.core.access import Principal
@@ -75,17 +75,17 @@ class Caller:
         return replace(claim, sent_key=key, platform=self.platform)
 
 
-class ProductQuery(Members):
+class ProductQuery(StrictSerializer):
     q = Text(required=False, allow_blank=True)
     sku = Text(required=False, allow_blank=True, max_length=100)
     min_price = Amount(required=False)
     max_price = Amount(required=False)
-    in_stock = Truth(required=False)
+    in_stock = StrictBooleanField(required=False)
     limit = Integer(required=False, min_value=1, max_value=MOST)
     cursor = Text(required=False, allow_blank=True, max_length=2000)
 
 
-class OrderQuery(Members):
+class OrderQuery(StrictSerializer):
     order_id = Matching(OrderId.regex, "Must be an order's `order_id` or number.")
 
 
@@ -103,12 +103,12 @@ class AddressChangeArguments(CancellationArguments):
     shipping_address = CartAddress()
 
 
-class OrderListQuery(Members):
+class OrderListQuery(StrictSerializer):
     limit = Integer(required=False, min_value=1, max_value=MOST)
     cursor = Text(required=False, max_length=2000)
 
 
-class MandateQuery(Members):
+class MandateQuery(StrictSerializer):
     mandate_id = Text(required=False, allow_blank=True, max_length=40)
     cursor = Text(required=False, allow_blank=True, max_length=2000)
 

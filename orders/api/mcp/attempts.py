@@ -12,7 +12,7 @@ from dataclasses import replace
 from django.conf import settings
 
 from idempotency.models import IdempotencyRecord
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.statements import fetch_row
 from orders.api.mcp.advice import AdvisedError
 from orders.api.protocols.pay import PaymentRequest
@@ -64,7 +64,7 @@ def read_attempts(claim: Claim) -> Attempts:
     return fetch_row(ATTEMPTS, _parameters(claim))[0] or []
 
 
-def retry_or_start(request: PaymentRequest, claim: Claim, attempts: Attempts) -> Answer:
+def retry_or_start(request: PaymentRequest, claim: Claim, attempts: Attempts) -> ActionResponse:
     """Pay under an earlier attempt's key, the caller's, or none for the core to choose one.
 
     Raises:

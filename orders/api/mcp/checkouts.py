@@ -6,7 +6,7 @@ from typing import Any
 
 import orjson
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.api.authentication import Forbidden
 from orders.api.capacity import slow_request
 from orders.api.mcp.advice import CANCEL_CHALLENGE
@@ -57,7 +57,7 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         defaults, fields = defaults_for(account, fields), with_approved_spelling(account, fields)
     locale = {"locale": supported_locale(fields.get("locale") or "") or caller.locale}
 
-    def respond(checkout: CheckoutSession) -> Answer:
+    def respond(checkout: CheckoutSession) -> ActionResponse:
         document = checkout_document(checkout, now=caller.now, for_merchant=True)
         return created(with_prices(document, checkout), location=f"/checkout/{checkout.id}")
 
@@ -81,7 +81,7 @@ def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     changes = validated(CheckoutUpdateInput, body)
     claim = caller.claim("update_checkout", key=key, checkout_id=checkout_id, body=body)
 
-    def respond(checkout: CheckoutSession) -> Answer:
+    def respond(checkout: CheckoutSession) -> ActionResponse:
         document = checkout_as_it_stands(checkout, actor=actor, now=caller.now)
         return done(with_prices(document, checkout))
 
@@ -127,7 +127,7 @@ def get_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     return current_checkout(caller, checkout_id)
 
 
-def _result(caller: Caller, response: Answer) -> dict[str, Any]:
+def _result(caller: Caller, response: ActionResponse) -> dict[str, Any]:
     """A replay returns the current checkout: a model would act on the stored, outdated one."""
     checkout = orjson.loads(response.body)
     if response.replayed:

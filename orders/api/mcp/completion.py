@@ -8,7 +8,7 @@ import orjson
 from django.db import InterfaceError, OperationalError
 from rest_framework.exceptions import ValidationError
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
 from orders.api.mcp.attempts import read_checkout_and_attempts, retry_or_start
@@ -38,7 +38,7 @@ from orders.core.buyers.buyer_links import SEPARATOR
 from orders.core.charge_details import SAVED
 from orders.core.checkouts import checkout_as_seen_by
 from orders.core.request_results import results_by_order
-from orders.errors import NotFound, Refusal
+from orders.errors import NotFound, ServiceError
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
 from orders.models import CheckoutSession
 
@@ -103,7 +103,7 @@ def _with_budget_advice(caller: Caller, result: dict[str, Any]) -> dict[str, Any
     return result
 
 
-def _result(caller: Caller, checkout_id: str, response: Answer) -> dict[str, Any]:
+def _result(caller: Caller, checkout_id: str, response: ActionResponse) -> dict[str, Any]:
     document = orjson.loads(response.body)
     if document.get("object") == "order":
         if response.replayed:
@@ -180,7 +180,7 @@ def _after_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> d
         return _superseded(caller, checkout_id) or _error(caller, checkout_id, problem)
     except NotFound:
         return advice.error_document(problem)
-    except (Refusal, OperationalError, InterfaceError):
+    except (ServiceError, OperationalError, InterfaceError):
         return pending(checkout_id)
 
 

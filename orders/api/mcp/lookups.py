@@ -32,7 +32,7 @@ from orders.core.access import Principal
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.api_objects.order_documents import order_document
 from orders.core.paging import page
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.core.request_results import results_by_order
 from orders.core.sent_keys import uses_of
 from orders.core.spending.mandate_usage import read_usage, read_usages
@@ -107,7 +107,7 @@ def get_request_status(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     operation = checkout["operation"] or {}
     if status == Status.COMPLETING:
         status = "requires_action" if "action_url" in checkout else "pending"
-    elif checkout.get("status_detail") == Sign.CANCELLED:
+    elif checkout.get("status_detail") == StatusFlag.CANCELLED:
         status = Status.CANCELED
     elif status == Status.OPEN and operation.get("status") == Operation.Status.FAILED:
         status = "payment_failed"

@@ -22,7 +22,7 @@ from orders.api.mcp.order_numbers import with_order_id
 from orders.api.mcp.order_status import with_withdrawal
 from orders.api.mcp.shared_orders import as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
-from orders.api.validation.inputs import Members, validated
+from orders.api.validation.inputs import StrictSerializer, validated
 from orders.core.api_objects.request_documents import request_document
 from orders.core.request_results import results_of
 from orders.core.rules.item_rules import quantities_of
@@ -62,7 +62,7 @@ def request_address_change(caller: Caller, arguments: Arguments) -> dict[str, An
 
 
 def _request(
-    caller: Caller, arguments: Arguments, request_type: str, form: type[Members]
+    caller: Caller, arguments: Arguments, request_type: str, form: type[StrictSerializer]
 ) -> dict[str, Any]:
     """Create the request and return its current state, which a stored response lacks."""
     arguments = with_order_id(caller, arguments)

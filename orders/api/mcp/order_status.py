@@ -15,15 +15,15 @@ from orders.api.public_url import optional_public_url
 from orders.core.access import Principal
 from orders.core.buyers.buyer_links import buyer_url
 from orders.core.buyers.eu_purchases import withdrawal_path
-from orders.core.purchase_status.flags import PurchaseFacts, Sign
+from orders.core.purchase_status.flags import PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import state_of
 from orders.models import Order
 from orders.purchases.buyer_status import order_status
 from orders.purchases.purchase_facts import facts_of_orders
 from orders.purchases.purchases import order_of_checkout
 
-COMPLETE = (Sign.AUTHORISED, Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.SHIPPED)
-ENDED = (Sign.CANCELLED, Sign.REFUNDED)
+COMPLETE = (StatusFlag.AUTHORISED, StatusFlag.TO_CONFIRM, StatusFlag.TO_SHIP, StatusFlag.SHIPPED)
+ENDED = (StatusFlag.CANCELLED, StatusFlag.REFUNDED)
 WITHDRAW = (
     "If the buyer withdraws from the contract, give them `withdrawal_url` to confirm it. A request"
     " to cancel or return is not a withdrawal, and may not refund the delivery."

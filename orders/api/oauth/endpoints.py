@@ -23,7 +23,7 @@ from orders.api.protocols.shops import merchant_of_host, merchant_of_public_url,
 from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.api.public_url import optional_public_url
 from orders.buyers.oauth_tokens import make_room_for_client
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import Merchant, OAuthCode
 
 View = Callable[..., HttpResponse]
@@ -54,7 +54,7 @@ def endpoint(*methods: str) -> Callable[[View], View]:
                 return _error("invalid_request", "Use HTTPS.")
             try:
                 response = view(request, **arguments)
-            except (InvalidParameter, Refusal) as error:
+            except (InvalidParameter, ServiceError) as error:
                 return _error("invalid_request", str(error))
             for name, value in HEADERS.items():
                 response.headers[name] = value

@@ -11,7 +11,7 @@ from drf_spectacular.utils import extend_schema, extend_schema_view
 from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, describe_route, ok, page
 from orders.api.openapi.schemas import PAGE, key_parameter, query, sent
 from orders.api.validation import catalogue_documents as bodies
-from orders.api.validation.inputs import Members
+from orders.api.validation.inputs import StrictSerializer
 from orders.base.json_documents import Document
 from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRate
 from orders.stores.catalogue.entries import Entry, entry_type
@@ -28,8 +28,8 @@ class Resource:
     example: Entry
     example_fields: tuple[str, ...]
     document: type[Document]
-    create_input: type[Members]
-    change_input: type[Members]
+    create_input: type[StrictSerializer]
+    change_input: type[StrictSerializer]
     key: str = "id"
 
     @property
@@ -146,7 +146,11 @@ def describe_entry(resource: Resource) -> Any:
 
 
 def _write(
-    resource: Resource, action: str, description: str, body: type[Members], fields: tuple[str, ...]
+    resource: Resource,
+    action: str,
+    description: str,
+    body: type[StrictSerializer],
+    fields: tuple[str, ...],
 ) -> Any:
     example, status = resource.document.of(resource.example), 201 if action == "create" else 200
     return extend_schema(

@@ -25,7 +25,7 @@ from orders.core.api_objects.operation_documents import (
     operation_document,
 )
 from orders.core.api_objects.order_documents import order_document
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.core.rules.mandate_rules import (
     MandateError,
     MandateNotYours,
@@ -36,7 +36,7 @@ from orders.core.rules.mandate_rules import (
     usable_mandate,
 )
 from orders.core.spending.mandate_usage import Sums, Usage
-from orders.errors import Refusal, problem
+from orders.errors import ServiceError, problem
 from orders.models import CheckoutSession, Mandate, Merchant, Operation, Order
 from orders.payouts.execute_mandate import NOTHING_PAID
 from orders.purchases.keys import ArrivalDocument, IdempotencyKeyDocument
@@ -183,7 +183,7 @@ COMPLETED_CHECKOUT = {
 ORDER = order_document(_order())
 PURCHASE = PurchaseDocument.of(
     _checkout,
-    status_detail=Sign.TO_SHIP,
+    status_detail=StatusFlag.TO_SHIP,
     status_message="Paid: 35.00 USD.",
     order=ORDER,
 )
@@ -285,7 +285,7 @@ def _mandate_problems() -> dict[str, tuple[str, dict[str, Any]]]:
         {"skus": ["CAP"]},
         {"max_per_day": 5000},
     ]
-    errors: list[Refusal] = [MandateRequired(), MandateNotYours()]
+    errors: list[ServiceError] = [MandateRequired(), MandateNotYours()]
     for terms in cases:
         mandate = Mandate(id=_MANDATE_ID, agent="default", currency="usd", **terms)
         try:

@@ -11,7 +11,7 @@ from drf_spectacular.utils import OpenApiExample, OpenApiResponse
 from orders.api.openapi.document_schemas import page_of, reference, schema_of
 from orders.api.openapi.examples import problem_example
 from orders.base.json_documents import Document
-from orders.errors import PROBLEM_TYPE, REFUSALS, ProblemDocument
+from orders.errors import ERROR_TYPES, PROBLEM_TYPE, ProblemDocument
 
 Schema = dict[str, Any]
 
@@ -25,7 +25,7 @@ WITHOUT_API_KEY = (
 )
 EVERYWHERE = (
     *WITHOUT_API_KEY,
-    *(code for code, kind in REFUSALS.items() if kind.status == 401),
+    *(code for code, kind in ERROR_TYPES.items() if kind.status == 401),
     "forbidden",
     "rate_limited",
 )
@@ -87,8 +87,8 @@ def answers(
     }
     by_status: dict[int, list[str]] = defaultdict(list)
     for code in (*codes, *(notes or {}), *everywhere):
-        if code not in by_status[REFUSALS[code].status]:
-            by_status[REFUSALS[code].status].append(code)
+        if code not in by_status[ERROR_TYPES[code].status]:
+            by_status[ERROR_TYPES[code].status].append(code)
     for status, error_codes in sorted(by_status.items()):
         responses[status, PROBLEM_TYPE] = OpenApiResponse(
             {**reference(ProblemDocument), CODES: error_codes},
@@ -114,8 +114,8 @@ def describe_route(
 
 
 def _error_description(code: str, note: str | None) -> str:
-    retry_advice = " Retry after the `Retry-After` delay." if REFUSALS[code].retryable else ""
-    return f"- `{code}`: {note or f'{REFUSALS[code].title}.'}{retry_advice}"
+    retry_advice = " Retry after the `Retry-After` delay." if ERROR_TYPES[code].retryable else ""
+    return f"- `{code}`: {note or f'{ERROR_TYPES[code].title}.'}{retry_advice}"
 
 
 # A temporary schema key for a response's error codes. `describe_problems` removes it.
@@ -138,7 +138,7 @@ def describe_problems(result: Schema, **_: Any) -> Schema:
                     code: {"$ref": f"#/components/examples/{code}"} for code in codes
                 }
     result["components"]["examples"] = {
-        code: {"summary": REFUSALS[code].title, "value": problem_example(code)}
+        code: {"summary": ERROR_TYPES[code].title, "value": problem_example(code)}
         for code in sorted(used)
     }
     return result

@@ -13,7 +13,7 @@ import orjson
 from django.http import HttpRequest
 from django.utils import timezone
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.idempotent import RESERVED
 from orders.api.problems import request_id_of
 from orders.api.protocols.sessions import Session
@@ -88,7 +88,7 @@ class Call:
             checkout=checkout, buyer_url=self.buyer_url(checkout.id), **(defaults | fields)
         )
 
-    def respond(self, session: Session, *, status: int = 200) -> Answer:
+    def respond(self, session: Session, *, status: int = 200) -> ActionResponse:
         return done(self.render(self.with_repeat(session)), status=status)
 
     def with_repeat(self, session: Session) -> Session:

@@ -13,7 +13,7 @@ from typing import Any
 
 import orjson
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.api.capacity import slow_request
 from orders.api.lost import lost_in_restore
 from orders.api.protocols.calls import Call
@@ -30,7 +30,7 @@ from orders.errors import NotFound
 from orders.models import CheckoutSession, Operation
 
 
-def create(call: Call, fields: dict[str, Any], *, client_data: dict[str, Any]) -> Answer:
+def create(call: Call, fields: dict[str, Any], *, client_data: dict[str, Any]) -> ActionResponse:
     """Open a checkout at the store's prices; 201. Raises as `create_store_checkout` does."""
     fields = validated(StoreCheckoutInput, fields) | {"client_data": client_data}
     with slow_request(call.principal.merchant_id):
@@ -45,7 +45,7 @@ def create(call: Call, fields: dict[str, Any], *, client_data: dict[str, Any]) -
 
 def update(
     call: Call, checkout_id: str, changes: dict[str, Any], *, client_data: dict[str, Any]
-) -> Answer:
+) -> ActionResponse:
     """Replace the given fields and all `client_data`. Raises as `update_checkout` does."""
     changes = validated_changes(changes, client_data=client_data)
     return revise(call, checkout_id, lambda _: changes)
@@ -57,7 +57,7 @@ def validated_changes(changes: dict[str, Any], *, client_data: dict[str, Any]) -
 
 def revise(
     call: Call, checkout_id: str, changes: Callable[[CheckoutSession], dict[str, Any]]
-) -> Answer:
+) -> ActionResponse:
     """Update with the `validated_changes` that a function derives from the locked checkout."""
     with unless_lost(call, checkout_id), slow_request(call.principal.merchant_id):
         response = update_checkout(
@@ -69,7 +69,7 @@ def revise(
     return translate_late_replay(call, response)
 
 
-def cancel(call: Call, checkout_id: str) -> Answer:
+def cancel(call: Call, checkout_id: str) -> ActionResponse:
     """Raises as `cancel_checkout` does, and `CheckoutCanceled` if it was canceled before."""
     with unless_lost(call, checkout_id):
         response = cancel_checkout(
@@ -82,7 +82,7 @@ def cancel(call: Call, checkout_id: str) -> Answer:
     return translate_late_replay(call, response)
 
 
-def show(call: Call, checkout_id: str) -> Answer:
+def show(call: Call, checkout_id: str) -> ActionResponse:
     """Respond with the current session, and let the caller pay its total. Raises as `read` does."""
     session = _current_session(call, checkout_id)
     response = call.respond(session)
@@ -147,7 +147,7 @@ def has_late_payment(call: Call, checkout_id: str) -> bool:
     return late_charges.filter(actor=call.principal.actor).exists()
 
 
-def translate_late_replay(call: Call, response: Answer) -> Answer:
+def translate_late_replay(call: Call, response: ActionResponse) -> ActionResponse:
     """Render a replay after its window, for which the core returns the native document."""
     if response.replayed and (checkout_id := _native_checkout_id(response)):
         return replace(response, body=call.respond(read(call, checkout_id)).body)
@@ -165,6 +165,6 @@ def unless_lost(call: Call, resource_id: str) -> Iterator[None]:
         raise
 
 
-def _native_checkout_id(response: Answer) -> str:
+def _native_checkout_id(response: ActionResponse) -> str:
     document = orjson.loads(response.body)
     return document["id"] if document.get("object") == "checkout_session" else ""

@@ -11,7 +11,7 @@ import orjson
 from django.db import InterfaceError, OperationalError
 
 from idempotency.claims import ClaimedKey, State, read_key
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.capacity import slow_request
 from orders.api.protocols.calls import Call
 from orders.api.protocols.checkouts import read, translate_late_replay, unless_lost
@@ -25,7 +25,7 @@ from orders.checkouts.store_checkout import update_checkout
 from orders.checkouts.terms import TotalNotSeen
 from orders.core import access
 from orders.core.rules.checkout_rules import AmountChanged
-from orders.errors import NotFound, Refusal, ServiceUnavailable
+from orders.errors import NotFound, ServiceError, ServiceUnavailable
 from orders.models import CheckoutSession, Operation
 from orders.payments.retries import keys
 
@@ -40,7 +40,7 @@ class OutcomeUnknown(Exception):
         self.session = session
 
 
-class NotCharged(Refusal):
+class NotCharged(ServiceError):
     """An error that the core returned as a response. It is not final for the key."""
 
     def __init__(self, problem: dict[str, Any]) -> None:
@@ -52,7 +52,7 @@ class _Overtaken(Exception):
     """Another key is paying or has paid for the checkout."""
 
 
-def complete(call: Call, checkout_id: str, fields: dict[str, Any]) -> Answer:
+def complete(call: Call, checkout_id: str, fields: dict[str, Any]) -> ActionResponse:
     """Return the key's final response: completed, declined, or repriced without a charge.
 
     `fields` are the native API's. Buyer fields are added to the checkout's.
@@ -91,7 +91,7 @@ def earlier_fields(call: Call, checkout_id: str) -> dict[str, Any] | None:
 
 def _pay_or_reprice(
     call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]
-) -> Answer:
+) -> ActionResponse:
     """Pay, or return the session with its new total: these protocols have no error for that."""
     request = PaymentRequest(
         http=call.request,
@@ -118,13 +118,13 @@ def _used_key(claim: Claim) -> ClaimedKey | None:
     return None if key and key.is_past_window and key.fingerprint != claim.fingerprint else key
 
 
-def _reprice(call: Call, claim: Claim, error: AmountChanged) -> Answer:
+def _reprice(call: Call, claim: Claim, error: AmountChanged) -> ActionResponse:
     """Store the session with its new total as the response for the completion's key.
 
     A retry is then a replay. Only a new key can pay a price that the caller had not seen before.
     """
 
-    def respond(checkout: CheckoutSession) -> Answer:
+    def respond(checkout: CheckoutSession) -> ActionResponse:
         return call.respond(call.session(checkout, price_changed=True))
 
     claim = replace(claim, route="update_checkout")
@@ -134,7 +134,9 @@ def _reprice(call: Call, claim: Claim, error: AmountChanged) -> Answer:
         return update_checkout(claim=claim, changes={}, respond=respond, now=call.now)
 
 
-def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: Answer) -> Answer:
+def _translate(
+    call: Call, claim: Claim, checkout: CheckoutSession, response: ActionResponse
+) -> ActionResponse:
     document = orjson.loads(response.body)
     if response.status == ACCEPTED:
         awaits_buyer = document.get("waiting_for") == Operation.WaitingFor.BUYER
@@ -150,8 +152,10 @@ def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: An
     return translate_late_replay(call, response)  # stored by `_reprice`
 
 
-def _order(call: Call, claim: Claim, checkout: CheckoutSession, response: Answer) -> Answer:
-    def render(current: CheckoutSession, source: Answer) -> Answer:
+def _order(
+    call: Call, claim: Claim, checkout: CheckoutSession, response: ActionResponse
+) -> ActionResponse:
+    def render(current: CheckoutSession, source: ActionResponse) -> ActionResponse:
         order = orjson.loads(source.body)
         session = call.session(
             current,
@@ -163,7 +167,7 @@ def _order(call: Call, claim: Claim, checkout: CheckoutSession, response: Answer
         )
         return call.respond(session)
 
-    def render_locked(locked: CheckoutSession) -> Answer:
+    def render_locked(locked: CheckoutSession) -> ActionResponse:
         key = _used_key(claim)  # an erasure may have rewritten its response
         return render(locked, (key.answer if key else None) or response)
 
@@ -172,13 +176,13 @@ def _order(call: Call, claim: Claim, checkout: CheckoutSession, response: Answer
     return stored or render(_refreshed(call, checkout), response)
 
 
-def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -> Answer:
+def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -> ActionResponse:
     """Store the first rendering of a decline, since the checkout can change before a retry.
 
     If another key has begun to pay by then, the response is the current session and is not stored.
     """
 
-    def render(current: CheckoutSession) -> Answer:
+    def render(current: CheckoutSession) -> ActionResponse:
         if current.status in (Status.COMPLETING, Status.COMPLETED):
             raise _Overtaken
         return call.respond(call.session(current, payment_error=reason))
@@ -193,8 +197,8 @@ def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -
 
 
 def _first_rendering(
-    call: Call, claim: Claim, kind: Rendering, render: Callable[[CheckoutSession], Answer]
-) -> Answer | None:
+    call: Call, claim: Claim, kind: Rendering, render: Callable[[CheckoutSession], ActionResponse]
+) -> ActionResponse | None:
     """Store a response, or return the one stored before. Settings can change before a retry.
 
     `render` runs under the checkout's lock, so an erasure either precedes it or finds its result.

@@ -10,7 +10,7 @@ from typing import Any
 
 from django.http import HttpRequest
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.capacity import slow_request
 from orders.api.protocols.guest_limits import count_free_order
 from orders.api.public_url import public_url
@@ -81,7 +81,7 @@ class PaymentRequest:
     respond_async: bool = False
     from_page: FromPage | None = None
 
-    def pay(self, claim: Claim) -> Answer:
+    def pay(self, claim: Claim) -> ActionResponse:
         """Apply the caller's limits and terms, and place the order. Raises as `place_order`."""
         request, principal, checkout = self._completion(), self.principal, self.defaults_from
         count_free_order(self.http, principal, checkout, request.expected_amount_total)

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 
 from orders.api.protocols.caches import ExpiringCache
 from orders.core.access import Principal
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.merchants.mandate_requirement import is_required
 from orders.models import ApiKey, Merchant, Platform
 
 
-class PlatformDisabled(Refusal):
+class PlatformDisabled(ServiceError):
     code = "forbidden"
 
 

@@ -13,7 +13,7 @@ from drf_spectacular.utils import extend_schema, extend_schema_view
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.idempotent import reply
 from orders.api.openapi import catalogue_schemas as schemas
@@ -51,7 +51,7 @@ class CatalogueEndpoint(Endpoint):
         rows = self.resource.model._default_manager.select_related("merchant")
         return rows.filter(merchant=self.principal.merchant_id)
 
-    def write_once(self, action: str, write: Callable[[Claim], Answer]) -> HttpResponse:
+    def write_once(self, action: str, write: Callable[[Claim], ActionResponse]) -> HttpResponse:
         """Run `write`, or replay its response if the request repeats an idempotency key."""
         claim = claim_of(self, f"{action}_{entry_type(self.resource.model)}", self.body)
         return reply(write_once(claim, lambda: write(claim)), key=claim.key)
@@ -67,7 +67,7 @@ class Collection(CatalogueEndpoint):
         resource = self.resource
         values = validated(resource.create_input, self.body)
 
-        def create(claim: Claim) -> Answer:
+        def create(claim: Claim) -> ActionResponse:
             entry = create_entry(
                 resource.model,
                 merchant=Merchant.objects.get(id=merchant_id),
@@ -99,7 +99,7 @@ class OneEntry(CatalogueEndpoint):
     def post(self, request: Request, **_: str) -> HttpResponse:
         changes = validated(self.resource.change_input, self.body)
 
-        def update(claim: Claim) -> Answer:
+        def update(claim: Claim) -> ActionResponse:
             entry = update_entry(
                 self.entry(), changes=changes, actor=claim.actor, claim=claim, now=timezone.now()
             )

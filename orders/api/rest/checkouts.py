@@ -15,7 +15,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from idempotency import request_log
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR, Forbidden
 from orders.api.capacity import slow_request
 from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
@@ -188,7 +188,7 @@ class CancelCheckout(Endpoint):
         return _checkout_reply(result, claim, base_url=base_url)
 
 
-def _checkout_reply(result: Answer, claim: Claim, *, base_url: str) -> HttpResponse:
+def _checkout_reply(result: ActionResponse, claim: Claim, *, base_url: str) -> HttpResponse:
     """Add the link to a replay after its window, whose body the core has rebuilt without one."""
     if result.replayed and result.expires_at and result.expires_at <= timezone.now():
         document = with_buyer_url(orjson.loads(result.body), actor=claim.actor, base_url=base_url)

@@ -11,7 +11,7 @@ from orders.api.authentication import MERCHANT, OPERATOR
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.endpoints import Endpoint
 from orders.core import access
-from orders.reports.give_evidence import give_evidence
+from orders.reports.export_evidence import give_evidence
 
 
 class ReadEvidence(Endpoint):

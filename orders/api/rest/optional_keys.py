@@ -8,12 +8,12 @@ from typing import Any
 
 from django.utils import timezone
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.idempotent import claim_from, key_of
 from orders.api.rest.endpoints import Endpoint
 from orders.payments.retries import keys
 
-UNUSED = Answer(status=0, body=b"")
+UNUSED = ActionResponse(status=0, body=b"")
 
 
 def claim_of(view: Endpoint, route: str, body: Any) -> Claim:
@@ -30,12 +30,12 @@ def claim_of(view: Endpoint, route: str, body: Any) -> Claim:
     )
 
 
-def write_once(claim: Claim, write: Callable[[], Answer]) -> Answer:
+def write_once(claim: Claim, write: Callable[[], ActionResponse]) -> ActionResponse:
     """Run `write` in the transaction that stores its response, or replay that response."""
     return keys.respond_once(claim, lambda _: keys.Change(answer=write()), now=timezone.now())
 
 
-def replay(claim: Claim) -> Answer | None:
+def replay(claim: Claim) -> ActionResponse | None:
     """Return the key's stored response, if it has one. Raises `KeyReused`.
 
     Use this and `store` around work that needs its own transactions or calls a provider.
@@ -48,7 +48,7 @@ def replay(claim: Claim) -> Answer | None:
     return None if response is UNUSED else response
 
 
-def store(claim: Claim, response: Answer) -> Answer:
+def store(claim: Claim, response: ActionResponse) -> ActionResponse:
     """Store the response to finished work, and return the response that the key now has."""
     if claim.key:
         # If a different request took the key meanwhile, the work was still done.

@@ -12,7 +12,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.capacity import slow_request
 from orders.api.idempotent import claim_from, key_of, reply, required_key
@@ -54,7 +54,7 @@ def _claim(view: Endpoint, route: str, *, key: str, body: Any) -> Claim:
     )
 
 
-def _decide(view: Endpoint, route: str, action: Callable[..., Answer]) -> HttpResponse:
+def _decide(view: Endpoint, route: str, action: Callable[..., ActionResponse]) -> HttpResponse:
     """Apply a decision whose only option is a message to the buyer."""
     body, key = view.body, key_of(view.http_request)
     message = validated(DeclineRequestInput, body).get("message", "")

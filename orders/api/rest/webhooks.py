@@ -10,7 +10,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.authentication import MERCHANT
 from orders.api.idempotent import ACCEPTED, reply
 from orders.api.openapi import webhook_schemas as schemas
@@ -61,7 +61,7 @@ class WebhookEndpoints(Endpoint):
         fields = validated(WebhookEndpointInput, self.body)
         claim, now = claim_of(self, "create_webhook_endpoint", self.body), timezone.now()
 
-        def create() -> Answer:
+        def create() -> ActionResponse:
             endpoint, secret = create_endpoint(
                 merchant_id=merchant_id,
                 url=fields["url"],
@@ -101,7 +101,7 @@ class SendTestEvent(Endpoint):
         """Queues a test event for delivery to the endpoint."""
         claim = _claim_without_body(self, "test_webhook_endpoint")
 
-        def send() -> Answer:
+        def send() -> ActionResponse:
             delivery = send_test_event(
                 merchant_id=merchant_id, endpoint_id=endpoint_id, now=timezone.now()
             )
@@ -120,7 +120,7 @@ class RotateWebhookSecret(Endpoint):
         """Creates a new signing secret. The previous secret stays valid for 24 hours."""
         claim, now = _claim_without_body(self, "rotate_webhook_secret"), timezone.now()
 
-        def rotate() -> Answer:
+        def rotate() -> ActionResponse:
             endpoint, secret = rotate_secret(
                 merchant_id=merchant_id, endpoint_id=endpoint_id, actor=claim.actor, now=now
             )
@@ -139,7 +139,7 @@ class EnableWebhookEndpoint(Endpoint):
         """Resumes deliveries to the endpoint, starting with the events it missed."""
         claim = _claim_without_body(self, "enable_webhook_endpoint")
 
-        def enable() -> Answer:
+        def enable() -> ActionResponse:
             endpoint = enable_endpoint(
                 merchant_id=merchant_id,
                 endpoint_id=endpoint_id,
@@ -161,7 +161,7 @@ class DisableWebhookEndpoint(Endpoint):
         """Pauses deliveries to the endpoint. Events are queued until you enable it again."""
         claim = _claim_without_body(self, "disable_webhook_endpoint")
 
-        def disable() -> Answer:
+        def disable() -> ActionResponse:
             endpoint = disable_endpoint(
                 merchant_id=merchant_id,
                 endpoint_id=endpoint_id,
@@ -231,7 +231,7 @@ class RedeliverWebhook(Endpoint):
         """Queues the delivery to be sent again now, regardless of its status."""
         claim = _claim_without_body(self, "redeliver_webhook")
 
-        def send() -> Answer:
+        def send() -> ActionResponse:
             delivery = redeliver(
                 merchant_id=merchant_id,
                 delivery_id=delivery_id,
@@ -264,7 +264,7 @@ def _claim_without_body(view: Endpoint, route: str) -> Claim:
     return claim_of(view, route, {})
 
 
-def _queued(response: Answer, claim: Claim) -> HttpResponse:
+def _queued(response: ActionResponse, claim: Claim) -> HttpResponse:
     """Return a 202. It is stored as a 200, because the database stores no 202."""
     return reply(replace(response, status=ACCEPTED), key=claim.key)
 

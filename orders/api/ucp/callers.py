@@ -57,7 +57,7 @@ def identify(request: HttpRequest, profile_url: str) -> Caller:
     """Return the caller. Only a valid API key or a registered URL causes a profile fetch.
 
     Raises:
-        ProtocolError, or a `Refusal` that `protocol_error` translates.
+        ProtocolError, or a `ServiceError` that `protocol_error` translates.
     """
     try:
         check_profile_url(profile_url)

@@ -11,7 +11,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.api.protocols import checkouts
 from orders.api.protocols.calls import Call
 from orders.api.protocols.sessions import Session
@@ -23,7 +23,7 @@ from orders.api.ucp.checkouts import render_cart
 from orders.api.ucp.fields import Field
 from orders.api.ucp.operations import requires
 from orders.core.responses import done
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import CheckoutSession
 
 CART_LIFETIME = 7 * 86_400  # seconds
@@ -35,19 +35,19 @@ EMPTIED = {
 
 
 @requires(CART)
-def create(caller: Caller, cart: Any, *, key: str, content: str) -> Answer:
+def create(caller: Caller, cart: Any, *, key: str, content: str) -> ActionResponse:
     request = read_estimate(cart, merchant_id=caller.shop.id, current=None)
     call = _call(caller, "create_cart", key, content)
     return operations.open_session(caller, call, request, lifetime=CART_LIFETIME)
 
 
 @requires(CART)
-def get(caller: Caller, cart_id: str) -> Answer:
+def get(caller: Caller, cart_id: str) -> ActionResponse:
     return _show(caller, cart_id)
 
 
 @requires(CART)
-def update(caller: Caller, cart_id: str, cart: Any, *, key: str, content: str) -> Answer:
+def update(caller: Caller, cart_id: str, cart: Any, *, key: str, content: str) -> ActionResponse:
     call = _call(caller, "update_cart", key, content)
     operations.find_cart(call, cart_id)
 
@@ -59,17 +59,17 @@ def update(caller: Caller, cart_id: str, cart: Any, *, key: str, content: str) -
         if Field(cart)["line_items"].value == []:  # a checkout cannot be empty
             return checkouts.cancel(replace(call, render=partial(_render_emptied, call)), cart_id)
         return checkouts.revise(call, cart_id, changes)
-    except Refusal as error:
+    except ServiceError as error:
         return _reject(caller, cart_id, error)
 
 
 @requires(CART)
-def cancel(caller: Caller, cart_id: str, *, key: str) -> Answer:
+def cancel(caller: Caller, cart_id: str, *, key: str) -> ActionResponse:
     call = _call(caller, "cancel_cart", key)
     current = operations.find_cart(call, cart_id)
     try:
         return checkouts.cancel(call, current.id)
-    except Refusal as error:
+    except ServiceError as error:
         return _reject(caller, cart_id, error)
 
 
@@ -87,14 +87,14 @@ def _render_emptied(call: Call, session: Session) -> dict[str, Any]:
     }
 
 
-def _show(caller: Caller, cart_id: str, errors: Sequence[dict[str, Any]] = ()) -> Answer:
+def _show(caller: Caller, cart_id: str, errors: Sequence[dict[str, Any]] = ()) -> ActionResponse:
     call = _call(caller)
     document = call.render(call.with_repeat(operations.cart_session(call, cart_id)))
     document["messages"] += errors
     return done(document)
 
 
-def _reject(caller: Caller, cart_id: str, error: Refusal) -> Answer:
+def _reject(caller: Caller, cart_id: str, error: ServiceError) -> ActionResponse:
     """Return the unchanged cart with the reason. The key is not used up."""
     if operations.is_protocol_error(error) and error.code not in operations.GONE_CODES:
         raise error

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.api.protocols.products import reading_products
 from orders.api.ucp import products
 from orders.api.ucp.callers import Caller
@@ -49,7 +49,7 @@ class EmptySearch(ProtocolError):
 
 
 @requires(SEARCH)
-def search(caller: Caller, body: Any) -> Answer:
+def search(caller: Caller, body: Any) -> ActionResponse:
     root = Field(body)
     query, filters = root["query"].text(MAX_TEXT), _read_filters(root)
     if not (query or filters):
@@ -78,7 +78,7 @@ def search(caller: Caller, body: Any) -> Answer:
 
 
 @requires(LOOKUP)
-def lookup(caller: Caller, body: Any) -> Answer:
+def lookup(caller: Caller, body: Any) -> ActionResponse:
     root = Field(body)
     field = root["ids"]
     ids = list(dict.fromkeys(id_.text(MAX_TEXT, required=True) for id_ in field.items(MAX_INTEGER)))
@@ -106,7 +106,7 @@ def lookup(caller: Caller, body: Any) -> Answer:
 
 
 @requires(LOOKUP)
-def get_product(caller: Caller, body: Any) -> Answer:
+def get_product(caller: Caller, body: Any) -> ActionResponse:
     root = Field(body)
     id_, wanted = root["id"].text(MAX_TEXT, required=True), _read_selection(root["selected"])
     preferences = [name.text(MAX_TEXT) for name in root["preferences"].items(MAX_OPTIONS)]

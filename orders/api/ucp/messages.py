@@ -12,7 +12,7 @@ from orders.api.protocols.shops import Shop
 from orders.api.ucp.addresses import NATIVE_NAMES
 from orders.api.ucp.fulfillment import METHOD, OPTION, Shipping, shipping_of
 from orders.checkouts.delivery import named_field, rename_fields
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.stores.quotes import Message
 
 INSTRUMENTS = "$.payment.instruments"
@@ -132,7 +132,7 @@ def cart_messages(session: Session) -> list[dict[str, Any]]:
     return messages
 
 
-def refusal_messages(refusal: Refusal, session: Session | None = None) -> list[dict[str, Any]]:
+def refusal_messages(refusal: ServiceError, session: Session | None = None) -> list[dict[str, Any]]:
     """Return an error for each field that was rejected, unless the session already has it."""
     code, by_field = CODES.get(refusal.code, refusal.code), refusal.members.get("errors", {})
     if code == "payment_failed" or any(field.startswith("payment") for field in by_field):

@@ -15,7 +15,7 @@ from typing import Any, Concatenate, ParamSpec
 
 from rest_framework.exceptions import ValidationError
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders import models
 from orders.api.buyer.languages import browser_locale
 from orders.api.problems import flat_errors
@@ -39,12 +39,12 @@ from orders.api.ucp.profile import business_profile_url
 from orders.core import access
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import CheckoutInProgress, OutOfStock
-from orders.errors import NotFound, Refusal
+from orders.errors import NotFound, ServiceError
 from orders.mails.credential_notices import notify_if_missing
 from orders.models import CheckoutSession
 
 Arguments = ParamSpec("Arguments")
-Operation = Callable[Concatenate[Caller, Arguments], Answer]
+Operation = Callable[Concatenate[Caller, Arguments], ActionResponse]
 
 KEY_WINDOW = timedelta(hours=48)
 CHECKOUT_LIFETIME = 6 * 3600  # seconds
@@ -71,7 +71,9 @@ def requires(capability: str) -> Callable[[Operation[Arguments]], Operation[Argu
 
     def decorate(function: Operation[Arguments]) -> Operation[Arguments]:
         @wraps(function)
-        def run(caller: Caller, /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> Answer:
+        def run(
+            caller: Caller, /, *args: Arguments.args, **kwargs: Arguments.kwargs
+        ) -> ActionResponse:
             if capability not in caller.agreement.capabilities:
                 content = (
                     f"The platform's profile must list {capability} at version"
@@ -86,7 +88,7 @@ def requires(capability: str) -> Callable[[Operation[Arguments]], Operation[Argu
                 # Paid, then lost in a restore. `unrecoverable` would mean to start again.
                 errors = [messages.error(error.code, error.detail)]
                 return _failure(caller, errors, severity=messages.REVIEW)
-            except Refusal as error:
+            except ServiceError as error:
                 if is_protocol_error(error):
                     raise
                 return _failure(caller, messages.refusal_messages(error))
@@ -97,7 +99,7 @@ def requires(capability: str) -> Callable[[Operation[Arguments]], Operation[Argu
 
 
 @requires(CHECKOUT)
-def create(caller: Caller, checkout: Any, *, key: str, content: str) -> Answer:
+def create(caller: Caller, checkout: Any, *, key: str, content: str) -> ActionResponse:
     call, field = new_call(caller, "create", key, content), Field(checkout)["cart_id"]
     # A platform without the capability can use the field for an id of its own.
     is_ours = CART in caller.agreement.capabilities or str(field.value).startswith("cs_")
@@ -108,12 +110,14 @@ def create(caller: Caller, checkout: Any, *, key: str, content: str) -> Answer:
 
 
 @requires(CHECKOUT)
-def get(caller: Caller, checkout_id: str) -> Answer:
+def get(caller: Caller, checkout_id: str) -> ActionResponse:
     return checkouts.show(new_call(caller), _resource_id(checkout_id))
 
 
 @requires(CHECKOUT)
-def update(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content: str) -> Answer:
+def update(
+    caller: Caller, checkout_id: str, checkout: Any, *, key: str, content: str
+) -> ActionResponse:
     call = new_call(caller, "update", key, content)
     with checkouts.unless_lost(call, checkout_id):
         current = access.checkout(caller.principal, _resource_id(checkout_id))
@@ -121,13 +125,15 @@ def update(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content
     changes = changes_of(caller, current, cart)
     try:
         return checkouts.revise(call, current.id, lambda _: changes)
-    except Refusal as error:
+    except ServiceError as error:
         # The checkout is not what the platform asked for, so it must not look ready.
         return _reject(caller, call, checkout_id, error, is_incomplete=current.pricing is not None)
 
 
 @requires(CHECKOUT)
-def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content: str) -> Answer:
+def complete(
+    caller: Caller, checkout_id: str, checkout: Any, *, key: str, content: str
+) -> ActionResponse:
     call, checkout_id = new_call(caller, "complete", key, content), _resource_id(checkout_id)
     try:
         fields = read_payment(checkout, caller.shop)
@@ -156,22 +162,22 @@ def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, conte
         cause = cause_of(invalid.code, flat_errors(error.detail))
         invalid.content += _buyer_advice(caller, checkout_id, cause)
         raise invalid from error
-    except Refusal as error:
+    except ServiceError as error:
         is_incomplete = error.code in NOT_READY_CODES
         return _reject(caller, call, checkout_id, error, is_incomplete=is_incomplete)
 
 
 @requires(CHECKOUT)
-def cancel(caller: Caller, checkout_id: str, *, key: str) -> Answer:
+def cancel(caller: Caller, checkout_id: str, *, key: str) -> ActionResponse:
     call, checkout_id = new_call(caller, "cancel", key), _resource_id(checkout_id)
     try:
         return checkouts.cancel(call, checkout_id)
-    except Refusal as error:
+    except ServiceError as error:
         return _reject(caller, call, checkout_id, error)
 
 
 @requires(ORDER)
-def get_order(caller: Caller, order_id: str) -> Answer:
+def get_order(caller: Caller, order_id: str) -> ActionResponse:
     with checkouts.unless_lost(new_call(caller), order_id):
         order = access.order(caller.principal, _resource_id(order_id))
     version, base_url = caller.agreement.version, public_url(caller.request)
@@ -180,7 +186,7 @@ def get_order(caller: Caller, order_id: str) -> Answer:
     )
 
 
-def open_session(caller: Caller, call: Call, cart: CartRequest, *, lifetime: int) -> Answer:
+def open_session(caller: Caller, call: Call, cart: CartRequest, *, lifetime: int) -> ActionResponse:
     call = replace(call, render=partial(_render_unless_sold_out, call.render))
     fields = _header_locale(caller) | cart.fields | {"expires_in": lifetime}
     try:
@@ -219,7 +225,7 @@ def cart_session(call: Call, cart_id: str) -> Session:
     raise NotFound("The cart was canceled or has expired.")
 
 
-def _convert(caller: Caller, call: Call, cart_id: str, body: Any) -> Answer:
+def _convert(caller: Caller, call: Call, cart_id: str, body: Any) -> ActionResponse:
     """Return the cart's only checkout, at the current prices if it is still open."""
     first_key = remembered(find_cart(call, cart_id)).get(CONVERSION_KEY, call.derived_key)
 
@@ -231,7 +237,7 @@ def _convert(caller: Caller, call: Call, cart_id: str, body: Any) -> Answer:
 
     try:
         response = checkouts.revise(call, cart_id, changes)
-    except Refusal as error:
+    except ServiceError as error:
         if error.code in (*GONE_CODES, *PAID_CODES):
             return call.respond(cart_session(call, cart_id))
         return _reject(caller, call, cart_id, error, is_incomplete=True)
@@ -279,14 +285,19 @@ def _render_unless_sold_out(
     return render(session)
 
 
-def is_protocol_error(error: Refusal) -> bool:
+def is_protocol_error(error: ServiceError) -> bool:
     is_transient = error.kind.retryable and error.code not in WAITING_CODES
     return is_transient or error.code in PROTOCOL_CODES
 
 
 def _reject(
-    caller: Caller, call: Call, checkout_id: str, error: Refusal, *, is_incomplete: bool = False
-) -> Answer:
+    caller: Caller,
+    call: Call,
+    checkout_id: str,
+    error: ServiceError,
+    *,
+    is_incomplete: bool = False,
+) -> ActionResponse:
     """Return the unchanged checkout with the reason. The key is not used up."""
     if isinstance(error, NotFound) or is_protocol_error(error):
         raise error
@@ -313,7 +324,7 @@ def _buyer_advice(caller: Caller, checkout_id: str, cause: str) -> str:
 
 def _failure(
     caller: Caller, errors: list[dict[str, Any]], *, severity: str = "unrecoverable"
-) -> Answer:
+) -> ActionResponse:
     """Return the error envelope. Without a checkout to change, no error is recoverable."""
     return done(
         {

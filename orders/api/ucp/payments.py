@@ -10,7 +10,7 @@ from orders.api.protocols.shops import Shop
 from orders.api.ucp import stripe_handler
 from orders.api.ucp.fields import Field
 from orders.api.validation.checkout_inputs import MAX_TOKEN_LENGTH
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.platforms.payment_settings import PaymentSettings
 
 GOOGLE_PAY_ID, GOOGLE_PAY_VERSION = "gpay", "2026-01-23"
@@ -22,7 +22,7 @@ CARD_FIELDS = ("number", "cvc", "cryptogram")
 MAX_INSTRUMENTS = 50
 
 
-class UnknownHandler(Refusal):
+class UnknownHandler(ServiceError):
     """The instrument's handler is not one that the merchant advertises."""
 
     code = "payment_method_unusable"

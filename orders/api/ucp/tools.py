@@ -11,7 +11,7 @@ from typing import Any
 import orjson
 from django.http import HttpRequest
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.api.authentication import principal_of
 from orders.api.idempotent import VISIBLE_ASCII, key_of
 from orders.api.mcp_server import jsonrpc
@@ -105,60 +105,60 @@ class _Arguments:
         return key
 
 
-Action = Callable[[Caller, _Arguments], Answer]
+Action = Callable[[Caller, _Arguments], ActionResponse]
 
 
-def _create(caller: Caller, args: _Arguments) -> Answer:
+def _create(caller: Caller, args: _Arguments) -> ActionResponse:
     return operations.create(caller, args.body, key=args.key(), content=args.content)
 
 
-def _update(caller: Caller, args: _Arguments) -> Answer:
+def _update(caller: Caller, args: _Arguments) -> ActionResponse:
     key = args.key()
     return operations.update(caller, args.id, args.body, key=key, content=args.content)
 
 
-def _complete(caller: Caller, args: _Arguments) -> Answer:
+def _complete(caller: Caller, args: _Arguments) -> ActionResponse:
     key = args.key(required=True)
     return operations.complete(caller, args.id, args.body, key=key, content=args.content)
 
 
-def _cancel(caller: Caller, args: _Arguments) -> Answer:
+def _cancel(caller: Caller, args: _Arguments) -> ActionResponse:
     return operations.cancel(caller, args.id, key=args.key(required=True))
 
 
-def _get(caller: Caller, args: _Arguments) -> Answer:
+def _get(caller: Caller, args: _Arguments) -> ActionResponse:
     return operations.get(caller, args.id)
 
 
-def _get_order(caller: Caller, args: _Arguments) -> Answer:
+def _get_order(caller: Caller, args: _Arguments) -> ActionResponse:
     return operations.get_order(caller, args.id)
 
 
-def _search_catalog(caller: Caller, args: _Arguments) -> Answer:
+def _search_catalog(caller: Caller, args: _Arguments) -> ActionResponse:
     return catalogue.search(caller, args.body)
 
 
-def _lookup_catalog(caller: Caller, args: _Arguments) -> Answer:
+def _lookup_catalog(caller: Caller, args: _Arguments) -> ActionResponse:
     return catalogue.lookup(caller, args.body)
 
 
-def _get_product(caller: Caller, args: _Arguments) -> Answer:
+def _get_product(caller: Caller, args: _Arguments) -> ActionResponse:
     return catalogue.get_product(caller, args.body)
 
 
-def _create_cart(caller: Caller, args: _Arguments) -> Answer:
+def _create_cart(caller: Caller, args: _Arguments) -> ActionResponse:
     return cart_operations.create(caller, args.body, key=args.key(), content=args.content)
 
 
-def _get_cart(caller: Caller, args: _Arguments) -> Answer:
+def _get_cart(caller: Caller, args: _Arguments) -> ActionResponse:
     return cart_operations.get(caller, args.id)
 
 
-def _update_cart(caller: Caller, args: _Arguments) -> Answer:
+def _update_cart(caller: Caller, args: _Arguments) -> ActionResponse:
     return cart_operations.update(caller, args.id, args.body, key=args.key(), content=args.content)
 
 
-def _cancel_cart(caller: Caller, args: _Arguments) -> Answer:
+def _cancel_cart(caller: Caller, args: _Arguments) -> ActionResponse:
     return cart_operations.cancel(caller, args.id, key=args.key(required=True))
 
 

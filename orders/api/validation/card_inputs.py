@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from orders.api.validation.inputs import Matching, Members, Text
+from orders.api.validation.inputs import Matching, StrictSerializer, Text
 
 
-class CardInput(Members):
+class CardInput(StrictSerializer):
     """Parameters for creating a card. `cardholder` is the id of a cardholder at the provider."""
 
     mandate = Text(max_length=40)
@@ -15,7 +15,7 @@ class CardInput(Members):
     handler = Text(max_length=40, default="stripe")
 
 
-class EphemeralKeyInput(Members):
+class EphemeralKeyInput(StrictSerializer):
     """Parameters for showing a card. `nonce` comes from Stripe.js."""
 
     nonce = Matching(r"[!-~]+", "Must be ASCII characters without spaces.")

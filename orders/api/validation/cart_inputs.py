@@ -18,9 +18,9 @@ from orders.api.validation.inputs import (
     Choice,
     Currency,
     Integer,
-    Members,
     Metadata,
     Seconds,
+    StrictSerializer,
     Text,
 )
 from orders.checkouts.create_checkout import MAX_LIFETIME
@@ -30,7 +30,7 @@ MAX_CODES = 10
 PRICES = ("shipping_amount", "tax_amount", "discount_amount")
 
 
-class CartItem(Members):
+class CartItem(StrictSerializer):
     """A product of the merchant's store, and how many of it to buy."""
 
     sku = Text(max_length=100)
@@ -59,7 +59,7 @@ class CartAddress(Address):
         return filled | {"line1": filled.get("line1", "")}
 
 
-class CheckoutUpdateInput(Members):
+class CheckoutUpdateInput(StrictSerializer):
     """Parameters for changing a checkout session. A field replaces its old value."""
 
     line_items = _cart_items(required=False)

@@ -14,11 +14,11 @@ from orders.api.validation.inputs import (
     OF_LISTS,
     Amount,
     Integer,
-    Members,
     Metadata,
+    StrictBooleanField,
+    StrictSerializer,
     Text,
     Time,
-    Truth,
 )
 from orders.base.json_documents import GIVEN, OPTIONAL, Document, source
 from orders.models import DiscountCode
@@ -46,7 +46,7 @@ def _optional_text(max_length: int) -> Text:
     return Text(required=False, allow_blank=True, max_length=max_length)
 
 
-class ProductChangeInput(Members):
+class ProductChangeInput(StrictSerializer):
     """Fields of a product. Set `stock` to null for unlimited stock."""
 
     name = Text(required=False, max_length=200)
@@ -60,10 +60,10 @@ class ProductChangeInput(Members):
     stock = Integer(required=False, allow_null=True, min_value=0, max_value=MAX_STOCK)
     description = _optional_text(MAX_DESCRIPTION_LENGTH)
     image_url = _optional_text(2000)
-    active = Truth(required=False, source="is_active")
-    hidden = Truth(required=False, source="is_hidden")
-    requires_shipping = Truth(required=False)
-    taxable = Truth(required=False)
+    active = StrictBooleanField(required=False, source="is_active")
+    hidden = StrictBooleanField(required=False, source="is_hidden")
+    requires_shipping = StrictBooleanField(required=False)
+    taxable = StrictBooleanField(required=False)
     tax_class = _optional_text(100)
     group = _optional_text(100)
     options = Options(required=False)
@@ -81,7 +81,7 @@ class ProductInput(ProductChangeInput):
     unit_amount = Amount()
 
 
-class ShippingOptionChangeInput(Members):
+class ShippingOptionChangeInput(StrictSerializer):
     """Fields of a shipping option."""
 
     name = Text(required=False, max_length=200)
@@ -94,7 +94,7 @@ class ShippingOptionChangeInput(Members):
     states = serializers.ListField(
         child=Text(max_length=100), required=False, max_length=300, error_messages=OF_LISTS
     )
-    pickup = Truth(required=False)
+    pickup = StrictBooleanField(required=False)
 
 
 class ShippingOptionInput(ShippingOptionChangeInput):
@@ -104,15 +104,15 @@ class ShippingOptionInput(ShippingOptionChangeInput):
     amount = Amount()
 
 
-class TaxRateChangeInput(Members):
+class TaxRateChangeInput(StrictSerializer):
     """Fields of a tax rate."""
 
     country = Text(required=False, max_length=2)
     state = _optional_text(100)
     tax_class = _optional_text(100)
     percentage = Percentage(required=False, max_length=8)
-    applies_to_shipping = Truth(required=False)
-    included_in_prices = Truth(required=False)
+    applies_to_shipping = StrictBooleanField(required=False)
+    included_in_prices = StrictBooleanField(required=False)
 
 
 class TaxRateInput(TaxRateChangeInput):
@@ -122,7 +122,7 @@ class TaxRateInput(TaxRateChangeInput):
     percentage = Percentage(max_length=8)
 
 
-class DiscountCodeChangeInput(Members):
+class DiscountCodeChangeInput(StrictSerializer):
     """Fields of a discount code."""
 
     code = Text(required=False, max_length=50)
@@ -131,7 +131,7 @@ class DiscountCodeChangeInput(Members):
     minimum_subtotal = Amount(required=False, allow_null=True)
     expires_at = Time(required=False, allow_null=True, max_length=40)
     max_uses = Integer(required=False, allow_null=True, min_value=1, max_value=MAX_STOCK)
-    combinable = Truth(required=False)
+    combinable = StrictBooleanField(required=False)
 
 
 class DiscountCodeInput(DiscountCodeChangeInput):

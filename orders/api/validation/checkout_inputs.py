@@ -17,10 +17,10 @@ from orders.api.validation.inputs import (
     Email,
     Integer,
     Matching,
-    Members,
     Metadata,
     ReturnUrl,
     Seconds,
+    StrictSerializer,
     Text,
 )
 from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
@@ -58,7 +58,7 @@ class ProviderCustomers(Metadata):
         return customers
 
 
-class Buyer(Members):
+class Buyer(StrictSerializer):
     """The buyer's contact details."""
 
     email = Email(required=False, max_length=254)
@@ -70,7 +70,7 @@ def address_part(max_length: int) -> Text:
     return Text(required=False, max_length=max_length, allow_blank=True, allow_null=True)
 
 
-class Address(Members):
+class Address(StrictSerializer):
     """A shipping address. A null or empty field counts as absent, and responses have no nulls."""
 
     name = address_part(200)
@@ -100,7 +100,7 @@ class ItemOptions(Metadata):
     max_key_length = 200
 
 
-class LineItem(Members):
+class LineItem(StrictSerializer):
     """An item being purchased. `unit_amount` is in the currency's minor unit."""
 
     sku = Text(required=False, max_length=100)
@@ -158,7 +158,7 @@ def locale_field() -> Text:
     )
 
 
-class CheckoutInput(Members):
+class CheckoutInput(StrictSerializer):
     """Parameters for creating a checkout session."""
 
     currency = Currency()
@@ -179,7 +179,7 @@ class CheckoutInput(Members):
     locale = locale_field()
 
 
-class PaymentInput(Members):
+class PaymentInput(StrictSerializer):
     """The payment method to charge."""
 
     handler = Text(max_length=40, help_text="A provider, or `saved` for the buyer's saved method.")
@@ -210,7 +210,7 @@ class PaymentInput(Members):
         return attrs
 
 
-class CompleteInput(Members):
+class CompleteInput(StrictSerializer):
     """Parameters for completing a checkout. `payment` is required unless the total is zero."""
 
     payment = PaymentInput(required=False)

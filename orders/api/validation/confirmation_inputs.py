@@ -11,7 +11,14 @@ from rest_framework import serializers
 
 from orders.api.problems import first_errors, flat_errors
 from orders.api.validation.card_inputs import CardInput
-from orders.api.validation.inputs import Choice, Members, Messages, NothingInput, Text, validated
+from orders.api.validation.inputs import (
+    Choice,
+    Messages,
+    NothingInput,
+    StrictSerializer,
+    Text,
+    validated,
+)
 from orders.api.validation.mandate_inputs import limits_from, terms_from
 from orders.api.validation.payout_inputs import OnboardingLinkInput, beneficiary_details
 from orders.core.rules.mandate_rules import MandateError, Spend, refuse_out_of_scope, usable_mandate
@@ -33,7 +40,7 @@ class RequestBody(Messages, serializers.Field[Any, Any, Any, Any]):
         return data
 
 
-class ConfirmationIntentInput(Members):
+class ConfirmationIntentInput(StrictSerializer):
     """The request to approve. `subject` is the id of the mandate, card or beneficiary to act on."""
 
     action = Choice([name for name in Action.values if name not in ConfirmationIntent.PAYMENTS])

@@ -81,7 +81,7 @@ class Choice(Messages, serializers.ChoiceField):
         super().__init__(choices, error_messages={"invalid_choice": message}, **options)
 
 
-class Truth(Messages, serializers.BooleanField):
+class StrictBooleanField(Messages, serializers.BooleanField):
     """A JSON boolean. Strings and numbers are rejected."""
 
     def to_internal_value(self, data: Any) -> bool:
@@ -203,7 +203,7 @@ class Time(Text):
         )
 
 
-class Members(Messages, serializers.Serializer[Any]):
+class StrictSerializer(Messages, serializers.Serializer[Any]):
     """An object that rejects unknown fields."""
 
     def to_internal_value(self, data: Any) -> Any:
@@ -246,11 +246,11 @@ class Members(Messages, serializers.Serializer[Any]):
         }
 
 
-class NothingInput(Members):
+class NothingInput(StrictSerializer):
     """An empty object."""
 
 
-def validated(form: type[Members], body: Any) -> dict[str, Any]:
+def validated(form: type[StrictSerializer], body: Any) -> dict[str, Any]:
     """Return the body's validated fields. Raises DRF's `ValidationError` (`invalid_request`)."""
     if body is None:  # DRF would treat it as a null field
         raise serializers.ValidationError(NO_OBJECT)
@@ -259,6 +259,6 @@ def validated(form: type[Members], body: Any) -> dict[str, Any]:
 
 
 @lru_cache
-def _serializer(form: type[Members]) -> Members:
+def _serializer(form: type[StrictSerializer]) -> StrictSerializer:
     """Share one serializer among all requests, because creating one copies all its fields."""
     return form()

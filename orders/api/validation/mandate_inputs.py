@@ -11,10 +11,10 @@ from orders.api.validation.inputs import (
     Amount,
     Currency,
     Integer,
-    Members,
+    StrictBooleanField,
+    StrictSerializer,
     Text,
     Time,
-    Truth,
     validated,
 )
 from orders.base.mandate_terms import (
@@ -38,7 +38,7 @@ def _field(name: str) -> serializers.Field[Any, Any, Any, Any]:
         case "count":
             return Integer(required=False, allow_null=True, min_value=1, max_value=MAX_COUNT)
         case "flag":
-            return Truth(required=False)
+            return StrictBooleanField(required=False)
         case "time":
             return Time(required=False, allow_null=True, max_length=40)
         case "time_zone":
@@ -50,7 +50,7 @@ def _field(name: str) -> serializers.Field[Any, Any, Any, Any]:
             )
 
 
-class LimitsInput(Members):
+class LimitsInput(StrictSerializer):
     """The limits to change. Null removes a limit, and an omitted one stays."""
 
     vars().update({name: _field(name) for name in CHANGEABLE})

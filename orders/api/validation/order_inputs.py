@@ -12,29 +12,29 @@ from orders.api.validation.inputs import (
     Choice,
     Currency,
     Integer,
-    Members,
     ReturnUrl,
+    StrictBooleanField,
+    StrictSerializer,
     Text,
     Time,
-    Truth,
 )
 from orders.base.tracking_links import MAX_URL_LENGTH
 
 
-class ConfirmInput(Members):
+class ConfirmInput(StrictSerializer):
     """Parameters for confirming an order."""
 
-    stock_available = Truth(required=False)
+    stock_available = StrictBooleanField(required=False)
 
 
-class ItemQuantityInput(Members):
+class ItemQuantityInput(StrictSerializer):
     """Some units of one of the order's lines. `index` is counted from 0."""
 
     index = Integer(min_value=0, max_value=1_000_000)
     quantity = Integer(min_value=1, max_value=1_000_000)
 
 
-class CaptureInput(Members):
+class CaptureInput(StrictSerializer):
     """Parameters for a capture. With `amount` or `line_items`, the rest is released."""
 
     amount = Amount(required=False, min_value=1)
@@ -44,7 +44,9 @@ class CaptureInput(Members):
     shipping_amount = Amount(
         required=False, help_text="With line_items. Before tax; defaults to all of the shipping."
     )
-    restock = Truth(required=False, help_text="Restocks the other units. Defaults to true.")
+    restock = StrictBooleanField(
+        required=False, help_text="Restocks the other units. Defaults to true."
+    )
 
 
 class RefundItemInput(ItemQuantityInput):
@@ -55,7 +57,7 @@ class RefundItemInput(ItemQuantityInput):
     )
 
 
-class ShipInput(Members):
+class ShipInput(StrictSerializer):
     """Parameters for shipping a parcel. Without `line_items`, it has all that is left to ship."""
 
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
@@ -65,10 +67,10 @@ class ShipInput(Members):
     tracking_number = Text(required=False, allow_null=True, max_length=200)
     tracking_url = ReturnUrl(required=False, allow_null=True, max_length=MAX_URL_LENGTH)
     replaces = Text(required=False, max_length=100, help_text="The id of a shipment to send again.")
-    despite_refund = Truth(required=False)
-    despite_dispute = Truth(required=False)
-    despite_failed_capture = Truth(required=False)
-    despite_cancellation = Truth(required=False)
+    despite_refund = StrictBooleanField(required=False)
+    despite_dispute = StrictBooleanField(required=False)
+    despite_failed_capture = StrictBooleanField(required=False)
+    despite_cancellation = StrictBooleanField(required=False)
     despite_holds = serializers.ListField(
         child=Choice([code.value for code in Code]),
         required=False,
@@ -78,7 +80,7 @@ class ShipInput(Members):
     )
 
 
-class ShippingInput(Members):
+class ShippingInput(StrictSerializer):
     """Corrected shipping details. Send at least one field; an address replaces the old one."""
 
     shipment_id = Text(required=False, max_length=100, help_text="Defaults to the newest shipment.")
@@ -89,7 +91,7 @@ class ShippingInput(Members):
     shipping_address = Address(required=False)
 
 
-class RefundedItemsInput(Members):
+class RefundedItemsInput(StrictSerializer):
     line_items = RefundItemInput(  # type: ignore[call-arg]
         required=False, many=True, max_length=500, error_messages=OF_LISTS
     )
@@ -104,7 +106,7 @@ class RefundedItemsInput(Members):
         error_messages=OF_LISTS,
         help_text="Positions in the order's fees, counted from 0. Each is taken whole, with tax.",
     )
-    restock = Truth(required=False)
+    restock = StrictBooleanField(required=False)
 
 
 class AssignInput(RefundedItemsInput):
@@ -115,15 +117,19 @@ class AssignInput(RefundedItemsInput):
         max_length=255,
         help_text="An operation's or the provider's id, `uncaptured` or `offline`.",
     )
-    despite_shortfall = Truth(required=False, help_text="The items may cost more than the amount.")
-    goodwill = Truth(required=False, help_text="The amount, or the rest of it, was for no item.")
+    despite_shortfall = StrictBooleanField(
+        required=False, help_text="The items may cost more than the amount."
+    )
+    goodwill = StrictBooleanField(
+        required=False, help_text="The amount, or the rest of it, was for no item."
+    )
 
 
 class RefundInput(RefundedItemsInput):
     """Parameters for a refund. Without an amount, items or shipping, it is for all that is left."""
 
     amount = Amount(required=False, min_value=1)
-    despite_unassigned = Truth(
+    despite_unassigned = StrictBooleanField(
         required=False, help_text="Confirms that amount_unassigned was not for these items."
     )
     currency = Currency(required=False)

@@ -10,8 +10,8 @@ from orders.api.validation.inputs import (
     Amount,
     Email,
     Matching,
-    Members,
     ReturnUrl,
+    StrictSerializer,
     Text,
     validated,
 )
@@ -35,7 +35,7 @@ class Line(Text):
         return text
 
 
-class BeneficiaryInput(Members):
+class BeneficiaryInput(StrictSerializer):
     """A recipient of payouts."""
 
     handler = Text(max_length=40, help_text="`stripe` or `paypal`.")
@@ -63,13 +63,13 @@ class BeneficiaryInput(Members):
     return_url = ReturnUrl(required=False, max_length=2000, help_text=RETURN_URL)
 
 
-class OnboardingLinkInput(Members):
+class OnboardingLinkInput(StrictSerializer):
     """Options for an onboarding link."""
 
     return_url = ReturnUrl(required=False, max_length=2000, help_text=RETURN_URL)
 
 
-class ExecutionInput(Members):
+class ExecutionInput(StrictSerializer):
     """A payout under a mandate."""
 
     beneficiary = Line(max_length=40, help_text="The id of a beneficiary that the mandate lists.")

@@ -3,12 +3,19 @@
 from __future__ import annotations
 
 from orders.api.validation.checkout_inputs import Address
-from orders.api.validation.inputs import OF_LISTS, Amount, Choice, Members, Text, Truth
+from orders.api.validation.inputs import (
+    OF_LISTS,
+    Amount,
+    Choice,
+    StrictBooleanField,
+    StrictSerializer,
+    Text,
+)
 from orders.api.validation.order_inputs import ItemQuantityInput
 from orders.models import OrderRequest
 
 
-class OrderRequestInput(Members):
+class OrderRequestInput(StrictSerializer):
     """A request to cancel an order, to return some of its shipped units, or for another address."""
 
     type = Choice(OrderRequest.Type.values)
@@ -19,7 +26,7 @@ class OrderRequestInput(Members):
     reason = Text(required=False, allow_blank=True)
 
 
-class DeclineRequestInput(Members):
+class DeclineRequestInput(StrictSerializer):
     """The merchant's reply. The buyer and their agent see `message`."""
 
     message = Text(required=False, allow_blank=True)
@@ -40,17 +47,17 @@ class AcceptRequestInput(DeclineRequestInput):
         error_messages=OF_LISTS,
         help_text="For a return: the units that arrived. Defaults to all of them.",
     )
-    restock = Truth(
+    restock = StrictBooleanField(
         required=False,
         help_text="Defaults to true for a cancellation, and false for a return."
         " By default, a withdrawal restocks only its unshipped units.",
     )
-    refund_shipping = Truth(
+    refund_shipping = StrictBooleanField(
         required=False,
         help_text="For a return: refund the shipping and any fees too. Defaults to true"
         " for a withdrawal that leaves the buyer no items.",
     )
-    deduct_unassigned = Truth(
+    deduct_unassigned = StrictBooleanField(
         required=False,
         help_text="Whether money that names no items was for these. If that changes the refund,"
         " send this or expected_amount.",

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from rest_framework import serializers
 
-from orders.api.validation.inputs import OF_LISTS, Choice, Members, Text
+from orders.api.validation.inputs import OF_LISTS, Choice, StrictSerializer, Text
 from orders.core.events import FOR_MERCHANTS
 
 
-class WebhookEndpointInput(Members):
+class WebhookEndpointInput(StrictSerializer):
     """Parameters for creating a webhook endpoint. Omit `events` to receive all event types."""
 
     url = Text(max_length=2000)
@@ -21,7 +21,7 @@ class WebhookEndpointInput(Members):
     )
 
 
-class RedeliverInput(Members):
+class RedeliverInput(StrictSerializer):
     """Parameters for resending events. `since` is an RFC 3339 timestamp with an offset."""
 
     since = Text(max_length=40)

@@ -8,7 +8,14 @@ from typing import Any
 from django.db.models import F
 from rest_framework import serializers
 
-from orders.api.validation.inputs import Currency, Integer, Matching, Members, Text, Truth
+from orders.api.validation.inputs import (
+    Currency,
+    Integer,
+    Matching,
+    StrictBooleanField,
+    StrictSerializer,
+    Text,
+)
 from orders.errors import Invalid, first_or_404
 from orders.models import Order, StoreOrder
 from orders.refunds.refund_from_store import StoreRefund
@@ -24,7 +31,7 @@ def _decimal() -> Matching:
     return Matching(r"-?[0-9]{1,12}(\.[0-9]{1,6})?", "Must be a decimal number.")
 
 
-class LineInput(Members):
+class LineInput(StrictSerializer):
     """A line of the shop's order, with the `quantity` and the `amount` with tax to refund."""
 
     id = Integer(min_value=1, max_value=MAX_ID)
@@ -36,12 +43,12 @@ class LineInput(Members):
     amount = _decimal()
 
 
-class FeeInput(Members):
+class FeeInput(StrictSerializer):
     name = Text(allow_blank=True, max_length=5000)
     amount = _decimal()
 
 
-class FormInput(Members):
+class FormInput(StrictSerializer):
     """WooCommerce's refund form, in major units."""
 
     site = Text(max_length=2000)
@@ -54,7 +61,7 @@ class FormInput(Members):
     lines = LineInput(many=True, max_length=1000)  # type: ignore[call-arg]
     fees = FeeInput(many=True, max_length=1000)  # type: ignore[call-arg]
     shipping = _decimal()
-    restock = Truth()
+    restock = StrictBooleanField()
     answers = serializers.ListField(child=Text(max_length=100), max_length=1000)
     reason = Text(allow_blank=True)
 

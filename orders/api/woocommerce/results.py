@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 import orjson
 
-from idempotency.responses import Answer
-from orders.errors import Refusal
+from idempotency.responses import ActionResponse
+from orders.errors import ServiceError
 from orders.handlers.base import NOT_SETTLED, REFUND_PENDING
 from orders.refunds.store_questions import AnswersNeeded, Question
 from orders.refunds.unassigned_rules import PerhapsPaid
@@ -33,7 +33,7 @@ NOT_SENT = {
 }
 
 
-def result_of(answer: Answer, money: str) -> Result:
+def result_of(answer: ActionResponse, money: str) -> Result:
     body = orjson.loads(answer.body)
     if answer.status == HTTPStatus.OK and answer.replayed:
         message = f"This refund of {money} has gone through, once. Reload in a moment to see it."
@@ -51,7 +51,7 @@ def result_of(answer: Answer, money: str) -> Result:
     return _rejected(f"The refund failed: {body['detail']}") if answer.final else UNKNOWN
 
 
-def result_of_error(error: Refusal) -> Result:
+def result_of_error(error: ServiceError) -> Result:
     if isinstance(error, AnswersNeeded):
         message = (
             "This attempt refunded nothing. To go ahead, answer below and press the button again."

@@ -16,7 +16,7 @@ from orders.api.validation.inputs import validated
 from orders.api.woocommerce.refund_forms import FormInput, find_order, read_refund
 from orders.api.woocommerce.results import Result, result_of, result_of_error
 from orders.currencies import format_amount
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.refunds.refund_from_store import refund_from_store, refund_key
 
 
@@ -52,6 +52,6 @@ def _refund(request: HttpRequest, order_id: str) -> Result:
     try:
         with slow_request(principal.merchant_id, claim):
             answer = refund_from_store(claim=claim, refund=form, now=timezone.now())
-    except Refusal as error:
+    except ServiceError as error:
         return result_of_error(error)
     return result_of(answer, format_amount(form.amount, order.currency))

@@ -11,7 +11,7 @@ from typing import Annotated, Any
 from orders.base.json_documents import (
     Component,
 )
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 
 Amount = Annotated[int, "In minor units of the currency."]
 Currency = Annotated[str, "A lower-case ISO 4217 code."]
@@ -19,7 +19,7 @@ Currency = Annotated[str, "A lower-case ISO 4217 code."]
 StatusDetail = Annotated[
     str,
     "The most significant current state across payment, fulfilment, refunds and disputes. One of"
-    f" {', '.join(Sign)}. New values may be added.",
+    f" {', '.join(StatusFlag)}. New values may be added.",
 ]
 SentKey = Annotated[
     str, "The key as the agent sent it. Present if the request is stored under another key."

@@ -8,7 +8,7 @@ from typing import Any
 from idempotency.models import OutboxEvent
 from orders.base.geography import addresses
 from orders.base.geography.addresses import POSTAL_FIELDS
-from orders.base.verbs import VERBS
+from orders.base.operation_types import VERBS
 from orders.core.events import FOR_MERCHANTS
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of

@@ -11,7 +11,7 @@ from orders.core.error_charges import ErrorCharge
 from orders.core.purchase_status.progress import Progress
 
 
-class Sign(StrEnum):
+class StatusFlag(StrEnum):
     """A purchase's status flags, most severe first. Several can apply at once."""
 
     CHARGED_TWICE = "charged_twice"
@@ -51,25 +51,25 @@ class Sign(StrEnum):
 
 # States without an order in which the buyer was definitely not charged.
 NOTHING_TAKEN = {
-    Sign.LAPSED,
-    Sign.NOT_CHARGED,
-    Sign.REFUSED,
-    Sign.NOT_SENT,
-    Sign.CANCELED,
-    Sign.EXPIRED,
-    Sign.UNPAID,
+    StatusFlag.LAPSED,
+    StatusFlag.NOT_CHARGED,
+    StatusFlag.REFUSED,
+    StatusFlag.NOT_SENT,
+    StatusFlag.CANCELED,
+    StatusFlag.EXPIRED,
+    StatusFlag.UNPAID,
 }
 # States in which the order's amounts may not match the money that actually moved.
 IN_DOUBT = {
-    Sign.CHARGED_TWICE,
-    Sign.CHARGED_WITHOUT_ORDER,
-    Sign.BEING_CHECKED,
-    Sign.DIFFERS_AT_PROVIDER,
-    Sign.RESTORING,
-    Sign.WAITING_FOR_BUYER,
-    Sign.WAITING_FOR_PROVIDER,
-    Sign.UNDER_WAY,
-    Sign.RELEASED_UNCONFIRMED,
+    StatusFlag.CHARGED_TWICE,
+    StatusFlag.CHARGED_WITHOUT_ORDER,
+    StatusFlag.BEING_CHECKED,
+    StatusFlag.DIFFERS_AT_PROVIDER,
+    StatusFlag.RESTORING,
+    StatusFlag.WAITING_FOR_BUYER,
+    StatusFlag.WAITING_FOR_PROVIDER,
+    StatusFlag.UNDER_WAY,
+    StatusFlag.RELEASED_UNCONFIRMED,
 }
 
 
@@ -90,7 +90,7 @@ class PurchaseFacts:
     refund or void.
     """
 
-    signs: frozenset[Sign]
+    signs: frozenset[StatusFlag]
     currency: str
     amount_total: int
     amount_captured: int = 0

@@ -17,7 +17,7 @@ from django.utils.translation import gettext_noop, ngettext
 from orders.accounting.shipped_refunds import CHECK_PARCELS
 from orders.base.locales import active_formats, local_date
 from orders.core.messages.operation_messages import NOT_CHARGED
-from orders.core.purchase_status.flags import PurchaseFacts, Release, Sign
+from orders.core.purchase_status.flags import PurchaseFacts, Release, StatusFlag
 from orders.core.purchase_status.progress import count_items
 from orders.currencies import local_amount
 from orders.models.orders import CAPTURE_FAILED
@@ -81,7 +81,7 @@ def charged_in_error(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         "amount": _money(facts.amount_total, facts)
     }
     headline = f"{charge.local_summary}. {no_order}"
-    is_open = Sign.BEING_CHECKED in facts.signs
+    is_open = StatusFlag.BEING_CHECKED in facts.signs
     if charge.is_returned:
         return Words(charge.label, headline, SETTLE_TO_RELEASE if is_open else "")
     action = "Refund it in full" if charge.was_charged else "Void it"
@@ -186,7 +186,7 @@ def differs(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     money = _money(facts.amount_refund_failed, facts)
     shipping_advice = f" {DO_NOT_SHIP}" if facts.holds else ""
-    if Sign.TO_SHIP in facts.signs and facts.progress.to_ship and not facts.holds:
+    if StatusFlag.TO_SHIP in facts.signs and facts.progress.to_ship and not facts.holds:
         shipping_advice = f" {to_ship(facts, zone).advice}"
     if facts.has_unconfirmed_refund:
         return Words(

@@ -1,12 +1,12 @@
 """Derive a purchase's displayed state from its status flags.
 
 `orders.purchases.purchase_facts` reads the flags, and several can apply at once. The first one in
-`Sign` order determines the state everywhere: on pages, in lists, filters and exports, and as
+`StatusFlag` order determines the state everywhere: on pages, in lists, filters and exports, and as
 `status_detail` in the API.
 
 A new state needs:
 
-- a `Sign` value, positioned by severity
+- a `StatusFlag` value, positioned by severity
 - its text in `orders.core.purchase_status.labels`
 - an entry in `STATES`
 - its condition in `orders.purchases.purchase_facts`
@@ -22,7 +22,7 @@ from zoneinfo import ZoneInfo
 
 from orders.accounting.shipping_holds import Code, Hold
 from orders.core.purchase_status import labels
-from orders.core.purchase_status.flags import NOTHING_TAKEN, PurchaseFacts, Sign
+from orders.core.purchase_status.flags import NOTHING_TAKEN, PurchaseFacts, StatusFlag
 from orders.core.purchase_status.labels import Words
 from orders.core.purchase_status.warnings import may_be_paid_twice, warnings_of
 
@@ -60,87 +60,90 @@ class Telling(NamedTuple):
     say: Callable[[PurchaseFacts, ZoneInfo], Words]
 
 
-STATES: dict[Sign, Telling] = {
-    Sign.CHARGED_TWICE: Telling("bad", "dot", labels.charged_twice),
-    Sign.CHARGED_WITHOUT_ORDER: Telling("bad", "dot", labels.charged_without_order),
-    Sign.DISPUTED: Telling("bad", "dot", labels.disputed),
-    Sign.DISPUTE_LOST: Telling("bad", "cross", labels.dispute_lost),
-    Sign.BEING_CHECKED: Telling("warn", "dot", labels.being_checked),
-    Sign.DIFFERS_AT_PROVIDER: Telling("bad", "dot", labels.differs),
-    Sign.REFUND_FAILED: Telling("bad", "back", labels.refund_failed),
-    Sign.RESTORING: Telling("warn", "dot", labels.restoring),
-    Sign.REFUND_TO_APPROVE: Telling("warn", "back", labels.to_approve),
-    Sign.INQUIRY: Telling("warn", "dot", labels.inquiry),
-    Sign.WAITING_FOR_BUYER: Telling("busy", "ring", labels.waiting_for_buyer),
-    Sign.WAITING_FOR_PROVIDER: Telling("busy", "half", labels.waiting_for_provider),
-    Sign.UNDER_WAY: Telling("busy", "half", labels.under_way),
-    Sign.REFUND_PENDING: Telling("warn", "back", labels.refund_pending),
-    Sign.REFUNDED: Telling("idle", "back", labels.refunded),
-    Sign.CANCELLED: Telling("idle", "cross", labels.cancelled),
-    Sign.ITEMS_REFUNDED: Telling("idle", "back", labels.items_refunded),
-    Sign.FRAUD_WARNING: Telling("bad", "dot", labels.fraud_warning),
-    Sign.AUTHORISED: Telling("warn", "ring", labels.authorised),
-    Sign.OUT_OF_STOCK: Telling("warn", "ring", labels.out_of_stock),
-    Sign.TO_CONFIRM: Telling("busy", "ring", labels.to_confirm),
-    Sign.TO_SHIP: Telling("busy", "half", labels.to_ship),
-    Sign.PARTIALLY_REFUNDED: Telling("good", "half", labels.partially_refunded),
-    Sign.SHIPPED: Telling("good", "check", labels.shipped),
-    Sign.RELEASED_UNCONFIRMED: Telling("warn", "dot", labels.released_unconfirmed),
-    Sign.LAPSED: Telling("idle", "cross", labels.lapsed),
-    Sign.NOT_CHARGED: Telling("idle", "cross", labels.not_charged),
-    Sign.REFUSED: Telling("bad", "cross", labels.refused),
-    Sign.NOT_SENT: Telling("warn", "cross", labels.not_sent),
-    Sign.CANCELED: Telling("idle", "cross", labels.canceled),
-    Sign.EXPIRED: Telling("idle", "cross", labels.expired),
-    Sign.UNPAID: Telling("idle", "ring", labels.unpaid),
+STATES: dict[StatusFlag, Telling] = {
+    StatusFlag.CHARGED_TWICE: Telling("bad", "dot", labels.charged_twice),
+    StatusFlag.CHARGED_WITHOUT_ORDER: Telling("bad", "dot", labels.charged_without_order),
+    StatusFlag.DISPUTED: Telling("bad", "dot", labels.disputed),
+    StatusFlag.DISPUTE_LOST: Telling("bad", "cross", labels.dispute_lost),
+    StatusFlag.BEING_CHECKED: Telling("warn", "dot", labels.being_checked),
+    StatusFlag.DIFFERS_AT_PROVIDER: Telling("bad", "dot", labels.differs),
+    StatusFlag.REFUND_FAILED: Telling("bad", "back", labels.refund_failed),
+    StatusFlag.RESTORING: Telling("warn", "dot", labels.restoring),
+    StatusFlag.REFUND_TO_APPROVE: Telling("warn", "back", labels.to_approve),
+    StatusFlag.INQUIRY: Telling("warn", "dot", labels.inquiry),
+    StatusFlag.WAITING_FOR_BUYER: Telling("busy", "ring", labels.waiting_for_buyer),
+    StatusFlag.WAITING_FOR_PROVIDER: Telling("busy", "half", labels.waiting_for_provider),
+    StatusFlag.UNDER_WAY: Telling("busy", "half", labels.under_way),
+    StatusFlag.REFUND_PENDING: Telling("warn", "back", labels.refund_pending),
+    StatusFlag.REFUNDED: Telling("idle", "back", labels.refunded),
+    StatusFlag.CANCELLED: Telling("idle", "cross", labels.cancelled),
+    StatusFlag.ITEMS_REFUNDED: Telling("idle", "back", labels.items_refunded),
+    StatusFlag.FRAUD_WARNING: Telling("bad", "dot", labels.fraud_warning),
+    StatusFlag.AUTHORISED: Telling("warn", "ring", labels.authorised),
+    StatusFlag.OUT_OF_STOCK: Telling("warn", "ring", labels.out_of_stock),
+    StatusFlag.TO_CONFIRM: Telling("busy", "ring", labels.to_confirm),
+    StatusFlag.TO_SHIP: Telling("busy", "half", labels.to_ship),
+    StatusFlag.PARTIALLY_REFUNDED: Telling("good", "half", labels.partially_refunded),
+    StatusFlag.SHIPPED: Telling("good", "check", labels.shipped),
+    StatusFlag.RELEASED_UNCONFIRMED: Telling("warn", "dot", labels.released_unconfirmed),
+    StatusFlag.LAPSED: Telling("idle", "cross", labels.lapsed),
+    StatusFlag.NOT_CHARGED: Telling("idle", "cross", labels.not_charged),
+    StatusFlag.REFUSED: Telling("bad", "cross", labels.refused),
+    StatusFlag.NOT_SENT: Telling("warn", "cross", labels.not_sent),
+    StatusFlag.CANCELED: Telling("idle", "cross", labels.canceled),
+    StatusFlag.EXPIRED: Telling("idle", "cross", labels.expired),
+    StatusFlag.UNPAID: Telling("idle", "ring", labels.unpaid),
 }
 
 
 # States whose text is replaced if the checkout has a payment made in error.
-IN_ERROR = {*NOTHING_TAKEN, Sign.BEING_CHECKED, Sign.CHARGED_WITHOUT_ORDER}
+IN_ERROR = {*NOTHING_TAKEN, StatusFlag.BEING_CHECKED, StatusFlag.CHARGED_WITHOUT_ORDER}
 CHECK_FIRST = "Check with the customer before you ship or capture."
 CHECK_BEFORE_SHIPPING = "Check with the customer before you ship."
 CHECK_AFTERWARDS = "Check with the customer."
 # Replaces the usual advice for a likely duplicate.
 DUPLICATE_ADVICE = {
-    Sign.AUTHORISED: CHECK_FIRST,
-    Sign.OUT_OF_STOCK: CHECK_BEFORE_SHIPPING,
-    Sign.TO_CONFIRM: CHECK_BEFORE_SHIPPING,
-    Sign.TO_SHIP: CHECK_BEFORE_SHIPPING,
-    Sign.PARTIALLY_REFUNDED: CHECK_AFTERWARDS,
-    Sign.SHIPPED: CHECK_AFTERWARDS,
+    StatusFlag.AUTHORISED: CHECK_FIRST,
+    StatusFlag.OUT_OF_STOCK: CHECK_BEFORE_SHIPPING,
+    StatusFlag.TO_CONFIRM: CHECK_BEFORE_SHIPPING,
+    StatusFlag.TO_SHIP: CHECK_BEFORE_SHIPPING,
+    StatusFlag.PARTIALLY_REFUNDED: CHECK_AFTERWARDS,
+    StatusFlag.SHIPPED: CHECK_AFTERWARDS,
 }
 RESOLVE_DUPLICATE = "Then refund or void one order, or choose “Not a duplicate”."
 # A state's own text explains the hold with the same code, and these.
-EXPLAINS = {Sign.DISPUTE_LOST: Code.DISPUTED, Sign.DIFFERS_AT_PROVIDER: Code.CAPTURE_FAILED}
+EXPLAINS = {
+    StatusFlag.DISPUTE_LOST: Code.DISPUTED,
+    StatusFlag.DIFFERS_AT_PROVIDER: Code.CAPTURE_FAILED,
+}
 
 
 def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
     """Return the state of a purchase, with the dates in its text shown in `zone`."""
-    flag = next(flag for flag in Sign if flag in facts.signs)
+    flag = next(flag for flag in StatusFlag if flag in facts.signs)
     display = STATES[flag]
     charge = facts.error_charge
     if charge is not None and flag in IN_ERROR:
-        tone = "warn" if flag == Sign.BEING_CHECKED else "idle"
+        tone = "warn" if flag == StatusFlag.BEING_CHECKED else "idle"
         display = Telling(tone if charge.is_returned else "bad", "back", labels.charged_in_error)
     text = _with_store_notice(display.say(facts, zone), flag, facts)
     if facts.duplicate and flag in DUPLICATE_ADVICE:
         display = display._replace(tone="warn")
         advice = f"{DUPLICATE_ADVICE[flag]} {RESOLVE_DUPLICATE}"
-        if flag == Sign.AUTHORISED:
+        if flag == StatusFlag.AUTHORISED:
             advice = f"{advice} {text.advice}"  # keep the capture deadline
         text = text._replace(headline=f"{facts.duplicate} {text.headline}", advice=advice)
     elif facts.duplicate:
         text = text._replace(advice=f"{text.advice} {facts.duplicate}".strip())
     if facts.holds and not facts.is_excluded:
         text = _with_holds(text, flag, facts)
-        if flag in (Sign.TO_CONFIRM, Sign.TO_SHIP):
+        if flag in (StatusFlag.TO_CONFIRM, StatusFlag.TO_SHIP):
             display = display._replace(tone="warn")
     if facts.is_excluded and facts.is_unshipped:
         # The second payment of an order that was charged twice may be real.
-        kept = text.advice if flag == Sign.CHARGED_TWICE else ""
+        kept = text.advice if flag == StatusFlag.CHARGED_TWICE else ""
         text = text._replace(advice=f"{labels.EXCLUDED} {kept}")
-        if flag in (Sign.TO_CONFIRM, Sign.TO_SHIP):
+        if flag in (StatusFlag.TO_CONFIRM, StatusFlag.TO_SHIP):
             text, display = (
                 text._replace(word="Do not ship"),
                 display._replace(tone="idle", mark="cross"),
@@ -168,25 +171,29 @@ def _plain_label(facts: PurchaseFacts) -> str:
     return state_of(replace(facts, holds=(), progress=progress)).word
 
 
-def _with_store_notice(text: Words, flag: Sign, facts: PurchaseFacts) -> Words:
-    if not facts.store_notice or flag in (Sign.REFUNDED, Sign.CANCELLED, Sign.REFUND_FAILED):
+def _with_store_notice(text: Words, flag: StatusFlag, facts: PurchaseFacts) -> Words:
+    if not facts.store_notice or flag in (
+        StatusFlag.REFUNDED,
+        StatusFlag.CANCELLED,
+        StatusFlag.REFUND_FAILED,
+    ):
         return text
-    if flag == Sign.AUTHORISED and facts.is_cancelled_in_store:
+    if flag == StatusFlag.AUTHORISED and facts.is_cancelled_in_store:
         text = text._replace(advice="Do not capture the payment.")
     return text._replace(headline=f"{text.headline} {facts.store_notice}")
 
 
-def _with_holds(text: Words, flag: Sign, facts: PurchaseFacts) -> Words:
+def _with_holds(text: Words, flag: StatusFlag, facts: PurchaseFacts) -> Words:
     """Add the shipping holds that the text does not explain yet."""
-    if flag in (Sign.REFUNDED, Sign.ITEMS_REFUNDED):
+    if flag in (StatusFlag.REFUNDED, StatusFlag.ITEMS_REFUNDED):
         return text
     explained = {flag, EXPLAINS.get(flag), Code.FRAUD_WARNING}
     if facts.duplicate:
         explained.add(Code.LIKELY_DUPLICATE)
-    if flag == Sign.REFUND_TO_APPROVE:
+    if flag == StatusFlag.REFUND_TO_APPROVE:
         explained.add(Code.CANCELLED_IN_STORE)
     reasons = [str(hold) for hold in facts.holds if hold.code not in explained]
-    if flag == Sign.TO_SHIP:
+    if flag == StatusFlag.TO_SHIP:
         text = Words(labels.ON_HOLD, text.headline, text.advice if facts.duplicate else "")
         if reasons:
             text = text._replace(headline=f"{text.headline} The order is on hold.")

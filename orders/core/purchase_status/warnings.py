@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from orders.accounting.order_units import parcels_of
-from orders.core.purchase_status.flags import PurchaseFacts, Sign
+from orders.core.purchase_status.flags import PurchaseFacts, StatusFlag
 from orders.currencies import format_amount
 from orders.models import Order
 
@@ -66,7 +66,7 @@ def warnings_of(facts: PurchaseFacts) -> list[str]:
     if facts.amount_unfunded:
         money = format_amount(facts.amount_unfunded, facts.currency)
         warnings.append(top_up(facts.provider, money))
-    is_too_late = facts.signs & {Sign.REFUNDED, Sign.CANCELLED} or facts.amount_disputed
+    is_too_late = facts.signs & {StatusFlag.REFUNDED, StatusFlag.CANCELLED} or facts.amount_disputed
     if facts.fraud_warning and not is_too_late:
         warnings.append(fraud_warning(facts.fraud_warning, facts.provider))
     return warnings

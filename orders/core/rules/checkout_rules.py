@@ -9,18 +9,18 @@ from typing import Any
 from orders.core.api_objects.operation_documents import OperationSummaryDocument, operation_document
 from orders.core.charge_details import Payment
 from orders.currencies import format_amount
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.handlers.registry import amounts_of, capabilities_of, label_of
 from orders.models import CheckoutSession, Operation
 
 
-class CheckoutAlreadyCompleted(Refusal):
+class CheckoutAlreadyCompleted(ServiceError):
     """The checkout already has an order, given in `order_id`."""
 
     code = "checkout_already_completed"
 
 
-class CheckoutCanceled(Refusal):
+class CheckoutCanceled(ServiceError):
     """The checkout was cancelled before it was completed."""
 
     code = "checkout_canceled"
@@ -32,43 +32,43 @@ class PaidAndCanceled(CheckoutCanceled):
     code = "checkout_in_progress"
 
 
-class CheckoutExpired(Refusal):
+class CheckoutExpired(ServiceError):
     """The checkout is past its `expires_at`."""
 
     code = "checkout_expired"
 
 
-class CheckoutInProgress(Refusal):
+class CheckoutInProgress(ServiceError):
     """Another request's charge is in progress or has an unknown outcome; see `operation`."""
 
     code = "checkout_in_progress"
 
 
-class MerchantOrderAlreadyPaid(Refusal):
+class MerchantOrderAlreadyPaid(ServiceError):
     """Another checkout has paid for the same merchant order; `order_id` is its order."""
 
     code = "merchant_order_already_paid"
 
 
-class AmountChanged(Refusal):
+class AmountChanged(ServiceError):
     """The checkout's total differs from the total that the caller expects."""
 
     code = "amount_changed"
 
 
-class OutOfStock(Refusal):
+class OutOfStock(ServiceError):
     """The store has too little stock; `errors` lists the affected line items."""
 
     code = "out_of_stock"
 
 
-class CheckoutNotReady(Refusal):
+class CheckoutNotReady(ServiceError):
     """The store will not sell the checkout as it is; `errors` names the fields to change."""
 
     code = "checkout_not_ready"
 
 
-class NotYourCart(Refusal):
+class NotYourCart(ServiceError):
     """Another agent or the merchant controls the checkout's contents."""
 
     code = "forbidden"

@@ -18,7 +18,7 @@ from orders.core.spending.mandate_usage import (
     limits_of,
 )
 from orders.currencies import format_amount
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import Mandate
 from orders.models.mandates import EXPIRED, SCHEDULED
 
@@ -41,7 +41,7 @@ class Spend:
     day: date | None = None  # of the purchase that unapproved spending adds to; otherwise today
 
 
-class MandateError(Refusal):
+class MandateError(ServiceError):
     """The mandate does not allow the request. No operation started, so the key can be reused."""
 
     advice = ASK
@@ -56,7 +56,7 @@ class MandateRequired(MandateError):
 
     def __init__(self) -> None:
         self.reason = "This API key can spend only under a mandate."
-        Refusal.__init__(
+        ServiceError.__init__(
             self,
             f"{self.reason} Nothing was spent. Send a mandate's id in `mandate`. If you have no"
             " mandate, ask the person you are acting for.",

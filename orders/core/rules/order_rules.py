@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 from idempotency.rows import Rows
-from orders.base.verbs import VERBS
+from orders.base.operation_types import VERBS
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.rules.transitions import LEADS_TO, checks, obstacles
 from orders.currencies import format_amount
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.handlers.registry import amounts_of, handler_for
 from orders.models import ExternalMovement, Operation, Order
 
@@ -21,7 +21,7 @@ UNDER_WAY = [
 WAITING_DISPUTE = "The provider has reported a dispute whose details are not available yet."
 
 
-class OrderRefusal(Refusal):
+class OrderRefusal(ServiceError):
     """The order's state forbids an action. The audit log records it with the preconditions."""
 
     def __init__(

@@ -11,8 +11,8 @@ from collections.abc import Callable
 from typing import Any
 
 from audit.models import MutationAttempt
-from orders.core import audit_lines
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries
+from orders.core.audit_entries import Origin
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Order
 from orders.models.orders import PRECONDITIONS, REACHED_FROM, all_money_is_back
@@ -178,4 +178,6 @@ def step(
     """Apply a transition to a locked order and return its audit entry."""
     before, checked = order.status, preconditions(order, to)
     transition()
-    return audit_lines.transitioned(order, from_status=before, preconditions=checked, origin=origin)
+    return audit_entries.transitioned(
+        order, from_status=before, preconditions=checked, origin=origin
+    )

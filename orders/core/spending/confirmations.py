@@ -8,10 +8,10 @@ from typing import Any
 
 from idempotency.fingerprints import fingerprint
 from idempotency.responses import Claim
-from idempotency.rows import Rows, remembered
+from idempotency.rows import Rows, track_changes
 from orders.base.actor_names import PEOPLE
-from orders.core import audit_lines
-from orders.errors import Refusal
+from orders.core import audit_entries
+from orders.errors import ServiceError
 from orders.models import ConfirmationIntent, Merchant
 from orders.models.confirmations import LIFETIME, new_confirmation_id
 
@@ -19,15 +19,15 @@ HEADER = "Confirmation-Intent-ID"
 Status = ConfirmationIntent.Status
 
 
-class ConfirmationRequired(Refusal):
+class ConfirmationRequired(ServiceError):
     code = "confirmation_required"
 
 
-class ConfirmationPending(Refusal):
+class ConfirmationPending(ServiceError):
     code = "confirmation_pending"
 
 
-class ConfirmationInvalid(Refusal):
+class ConfirmationInvalid(ServiceError):
     code = "confirmation_invalid"
 
 
@@ -125,7 +125,7 @@ def use_confirmation(
         raise ConfirmationPending("The confirmation intent has not been approved yet.")
     if status != Status.APPROVED:
         raise ConfirmationInvalid(f"The confirmation intent is {status}. Create a new one.")
-    remembered(intent).use()
+    track_changes(intent).use()
     return record_use(intent, claim, used_for=used_for, now=now)
 
 
@@ -133,4 +133,4 @@ def record_use(intent: ConfirmationIntent, claim: Claim, *, used_for: str, now: 
     """Link a locked intent to the request that uses it, and return it with its audit entry."""
     intent.idempotency_key, intent.used_for = claim.key, used_for
     facts = {"confirmation_intent": intent.id, "approved_by": intent.decided_by, "for": used_for}
-    return [intent, audit_lines.decided(claim, "use_confirmation", facts=facts, now=now)]
+    return [intent, audit_entries.decided(claim, "use_confirmation", facts=facts, now=now)]

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from audit.record import record
 from orders.base.actor_names import CONNECTIONS
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.models import ApiKey, Merchant
 
 

@@ -14,7 +14,7 @@ from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
 from orders.models import ComparisonRun, Merchant
 from orders.reconciliation.compare_day import NotListedYet, compare_day, run_of
-from orders.reconciliation.differences import Difference
+from orders.reconciliation.discrepancies import Difference
 
 ACTOR = "system:reconcile-provider"
 

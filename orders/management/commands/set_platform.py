@@ -8,7 +8,7 @@ from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
 from audit.management.base import SarvexCommand
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.merchants.lookup import NoSuchMerchant
 from orders.models import ApiKey, Platform
 from orders.platforms.registration import (
@@ -65,7 +65,7 @@ class Command(SarvexCommand):
                 self.stdout.write(f"platform {name} is removed")
                 return
             platform = set_platform(**common, changes=changes, now=timezone.now())
-        except (NoSuchMerchant, Refusal) as error:
+        except (NoSuchMerchant, ServiceError) as error:
             raise CommandError(str(error)) from error
         self.stdout.write(summary_of(platform))
         if platform.accepts_anonymous and platform.is_enabled:

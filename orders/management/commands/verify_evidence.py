@@ -8,9 +8,9 @@ from typing import Any
 import orjson
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
+from audit.exported_digests import NoWitness, read_witness
 from audit.proofs import problems
-from audit.sealed_files import NotSealed, open_sealed, own_keys
-from audit.witness import NoWitness, read_witness
+from audit.signed_archives import NotSealed, open_sealed, own_keys
 
 
 class Command(BaseCommand):

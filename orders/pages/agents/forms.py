@@ -11,7 +11,7 @@ from orders.handlers.registry import label_of
 from orders.models import Merchant, Platform
 from orders.platforms.registration import ANONYMOUS_WARNING
 from orders.platforms.shop_profile import PROFILE, TOPICS, card_handlers
-from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.action_forms import ActionForm
 
 VERBATIM = {"autocomplete": "off", "autocapitalize": "off", "spellcheck": "false"}
 
@@ -42,7 +42,7 @@ def profile_fields(merchant: Merchant) -> dict[str, forms.Field]:
     return fields
 
 
-class SettingsForm(StepForm):
+class SettingsForm(ActionForm):
     """A form whose fields are supplied by its action."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
@@ -50,7 +50,7 @@ class SettingsForm(StepForm):
         self.fields |= self.step.fields()
 
 
-class AccessForm(StepForm):
+class AccessForm(ActionForm):
     guests = forms.BooleanField(
         label="Allow guests",
         required=False,
@@ -71,7 +71,7 @@ class AccessForm(StepForm):
     )
 
 
-class PlatformForm(StepForm):
+class PlatformForm(ActionForm):
     name = text_field("Name", "The name of its agent API key and its mandates.", required=True)
     profile_url = text_field(
         "UCP profile URL", "Optional. Exactly as the platform sends it in the UCP-Agent header."

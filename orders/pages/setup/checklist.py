@@ -17,7 +17,7 @@ from django.views.decorators.http import require_POST, require_safe
 
 from idempotency.responses import Claim
 from orders.core.buyers.buyer_links import buyer_url
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.handlers.modes import offered_handlers
 from orders.handlers.registry import handler_for, label_of
 from orders.merchants.probe_results import FeatureResult, Safety, account_digest, features_of
@@ -32,7 +32,7 @@ from orders.models import Member, Merchant, ProbeRun
 from orders.pages.agents.assistants import reach_context
 from orders.pages.permissions import for_managers, for_members, viewer_of
 from orders.pages.rendering import page
-from orders.pages.setup.store_step import store_choices
+from orders.pages.setup.store_action import store_choices
 from orders.payments.retries.keys import RequestInProgress
 from orders.platforms.page_keys import page_key_problem
 from orders.platforms.payment_settings import payment_forms_of
@@ -94,7 +94,7 @@ def purchase(request: HttpRequest, member: Member) -> HttpResponse:
     except RequestInProgress:
         messages.info(request, "The test purchase is in progress. Reload this page to see it.")
         return redirect("pages:purchases")
-    except Refusal as error:
+    except ServiceError as error:
         messages.error(request, f"The test purchase failed. {error.detail}")
         return redirect("pages:setup")
     if response.status == HTTPStatus.OK:

@@ -8,7 +8,7 @@ from django.http import Http404
 from django.utils import timezone
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.core.responses import done
 from orders.handlers.modes import offered_handlers
 from orders.handlers.registry import label_of
@@ -16,8 +16,8 @@ from orders.merchants.set_provider import set_provider_disabled
 from orders.models import ProviderCredential
 from orders.pages.setup.checklist import SECTION
 from orders.payments.retries.keys import Change, respond_once
-from orders.ui.forms.steps import Step
-from orders.ui.spending.steps import own_merchant
+from orders.ui.forms.actions import Action
+from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import Viewer
 
 
@@ -28,7 +28,7 @@ def connected_provider(viewer: Viewer, handler: str) -> ProviderCredential:
     return row
 
 
-class SwitchProvider(Step[ProviderCredential]):
+class SwitchProvider(Action[ProviderCredential]):
     """An idempotent action, so a resubmitted form cannot undo a later change."""
 
     permission, section, about = "orders.set_provider", SECTION, "Setup"
@@ -43,7 +43,7 @@ class SwitchProvider(Step[ProviderCredential]):
     def title(self) -> str:
         return f"{'Disable' if self.disables else 'Enable'} {self.label}"
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         now = timezone.now()
 
         def change(key: ClaimedKey | None) -> Change:

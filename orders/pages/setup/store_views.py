@@ -14,16 +14,16 @@ from django.views.decorators.http import require_GET, require_POST
 from redis import RedisError
 
 from orders.errors import Invalid
-from orders.pages.setup.store_step import PERMISSION, ConnectStore
-from orders.pages.setup.woocommerce_step import UNAVAILABLE, ConnectWooCommerce, callback_url
+from orders.pages.setup.store_action import PERMISSION, ConnectStore
+from orders.pages.setup.woocommerce_action import UNAVAILABLE, ConnectWooCommerce, callback_url
 from orders.pages.token_pages import token_page
 from orders.stores.connect import error_in, store_kinds
 from orders.stores.woocommerce import key_requests
 from orders.stores.woocommerce.connector import WooCommerce
 from orders.stores.woocommerce.key_requests import KIND, SCOPE
-from orders.ui.forms.steps import serve
+from orders.ui.forms.actions import serve
 from orders.ui.snapshots import writes_on_get
-from orders.ui.spending.steps import own_merchant
+from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import Viewer
 
 KEYS_PAGE = "WooCommerce > Settings > Advanced > REST API"

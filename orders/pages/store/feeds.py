@@ -20,7 +20,7 @@ from orders.stores.feeds.export import FeedReport, export_feed, feed_for
 from orders.stores.feeds.rows import Feed
 from orders.stores.feeds.seller import seller_of
 from orders.stores.transport import time_limit
-from orders.ui.spending.steps import own_merchant
+from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import NO_COPY, Viewer
 
 PLATFORMS = {"openai": "OpenAI", "google": "Google Merchant Center"}

@@ -17,8 +17,8 @@ from orders.models import Product
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.entries import Entry
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, current_price, has_sale
+from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import AmountField
-from orders.ui.forms.step_forms import StepForm
 from orders.ui.spending.mandate_form import TIME_FORMAT, TimeField
 
 COUNT = re.compile(r"-?([0-9]{1,15}|[0-9]{1,3}([.,'\s][0-9]{3}){1,4})")
@@ -85,7 +85,7 @@ class OnByDefaultField(forms.BooleanField):
         )
 
 
-class EntryForm(StepForm):
+class EntryForm(ActionForm):
     """An edit form includes its initial values, so only changed fields are saved."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:

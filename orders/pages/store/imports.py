@@ -34,8 +34,8 @@ from orders.stores.catalogue.product_import.preview import (
 from orders.stores.catalogue.product_import.product_file import MAX_PRODUCTS
 from orders.stores.catalogue.product_import.questions import MAX_DETAILS
 from orders.stores.catalogue.product_import.stored_batches import stored_file
-from orders.ui.forms.steps import UNPROCESSABLE
-from orders.ui.spending.steps import own_merchant
+from orders.ui.forms.actions import UNPROCESSABLE
+from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import Viewer
 
 UPLOAD_ROUTE = "store/products/import"

@@ -13,8 +13,8 @@ from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.sales import current_price, has_sale
 from orders.stores.catalogue.storefront import search_products
 from orders.stores.catalogue.tax_warnings import tax_warnings
+from orders.ui.spending.actions import own_merchant
 from orders.ui.spending.lists import paginate
-from orders.ui.spending.steps import own_merchant
 from orders.ui.viewer import Viewer
 
 

@@ -10,10 +10,10 @@ from django.views.decorators.http import require_safe
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import EXTRA_COPIES, NEGATIVE_STOCK
 from orders.models import StoreOrder
-from orders.pages.setup.store_step import store_choices
+from orders.pages.setup.store_action import store_choices
 from orders.pages.store.tabs import render_tab
+from orders.ui.spending.actions import own_merchant
 from orders.ui.spending.lists import paginate
-from orders.ui.spending.steps import own_merchant
 from orders.ui.stores.sync_status import PROBLEMS, store_orders, sync_status
 from orders.ui.viewer import Viewer
 

@@ -20,7 +20,7 @@ from orders.stores.plugin_keys import has_plugin, plugin_keys, replace_plugin_ke
 from orders.stores.woocommerce.plugin_archive import plugin_archive
 from orders.ui.forms.claims import IS_INTENT, new_intent
 from orders.ui.sign_in.confirm_password import is_confirmed
-from orders.ui.spending.steps import own_merchant
+from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import Viewer
 
 # The key has no refund limit, so its holder must have none either.

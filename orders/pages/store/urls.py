@@ -7,11 +7,11 @@ from django.urls.converters import StringConverter
 
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.pages.store import forms, imports, lists
-from orders.pages.store.entry_steps import EntryPages
+from orders.pages.store.entry_actions import EntryPages
 from orders.pages.store.feeds import product_feed
 from orders.pages.store.overview import overview
 from orders.pages.store.plugin import plugin
-from orders.pages.store.statuses_step import choose_shipped_statuses
+from orders.pages.store.statuses_action import choose_shipped_statuses
 from orders.ui.spending.urls import Route
 from orders.ui.viewer import SharedView
 

@@ -19,8 +19,8 @@ from orders.accounting.order_units import is_fully_shipped, parcel_id, parcels_o
 from orders.accounting.shipped_refunds import ships_despite_refund
 from orders.base.json_documents import time_text
 from orders.base.order_items import Parcel
-from orders.core import audit_lines, mail_events
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, mail_events
+from orders.core.audit_entries import Origin
 from orders.core.events import order_updated
 from orders.core.rules.item_rules import ItemChoice, released_by
 from orders.core.rules.transitions import ends_refunded, preconditions, step
@@ -50,7 +50,7 @@ def captured(
     if order.amount_captured:
         return []
     order.amount_captured, order.captured_at = amount, origin.now
-    order.tell_payment_status()
+    order.update_payment_status()
     if items:
         released, uncaptured = released_by(order, items), order.amount_total - amount
         if uncaptured or released.quantities:
@@ -140,7 +140,7 @@ def ship(
             order, _shipping(order), Order.Status.SHIPPED, "ship", origin=origin
         )
     else:
-        entry = audit_lines.of_order(order, "ship", origin=origin)
+        entry = audit_entries.of_order(order, "ship", origin=origin)
         rows = [entry, *order_updated(order, origin=origin)]
     order.search = shipping_search(order)
     return rows + mail_events.parcel_shipped(order, parcel["id"], traceparent=origin.traceparent)
@@ -162,7 +162,7 @@ def _manual_transition(
 ) -> Rows:
     from_status, checks = order.status, preconditions(order, to_status)
     transition()
-    entry = audit_lines.of_order(
+    entry = audit_entries.of_order(
         order,
         action,
         origin=origin,
@@ -302,7 +302,7 @@ def count_external(order: Order, *, origin: Origin) -> Rows:
 
 def _update_statuses(order: Order, *, origin: Origin) -> Rows:
     """Recompute the payment status. A refund ends the order once no money or item is left."""
-    order.tell_payment_status()
+    order.update_payment_status()
     entries: Rows = []
     if ends_refunded(order):
         entries.append(step(order, order.refund, Order.Status.REFUNDED, origin=origin))

@@ -10,7 +10,7 @@ from django.conf import settings
 
 from idempotency.rows import Rows
 from orders.core import events, mail_events
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.order_serials import next_serial
 from orders.core.rules.transitions import step
 from orders.models import CheckoutSession, Operation, Order, StoreOrder

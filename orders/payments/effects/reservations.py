@@ -11,7 +11,7 @@ from typing import Any
 
 from django.db.models.functions import Now
 
-from idempotency.rows import Rows, later, remembered
+from idempotency.rows import Rows, later, track_changes
 from orders.accounting.order_units import is_cancelled_unshipped
 from orders.core.rules.mandate_rules import (
     Spend,
@@ -130,6 +130,6 @@ def _change(operation: Operation, **amounts: int) -> Rows:
             operation_id=operation.id, held=-1, spent=-1, late=-1
         )
         row._state.adding = False
-        remembered(row)
+        track_changes(row)
     vars(row).update(amounts, updated_at=later())
     return [row]

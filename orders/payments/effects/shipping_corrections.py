@@ -8,8 +8,8 @@ from idempotency.rows import Rows
 from orders.accounting.order_units import parcels_of
 from orders.accounting.shipments import shipments_of
 from orders.base.order_items import Parcel
-from orders.core import audit_lines, events, mail_events
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, events, mail_events
+from orders.core.audit_entries import Origin
 from orders.models import Operation, Order, ShippingCorrection
 from orders.search.searchable_fields import order_search
 
@@ -40,7 +40,7 @@ def record_correction(
         "previous": {name: previous[name] for name in logged},
         **{name: changed[name] for name in (*logged, "shipment_id") if name in changed},
     }
-    entry = audit_lines.of_order(
+    entry = audit_entries.of_order(
         order, ShippingCorrection.MUTATION_TYPE, origin=origin, handler_response=facts
     )
     correction = ShippingCorrection(

@@ -11,7 +11,7 @@ from django.db.models import Q
 
 from idempotency.rows import Rows
 from orders.core import events, locks
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.handlers.base import ALREADY_CAPTURED, Handler, ModificationRequest, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation, Order, ProviderEvent

@@ -10,7 +10,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any
 
-from idempotency.rows import Rows, remembered
+from idempotency.rows import Rows, track_changes
 from orders.core.api_objects.operation_documents import operation_document
 from orders.handlers.base import Handler, Outcome, ProviderUnreadable, Result
 from orders.handlers.issuing import ProviderAuthorization, issuer_for
@@ -86,7 +86,7 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
 def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Rows:
     """Show the request as declined. Settlement releases its reservation."""
     request = operation.handler_request
-    authorization = remembered(
+    authorization = track_changes(
         CardAuthorization.objects.select_for_update(no_key=True).get(
             card_id=operation.subject_id, reference=request["authorization"]
         )

@@ -10,7 +10,7 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 
 from idempotency.backoff import delay_by_age
-from idempotency.rows import Rows, as_saved, later, remembered
+from idempotency.rows import Rows, as_saved, later, track_changes
 from orders.core import events, mail_events
 from orders.core.api_objects.card_documents import IN_FLIGHT, card_document
 from orders.handlers.issuing import CardState, ProviderCard
@@ -27,7 +27,7 @@ MAX_QUICK_RETRIES = 100  # about a day
 
 def lock_card(card_id: str) -> Card:
     """Lock a card. Raises `Card.DoesNotExist`."""
-    return remembered(Card.objects.select_for_update(no_key=True).get(id=card_id))
+    return track_changes(Card.objects.select_for_update(no_key=True).get(id=card_id))
 
 
 def open_writes(card_id: str) -> list[Operation]:

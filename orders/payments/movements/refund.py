@@ -7,9 +7,9 @@ from datetime import datetime, timedelta
 from idempotency.models import OutboxEvent
 from idempotency.rows import Rows
 from orders.accounting.owed_units import keep_owed
-from orders.core import audit_lines, events, mail_events
+from orders.core import audit_entries, events, mail_events
 from orders.core.api_objects.operation_documents import operation_and_order_document
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.noted_holds import note_failed_refund
 from orders.handlers.base import AMOUNT_NOT_ALLOWED, BY_HAND, Handler, Outcome, Result
 from orders.handlers.look_up_request import LookUpRequest
@@ -95,7 +95,7 @@ def turn_back(operation: Operation, order: Order, *, reason: str = "", origin: O
     refunded_items.bounced(operation, order)
     balance_rows = balance.refund_reversed(order, operation.amount, origin=origin)
     balance_rows += note_failed_refund(order, operation.amount, origin=origin)
-    entry = audit_lines.reversed_refund(operation, now=origin.now)
+    entry = audit_entries.reversed_refund(operation, now=origin.now)
     notice = mail_events.refund_failed(operation, order)
     notice += mail_events.refund_reversed(operation, order, traceparent=origin.traceparent)
     return [entry, *balance_rows, tell(operation, order), *notice]

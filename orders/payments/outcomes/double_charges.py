@@ -6,7 +6,7 @@ from django.db import transaction
 
 from idempotency.rows import write
 from orders.core import events, locks
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.models import Operation, Order, OrphanCharge
 
 

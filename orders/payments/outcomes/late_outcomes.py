@@ -7,9 +7,9 @@ from typing import Any
 
 import structlog
 
-from idempotency.responses import Answer
-from idempotency.rows import Rows, remembered, write
-from orders.core import audit_lines, events
+from idempotency.responses import ActionResponse
+from idempotency.rows import Rows, track_changes, write
+from orders.core import audit_entries, events
 from orders.core.responses import answer_of
 from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
 from orders.models import CheckoutSession, Operation
@@ -58,7 +58,7 @@ def can_have_order(operation: Operation, amount: int | None, currency: str) -> b
 
 def record_late_outcome(
     operation: Operation, outcome: Outcome, *, actor: str, now: datetime
-) -> Answer:
+) -> ActionResponse:
     """Record an outcome for an operation that has already ended or has not been sent.
 
     The outcome belongs to an earlier attempt under the same key, or contradicts the evidence on
@@ -66,7 +66,7 @@ def record_late_outcome(
     attempt in progress adopts the provider's reference, and one that ended differently is marked as
     contradicted.
     """
-    newest = remembered(operation.newest_try())
+    newest = track_changes(operation.newest_try())
     setattr(newest, operation.subject_field, getattr(operation, operation.subject_field))
     if newest.is_final:
         if _contradicts(newest, outcome):
@@ -153,7 +153,7 @@ def _record_contradiction(
             f"The provider created {outcome.reference}, although this operation was recorded as"
             " not sent."
         )
-    entry = audit_lines.contradicted(
+    entry = audit_entries.contradicted(
         operation, response=response_for_audit(outcome, operation, actor), now=now
     )
     is_charge = operation.type == Operation.Type.CHARGE

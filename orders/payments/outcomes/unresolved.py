@@ -6,9 +6,9 @@ from dataclasses import replace
 from datetime import datetime
 
 from idempotency.claims import unresolved
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from idempotency.rows import Rows, write
-from orders.core import audit_lines, events, mail_events
+from orders.core import audit_entries, events, mail_events
 from orders.core.responses import under_way
 from orders.handlers.base import (
     AMOUNT_MISMATCH,
@@ -39,7 +39,7 @@ NEEDS_PERSON = (
 )
 
 
-def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) -> Answer:
+def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) -> ActionResponse:
     """Leave a locked operation `indeterminate`, and send an event if its state has changed."""
     if outcome.code == REFUND_PENDING:  # older handlers set only the code
         outcome = replace(outcome, waiting_for=outcome.waiting_for or PROVIDER)
@@ -60,7 +60,7 @@ def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) 
         pending = {"waiting_for": outcome.waiting_for} if outcome.waiting_for else {}
         if outcome.pending_reason:
             pending["pending_reason"] = outcome.pending_reason
-        entry = audit_lines.unresolved(operation, response=outcome.response | pending)
+        entry = audit_entries.unresolved(operation, response=outcome.response | pending)
         rows += [unresolved(operation.record), entry]
         if is_charge:
             keep_findable(operation)

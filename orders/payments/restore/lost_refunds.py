@@ -11,7 +11,7 @@ from django.db.models import F
 from idempotency.responses import Claim
 from orders.models import ExternalMovement, Operation, Order
 from orders.models.orders import request_digits
-from orders.payments.plans import Turn
+from orders.payments.plans import AttemptContext
 
 
 def may_have_lost_refunds(claim: Claim) -> bool:
@@ -31,7 +31,7 @@ def may_have_lost_refunds(claim: Claim) -> bool:
     return charge is not None and charge.takes_up_a_lost_one
 
 
-def lost_refund(turn: Turn, order: Order) -> Operation | None:
+def lost_refund(turn: AttemptContext, order: Order) -> Operation | None:
     """Return an unsaved operation for the lost refund that this request created, if any.
 
     It serves as the earlier attempt, so the new operation recovers the refund and is not sent. The

@@ -13,7 +13,7 @@ from django.db import InterfaceError, OperationalError, connection
 from idempotency import request_log
 from idempotency.claims import ClaimedKey, State, read_key
 from idempotency.in_flight import Flight
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.waiting import wait_for_owner
 from orders.clock import database_now
 from orders.core.responses import answer_of, under_way
@@ -29,7 +29,7 @@ log = structlog.get_logger(__name__)
 MAX_FOLLOW = timedelta(seconds=1)
 
 
-def follow(claim: Claim, first: Flight, *, now: datetime) -> Answer | None:
+def follow(claim: Claim, first: Flight, *, now: datetime) -> ActionResponse | None:
     """Wait briefly for the original request in this process; return its response, or None."""
     connection.close()  # the original request may need this connection
     first.ended.wait(min(MAX_FOLLOW, settings.SARVEX_DUPLICATE_WAIT).total_seconds())
@@ -54,7 +54,7 @@ def answer_equal_request(
     patient: bool = True,
     waited: timedelta = timedelta(0),
     now: datetime,
-) -> Answer | None:
+) -> ActionResponse | None:
     """Return the response to a duplicate, or None if the caller should claim the key again.
 
     With `patient=False`, return the current state without waiting. `waited` is the time already
@@ -84,7 +84,7 @@ def _wait_or_look_up(
     *,
     timeout: timedelta | None,
     now: datetime,
-) -> Answer | None:
+) -> ActionResponse | None:
     needs_review = operation.error_code == KEY_TAKEN_ELSEWHERE and not operation.is_final
     if operation.status == Operation.Status.ACCEPTED or needs_review or timeout is None:
         request_log.remember(claim, "in_progress", now=now)
@@ -102,10 +102,10 @@ def _wait_or_look_up(
 
 
 def _response_after_wait(
-    claim: Claim, owner_result: Answer | ClaimedKey, *, now: datetime
-) -> Answer:
+    claim: Claim, owner_result: ActionResponse | ClaimedKey, *, now: datetime
+) -> ActionResponse:
     """Return the response to a duplicate that waited for the original request to finish."""
-    response = owner_result if isinstance(owner_result, Answer) else owner_result.answer
+    response = owner_result if isinstance(owner_result, ActionResponse) else owner_result.answer
     if response is not None:
         request_log.remember(claim, "waited", now=now)
         return response
@@ -117,7 +117,7 @@ def _response_after_wait(
     return answer_of(operation)
 
 
-def _look_up(claim: Claim, key: ClaimedKey, *, now: datetime) -> Answer | None:
+def _look_up(claim: Claim, key: ClaimedKey, *, now: datetime) -> ActionResponse | None:
     """Look up the key's operation. Return None if it was not sent, so the caller may retry."""
     response = look_up.look_up(key.operation_id, actor=claim.actor, now=database_now())
     operation = Operation.objects.select_related("record").get(id=key.operation_id)

@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 
 from idempotency import request_log
 from idempotency.models import IdempotencyRecord
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.clock import database_now
 from orders.core.responses import answer_of
 from orders.models import Operation, OrphanCharge
@@ -33,8 +33,8 @@ MOST_LOST = 20
 
 
 def complete_without_key(
-    claim: Claim, complete: Callable[[Claim], Answer], *, now: datetime
-) -> Answer:
+    claim: Claim, complete: Callable[[Claim], ActionResponse], *, now: datetime
+) -> ActionResponse:
     """Complete the checkout under an earlier attempt's key or a new `sarvex:checkout:<id>:<n>`.
 
     While the client has an unresolved attempt, it gets that attempt's operation (202), even if the

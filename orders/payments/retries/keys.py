@@ -15,13 +15,13 @@ from idempotency import replay_cache, request_log
 from idempotency.claims import ClaimedKey, answered, claim_key, key_to_answer
 from idempotency.in_flight import flight_of
 from idempotency.models import IdempotencyRecord
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows, write
-from orders.core import audit_lines, locks
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, locks
+from orders.core.audit_entries import Origin
 from orders.core.rules.checkout_rules import BROKEN_BY
 from orders.core.rules.mandate_rules import MandateError
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.payments.plans import AskFirst
 from orders.payments.retries.replays import repeated_answer
 
@@ -30,19 +30,19 @@ STILL_IN_PROGRESS = (
 )
 
 
-class KeyReused(Refusal):
+class KeyReused(ServiceError):
     """The key was used for a request with a different body, actor or resource."""
 
     code = "idempotency_key_reused"
 
 
-class RequestInProgress(Refusal):
+class RequestInProgress(ServiceError):
     """The original request with this key did not finish within the wait."""
 
     code = "idempotency_request_in_progress"
 
 
-def cached_answer(claim: Claim, *, now: datetime) -> Answer | None:
+def cached_answer(claim: Claim, *, now: datetime) -> ActionResponse | None:
     """Return the cached response for a retry, if any, and log the replay."""
     if flight_of(claim) is not None:
         return None  # the running original missed the cache, and will share its response
@@ -54,7 +54,7 @@ def cached_answer(claim: Claim, *, now: datetime) -> Answer | None:
     return response
 
 
-def cache_answer(claim: Claim, answer: Answer, *, now: datetime) -> Answer:
+def cache_answer(claim: Claim, answer: ActionResponse, *, now: datetime) -> ActionResponse:
     """Cache the response for retries if it is final, and return it."""
     replay_cache.keep(
         merchant=claim.merchant,
@@ -103,7 +103,7 @@ class Change:
     `result_id` is the affected object's id. `is_nothing` marks a no-op, which leaves the key free.
     """
 
-    answer: Answer
+    answer: ActionResponse
     result_id: str = ""
     rows: Rows = field(default_factory=list)
     is_nothing: bool = False
@@ -115,7 +115,7 @@ def change_once(
     *,
     mandate_id: str = "",
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Apply a change at most once per key, and store its response in the same transaction.
 
     `change` receives the claimed key, or None if the request has no key. It locks, decides and
@@ -136,7 +136,7 @@ def change_once(
 
 def _change_once(
     claim: Claim, change: Callable[[ClaimedKey | None], Change], *, mandate_id: str, now: datetime
-) -> Answer:
+) -> ActionResponse:
     with transaction.atomic(durable=True):
         locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
         key = claim_key(claim, operation_id="") if claim.key else None
@@ -164,17 +164,17 @@ def respond_once(
     *,
     mandate_id: str = "",
     now: datetime,
-) -> Answer:
+) -> ActionResponse:
     """Run `change_once` and `finish`, for a request whose errors need no audit entry."""
     try:
         response = change_once(claim, change, mandate_id=mandate_id, now=now)
-    except Refusal as error:
+    except ServiceError as error:
         note_refusal(claim, error, None, now=now)
         raise
     return finish(claim, response, now=now)
 
 
-def finish(claim: Claim, answer: Answer, *, now: datetime) -> Answer:
+def finish(claim: Claim, answer: ActionResponse, *, now: datetime) -> ActionResponse:
     """Log the request if it was a replay, cache the response for retries, and return it."""
     if not claim.key:
         return answer
@@ -185,7 +185,7 @@ def finish(claim: Claim, answer: Answer, *, now: datetime) -> Answer:
 
 def note_refusal(
     claim: Claim,
-    refusal: Refusal,
+    refusal: ServiceError,
     line: MutationAttempt | None,
     *,
     also_write: Callable[[], None] | None = None,
@@ -205,7 +205,7 @@ def note_refusal(
 
 
 def note_checkout_refusal(
-    claim: Claim, refusal: Refusal, *, mutation_type: str, order_id: str = "", now: datetime
+    claim: Claim, refusal: ServiceError, *, mutation_type: str, order_id: str = "", now: datetime
 ) -> None:
     """Log a rejected checkout request, with an audit entry for a state conflict or mandate error.
 
@@ -213,9 +213,11 @@ def note_checkout_refusal(
     """
     entry = None
     if isinstance(refusal, MandateError):
-        entry = audit_lines.denied_by_mandate(claim, refusal, mutation_type=mutation_type, now=now)
+        entry = audit_entries.denied_by_mandate(
+            claim, refusal, mutation_type=mutation_type, now=now
+        )
     elif refusal.code in BROKEN_BY:
-        entry = audit_lines.refused(
+        entry = audit_entries.refused(
             claim,
             mutation_type=mutation_type,
             code=refusal.code,

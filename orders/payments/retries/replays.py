@@ -9,7 +9,7 @@ from typing import Any
 import orjson
 
 from idempotency.claims import ClaimedKey
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.api_objects.operation_documents import (
     operation_and_order_document,
@@ -26,7 +26,7 @@ from orders.payments.movements import SUBJECT_MOVEMENTS
 FIRST_REFUSAL = 400  # the lowest HTTP error status
 
 
-def repeated_answer(key: ClaimedKey, *, actor: str, now: datetime) -> Answer | None:
+def repeated_answer(key: ClaimedKey, *, actor: str, now: datetime) -> ActionResponse | None:
     """Return the replay for a retry by `actor`, or None if the key has no final response.
 
     Within the replay window, the response is repeated byte for byte. Afterwards the status is the
@@ -39,7 +39,9 @@ def repeated_answer(key: ClaimedKey, *, actor: str, now: datetime) -> Answer | N
     return response if body is None else replace(response, body=body)
 
 
-def _current_body(key: ClaimedKey, response: Answer, *, actor: str, now: datetime) -> bytes | None:
+def _current_body(
+    key: ClaimedKey, response: ActionResponse, *, actor: str, now: datetime
+) -> bytes | None:
     """Rebuild the response body from the current state; None to keep the stored body."""
     operation = Operation.objects.select_related("order").filter(id=key.operation_id).first()
     if operation is not None and response.status >= FIRST_REFUSAL:
@@ -67,7 +69,7 @@ def _current_success(operation: Operation) -> dict[str, Any]:
     return operation_and_order_document(operation, operation.order)
 
 
-def _current_error(response: Answer, operation: Operation) -> bytes:
+def _current_error(response: ActionResponse, operation: Operation) -> bytes:
     """Return the stored provider error, with the operation in its current state.
 
     Earlier versions discarded error bodies. In that case, the error is rebuilt from the operation.

@@ -10,8 +10,8 @@ import structlog
 
 from idempotency.rows import Rows
 from orders.base.id_formats import OPERATION_ID
-from orders.core import audit_lines, events, mail_events
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, events, mail_events
+from orders.core.audit_entries import Origin
 from orders.core.noted_holds import note_failed_refund
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import UNDER_WAY
@@ -89,7 +89,7 @@ def apply_external(
     balance_rows += _follow_failure(movement, order, origin) if counted_before else []
     order.event_sequence += 1
     event = events.external_event(movement, order, traceparent=origin.traceparent)
-    entry = audit_lines.moved_externally(movement, order, from_status=from_status, origin=origin)
+    entry = audit_entries.moved_externally(movement, order, from_status=from_status, origin=origin)
     notice = mail_events.movement_changed(
         movement, order, from_status=from_status, traceparent=origin.traceparent
     )

@@ -12,8 +12,8 @@ from django.db import transaction
 from django.db.models import QuerySet
 
 from idempotency.rows import Rows, write
-from orders.core import audit_lines, events, locks
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, events, locks
+from orders.core.audit_entries import Origin
 from orders.models import Order, ProviderEvent
 
 REVIEW, EARLY_WARNING = Order.FraudWarning.REVIEW, Order.FraudWarning.EARLY_FRAUD_WARNING
@@ -55,7 +55,7 @@ def _warning_from_events(order: Order) -> str:
 def _set_warning(order: Order, warning: str, *, origin: Origin) -> Rows:
     if order.fraud_warning in (warning, EARLY_WARNING):
         return []
-    entry = audit_lines.of_order(
+    entry = audit_entries.of_order(
         order,
         "fraud_warning",
         origin=origin,

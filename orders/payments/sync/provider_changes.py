@@ -15,8 +15,8 @@ from django.db import connection, transaction
 from audit.models import MutationAttempt
 from idempotency.rows import Rows, write
 from orders.clock import database_now
-from orders.core import audit_lines, events, locks
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, events, locks
+from orders.core.audit_entries import Origin
 from orders.core.rules.order_rules import settling
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import (
@@ -105,7 +105,7 @@ def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: da
         write([operation, *mismatches.note_payment(operation, payment, now=now)])
     if payment.is_all_back != (operation.contradiction_ended_at is not None):
         operation.contradiction_ended_at = now if payment.is_all_back else None
-        entry = audit_lines.contradiction_followed(operation, now=now)
+        entry = audit_entries.contradiction_followed(operation, now=now)
         write([operation, entry, *reservations.follow_late_payment(operation, payment)])
         if operation.status in MOVED_NOTHING and not payment.is_all_back:
             hold_stray(operation)
@@ -205,7 +205,7 @@ def _apply_capture(order: Order, amount: int, *, origin: Origin) -> Rows:
     else:
         confirm = order.merchant.confirms_at_once and not _voided_by_us(order)
         rows = balance.captured(order, amount, confirm=confirm, origin=origin)
-    entry = audit_lines.captured_externally(order, known_before=previous_amount, origin=origin)
+    entry = audit_entries.captured_externally(order, known_before=previous_amount, origin=origin)
     return [entry, *rows]
 
 

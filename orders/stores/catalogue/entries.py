@@ -14,7 +14,7 @@ from audit.record import record
 from idempotency.responses import Claim
 from orders.base.constraints import violated_rule
 from orders.base.json_documents import time_text
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.errors import Invalid, NotFound
 from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRate
 from orders.stores.catalogue.fields import clean, known_state
@@ -200,10 +200,10 @@ def _audit(
     mutation_type = f"{action}_{entry_type(type(entry))}"
     facts = ({"sku": entry.sku} if isinstance(entry, Product) else {"id": entry.id}) | facts
     if claim:
-        record([audit_lines.decided(claim, mutation_type, facts=facts, now=now)])
+        record([audit_entries.decided(claim, mutation_type, facts=facts, now=now)])
     else:
         merchant_id = entry.merchant_id
-        audit_entry = audit_lines.noted
+        audit_entry = audit_entries.noted
         record(
             [audit_entry(mutation_type, actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
         )

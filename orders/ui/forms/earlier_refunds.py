@@ -8,10 +8,10 @@ from django import forms
 
 from orders.accounting.store_changes import amount_charged
 from orders.currencies import format_amount
-from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.action_forms import ActionForm
 
 
-class ApprovalForm(StepForm):
+class ApprovalForm(ActionForm):
     """For every step that sends a requested refund. Its `request` is the one still to be sent."""
 
     is_additional = forms.BooleanField(

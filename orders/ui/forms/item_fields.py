@@ -15,9 +15,9 @@ from orders.accounting.shipments import shipped_word
 from orders.core.rules.item_rules import ItemChoice
 from orders.currencies import format_amount
 from orders.models import Order
+from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import AmountField
-from orders.ui.forms.refund_step import has_stock
-from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.refund_action import has_stock
 
 
 class LineFields(NamedTuple):
@@ -26,7 +26,7 @@ class LineFields(NamedTuple):
     fields: list[forms.BoundField]
 
 
-class RestockForm(StepForm):
+class RestockForm(ActionForm):
     restock = forms.BooleanField(label="Restock the items", required=False)
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:

@@ -8,10 +8,10 @@ from orders.core.messages.wording import OPERATION_NAMES, status_label
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.models import Operation
-from orders.ui.forms.steps import Step
+from orders.ui.forms.actions import Action
 
 
-class OperationForm(Step[Operation]):
+class OperationForm(Action[Operation]):
     """An action on an operation. By default, it redirects to the purchase page."""
 
     section = "orders"

@@ -10,7 +10,7 @@ from django.utils.encoding import iri_to_uri
 
 from orders.base.tracking_links import MAX_URL_LENGTH
 from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
-from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.action_forms import ActionForm
 
 
 def _text_field(label: str, max_length: int) -> forms.CharField:
@@ -37,7 +37,7 @@ def link_field() -> forms.CharField:
     )
 
 
-class ParcelForm(StepForm):
+class ParcelForm(ActionForm):
     carrier = _text_field("Carrier", 100)
     tracking_number = _text_field("Tracking number", 200)
     tracking_is_correct = forms.BooleanField(label="The tracking number is correct")

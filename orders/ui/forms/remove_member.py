@@ -6,7 +6,7 @@ from django import forms
 
 from orders.merchants.end_access import EndedAccess
 from orders.models import Member
-from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.action_forms import ActionForm
 
 REMOVAL_EFFECTS = (
     "They are signed out immediately and cannot sign in again. Their pending invitations and the"
@@ -14,7 +14,7 @@ REMOVAL_EFFECTS = (
 )
 
 
-class EndAccessForm(StepForm):
+class EndAccessForm(ActionForm):
     """Choose whether to keep the API keys that the member created."""
 
     keep_keys = forms.BooleanField(

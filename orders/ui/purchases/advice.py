@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.states import PurchaseState
 from orders.ui.viewer import Viewer
 
@@ -43,7 +43,7 @@ _PHRASE = re.compile("|".join(map(re.escape, ACTIONS)))
 
 
 def advice_for(state: PurchaseState, viewer: Viewer) -> str:
-    actions = ACTIONS | {UNDO_DUPLICATE: VOID} if state.code == Sign.AUTHORISED else ACTIONS
+    actions = ACTIONS | {UNDO_DUPLICATE: VOID} if state.code == StatusFlag.AUTHORISED else ACTIONS
     return fit_advice(state.advice, viewer, actions)
 
 

@@ -19,7 +19,7 @@ from orders.core.purchase_status.labels import DECLINED
 from orders.currencies import format_amount
 from orders.purchases.purchases import Purchase, purchases_of
 from orders.search.lookups import MOST, checkouts_of_buyer
-from orders.ui.purchases.erase_step import EraseCustomer
+from orders.ui.purchases.erase_action import EraseCustomer
 from orders.ui.purchases.purchase_named import purchase_named
 from orders.ui.spending.assistants import MAX_ASSISTANTS, assistants_of
 from orders.ui.viewer import Viewer

@@ -7,9 +7,9 @@ from orders.currencies import format_amount
 from orders.errors import first_or_404
 from orders.models import CheckoutSession, Operation
 from orders.payments.outcomes.unresolved import NEEDS_PERSON
-from orders.ui.forms.end_authentication_step import EndAuthentication
-from orders.ui.forms.order_offers import Offer
-from orders.ui.forms.resolve_steps import CheckStatus, Resolve
+from orders.ui.forms.available_actions import Offer
+from orders.ui.forms.end_authentication_action import EndAuthentication
+from orders.ui.forms.resolve_actions import CheckStatus, Resolve
 from orders.ui.viewer import Viewer
 
 

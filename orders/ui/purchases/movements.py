@@ -30,7 +30,7 @@ from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS, N
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, OrphanCharge
 from orders.payments.outcomes.absences import NO_PROOF
-from orders.purchases.history_words import after_settlement, reason_of, why_refused
+from orders.purchases.history_texts import after_settlement, reason_of, why_refused
 from orders.purchases.refund_history import refunded_items
 from orders.ui.viewer import Viewer
 

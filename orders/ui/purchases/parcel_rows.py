@@ -8,7 +8,7 @@ from typing import Any
 from orders.accounting.replacements import parcel_note, resendable_units
 from orders.accounting.shipments import is_pickup, item_names, shipments_of
 from orders.models import Order
-from orders.ui.forms.parcel_steps import ParcelStep
+from orders.ui.forms.parcel_actions import ParcelAction
 from orders.ui.viewer import Viewer
 
 
@@ -26,7 +26,7 @@ def parcel_rows(viewer: Viewer, order: Order | None) -> list[dict[str, Any]]:
             "note": parcel_note(order, parcel),
             "is_pickup": is_pickup(order, parcel),
             "can_resend": not order.is_excluded and bool(resendable_units(order, parcel)),
-            "may_edit": viewer.may(ParcelStep.permission),
+            "may_edit": viewer.may(ParcelAction.permission),
         }
         for position, parcel in enumerate(shipments_of(order), start=1)
     ]

@@ -15,7 +15,7 @@ from django import forms
 from django.db.models import Q
 
 from orders.base.id_formats import LONGEST
-from orders.core.purchase_status.flags import PurchaseFacts, Sign
+from orders.core.purchase_status.flags import PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import state_of
 from orders.currencies import AmountUnreadable, is_currency, read_amount
 from orders.models import Merchant, Order
@@ -43,13 +43,13 @@ FIRST_DAY, LAST_DAY = (
     dt.date(9998, 12, 31),
 )  # avoids date overflow
 # Checkouts without a payment attempt are not listed.
-NOT_LISTED = {Sign.CANCELED, Sign.EXPIRED, Sign.UNPAID}
+NOT_LISTED = {StatusFlag.CANCELED, StatusFlag.EXPIRED, StatusFlag.UNPAID}
 QUEUES_BY_NAME = {queue.name: queue for queue in QUEUES}
 DATES_BY_NAME = {each.name: each for each in DATE_FILTERS}
 # Values of `state` in bookmarks and saved views, and the filters that have replaced them.
 MOVED_STATES = {
-    Sign.SHIPPED.value: "fulfilment",
-    Sign.PARTIALLY_REFUNDED.value: "payment_status",
+    StatusFlag.SHIPPED.value: "fulfilment",
+    StatusFlag.PARTIALLY_REFUNDED.value: "payment_status",
 }
 CHIPS = {
     "q": "“{}”",
@@ -70,9 +70,9 @@ CHIPS = {
 }
 
 
-def word_of(sign: Sign) -> str:
+def word_of(sign: StatusFlag) -> str:
     """Return a state's label."""
-    if sign == Sign.NOT_CHARGED:  # "Not paid" is also the label of another state
+    if sign == StatusFlag.NOT_CHARGED:  # "Not paid" is also the label of another state
         return "Not paid, resolved manually"
     facts = PurchaseFacts(
         signs=frozenset([sign]), currency="usd", amount_total=0, unknown_verb="charge"
@@ -82,7 +82,7 @@ def word_of(sign: Sign) -> str:
 
 @cache
 def _states() -> list[tuple[str, str]]:
-    flags = [flag for flag in Sign if flag not in {*NOT_LISTED, *MOVED_STATES}]
+    flags = [flag for flag in StatusFlag if flag not in {*NOT_LISTED, *MOVED_STATES}]
     return [("", "Any"), *((flag.value, word_of(flag)) for flag in flags)]
 
 
@@ -241,7 +241,7 @@ class PurchaseFilterForm(forms.Form):
             merchants=[self.shop.id] if self.shop else None,
             is_staff=self.viewer.is_staff,
             queue=QUEUES_BY_NAME.get(values["queue"]),
-            state=Sign(values["state"]) if values["state"] else None,
+            state=StatusFlag(values["state"]) if values["state"] else None,
             # From the first moment of a day to the first of the next: days may have 23 or 25 hours.
             since=start_of_day(since, zone) if since else None,
             before=start_of_day(until + dt.timedelta(days=1), zone) if until else None,

@@ -11,7 +11,7 @@ from django.utils.safestring import SafeString
 from orders.mails.write import ACTOR as MAILER
 from orders.models import CheckoutSession, Mail
 from orders.purchases.actions import Action, group_actions
-from orders.purchases.history_words import actor_name
+from orders.purchases.history_texts import actor_name
 from orders.purchases.timeline import MAIL, HistoryEntry, purchase_timeline
 from orders.ui.viewer import Viewer
 

@@ -15,7 +15,7 @@ from orders.anomalies.double_charge_rules import NO_MONEY, with_lost_charge
 from orders.anomalies.likely_duplicates import intended_repeats_of
 from orders.core.messages.destinations import destinations
 from orders.core.money import MoneyPosition, money_position
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
 from orders.errors import NotFound
@@ -23,8 +23,8 @@ from orders.models import CheckoutSession, Mandate, Order, OrphanCharge, RefundR
 from orders.purchases.charged_twice import Answer, was_charged_twice
 from orders.purchases.purchase_facts import full_state_of
 from orders.purchases.purchases import Purchase, purchases_of
-from orders.ui.forms.offline_refund_step import PaidAnotherWay
-from orders.ui.forms.order_offers import Offer, steps_for
+from orders.ui.forms.available_actions import Offer, actions_for
+from orders.ui.forms.offline_refund_action import PaidAnotherWay
 from orders.ui.purchases.comments import comments_context
 from orders.ui.purchases.consents import consent_of_purchase
 from orders.ui.purchases.customer_page import of_customer, rows_of
@@ -35,12 +35,17 @@ from orders.ui.purchases.purchase_history import Entry, history_of
 from orders.ui.purchases.purchase_named import purchase_named, title_of
 from orders.ui.purchases.repeats import repeat_of
 from orders.ui.purchases.request_cards import request_cards
-from orders.ui.stores.request_steps import STORE_REQUEST_STEPS
+from orders.ui.stores.request_actions import STORE_REQUEST_ACTIONS
 from orders.ui.stores.sync_card import sync_context
 from orders.ui.viewer import Viewer
 
 # The states whose next action advances fulfilment.
-LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP}
+LEADS_ON = {
+    StatusFlag.AUTHORISED,
+    StatusFlag.OUT_OF_STOCK,
+    StatusFlag.TO_CONFIRM,
+    StatusFlag.TO_SHIP,
+}
 MAX_ALIKE = 10
 MOST_OTHERS = 4  # purchases of the same buyer; the customer's page has them all
 
@@ -108,12 +113,15 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
 
     No action is highlighted if the order has a problem that must be resolved first.
     """
-    offers = steps_for(viewer, order)
+    offers = actions_for(viewer, order)
     if state.code not in LEADS_ON or state.is_likely_duplicate or state.holds:
         is_unassigned = bool(state.holds) and state.holds[0].code == Code.AMOUNT_UNASSIGNED
         main = viewer.address("assign", order_id=order.id) if is_unassigned else None
         offers = [replace(offer, is_main=offer.address == main) for offer in offers]
-    if state.code == Sign.REFUND_FAILED and (closing := PaidAnotherWay(viewer, order)).is_offered():
+    if (
+        state.code == StatusFlag.REFUND_FAILED
+        and (closing := PaidAnotherWay(viewer, order)).is_offered()
+    ):
         url = viewer.address(closing.verb, order_id=order.id)
         offers.insert(0, Offer(words=closing.title, address=url))
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
@@ -131,7 +139,7 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
 
 
 def _store_request_offers(viewer: Viewer, order: Order) -> list[Offer]:
-    steps = [step(viewer, order) for step in STORE_REQUEST_STEPS]
+    steps = [step(viewer, order) for step in STORE_REQUEST_ACTIONS]
     return [
         Offer(
             words=step.title,

@@ -11,7 +11,7 @@ from django.utils.safestring import SafeString
 from orders.accounting.line_items import line_name
 from orders.accounting.shipments import paid_option
 from orders.accounting.shipping_holds import Code, Hold
-from orders.core.purchase_status.flags import PurchaseFacts, Sign
+from orders.core.purchase_status.flags import PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import EXPLAINS, PurchaseState, state_of
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
@@ -98,13 +98,17 @@ def address_of(purchase: ListedPurchase, viewer: Viewer) -> str:
 
 def _other_holds(state: PurchaseState) -> list[Hold]:
     """Return the shipping holds that the status does not name."""
-    named = (state.code, EXPLAINS.get(Sign(state.code)), Code.TEST_ORDER)
+    named = (state.code, EXPLAINS.get(StatusFlag(state.code)), Code.TEST_ORDER)
     return [hold for hold in state.holds if hold.code not in named]
 
 
 def _awaits_shipping(facts: PurchaseFacts, state: PurchaseState) -> bool:
-    has_units = Sign.TO_SHIP in facts.signs and facts.progress.to_ship > facts.progress.owed
-    return has_units and state.code in (Sign.TO_SHIP, Sign.REFUND_FAILED) and not state.is_excluded
+    has_units = StatusFlag.TO_SHIP in facts.signs and facts.progress.to_ship > facts.progress.owed
+    return (
+        has_units
+        and state.code in (StatusFlag.TO_SHIP, StatusFlag.REFUND_FAILED)
+        and not state.is_excluded
+    )
 
 
 def _top_up(facts: PurchaseFacts) -> str:
@@ -122,8 +126,8 @@ def _hidden_status(facts: PurchaseFacts, state: PurchaseState) -> str:
     progress = facts.progress
     if progress.label and progress.label != state.word:
         return progress.label
-    if state.code not in (Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.SHIPPED):
-        is_hidden = state.code != Sign.ITEMS_REFUNDED and not progress.label
+    if state.code not in (StatusFlag.TO_CONFIRM, StatusFlag.TO_SHIP, StatusFlag.SHIPPED):
+        is_hidden = state.code != StatusFlag.ITEMS_REFUNDED and not progress.label
         is_partial = 0 < facts.amount_refunded < facts.amount_captured
         return "Partially refunded" if is_hidden and is_partial else ""
     if facts.amount_refunded:
@@ -133,13 +137,13 @@ def _hidden_status(facts: PurchaseFacts, state: PurchaseState) -> str:
 
 def _deadline(facts: PurchaseFacts, state: PurchaseState, viewer: Viewer) -> str:
     """Return the deadline for the next action, if there is one."""
-    if state.code == Sign.WAITING_FOR_BUYER and facts.action_expires_at:
+    if state.code == StatusFlag.WAITING_FOR_BUYER and facts.action_expires_at:
         return f"until {facts.action_expires_at.astimezone(viewer.clock.zone):%H:%M}"
     days: dict[str, tuple[str, datetime | None]] = {
-        Sign.AUTHORISED: ("capture by", facts.capture_due_at),
-        Sign.FRAUD_WARNING: ("capture by", facts.capture_due_at),
-        Sign.DISPUTED: ("respond by", facts.answer_due_at),
-        Sign.INQUIRY: ("respond by", facts.answer_due_at),
+        StatusFlag.AUTHORISED: ("capture by", facts.capture_due_at),
+        StatusFlag.FRAUD_WARNING: ("capture by", facts.capture_due_at),
+        StatusFlag.DISPUTED: ("respond by", facts.answer_due_at),
+        StatusFlag.INQUIRY: ("respond by", facts.answer_due_at),
     }
     label, due_at = days.get(state.code, ("", None))
     if due_at is None:

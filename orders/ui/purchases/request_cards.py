@@ -9,9 +9,9 @@ from orders.accounting.shipments import is_pickup
 from orders.core.request_results import RequestResult, results_by_order
 from orders.core.rules.request_rules import Closure, closure_of
 from orders.models import Order, OrderRequest
-from orders.ui.forms.accept_request_step import AcceptRequest
-from orders.ui.forms.order_offers import Offer
-from orders.ui.forms.request_steps import ApproveReturn, DeclineRequest
+from orders.ui.forms.accept_request_action import AcceptRequest
+from orders.ui.forms.available_actions import Offer
+from orders.ui.forms.request_actions import ApproveReturn, DeclineRequest
 from orders.ui.viewer import Viewer
 
 ASKS: dict[str, str] = {

@@ -15,7 +15,7 @@ from django.views.decorators.http import require_safe
 from idempotency.models import IdempotencyRecord
 from orders.accounting.line_items import line_name
 from orders.base.id_formats import LONGEST
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
 from orders.models import CheckoutSession
@@ -27,7 +27,7 @@ from orders.ui.viewer import Viewer
 
 AT_ONCE, MORE, MOST = 50, 200, 1_000
 # Purchases with an unresolved payment are listed first.
-IN_DOUBT = {Sign.CHARGED_TWICE, Sign.CHARGED_WITHOUT_ORDER, Sign.BEING_CHECKED}
+IN_DOUBT = {StatusFlag.CHARGED_TWICE, StatusFlag.CHARGED_WITHOUT_ORDER, StatusFlag.BEING_CHECKED}
 # Labels for staff results that are not purchases.
 WORDS = {
     "idempotency record": "Idempotency key",

@@ -13,7 +13,7 @@ from orders.accounting.shipments import item_names, paid_option
 from orders.accounting.shipping_holds import Code
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.base.spreadsheets.spreadsheet_damage import damage
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.states import PurchaseState
 from orders.core.rules.item_rules import quantities_of
@@ -126,7 +126,7 @@ def check_again(batch: ShipmentBatch) -> None:
     states = states_of_orders(order for _, order in rows)
     for line, order in rows:
         state, row, seen = states[order.id], lines.filter(id=line.id), line.holds or []
-        if state.code == Sign.RESTORING and not state.is_excluded:
+        if state.code == StatusFlag.RESTORING and not state.is_excluded:
             continue
         if reason := _obstacle(order, state):
             row.update(status=Status.REFUSED, detail=reason)

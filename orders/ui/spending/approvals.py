@@ -10,14 +10,14 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.core.spending.payment_approvals import why_not_payable
 from orders.mandates.confirmations import approve_confirmation, reject_confirmation
 from orders.models import ConfirmationIntent, Operation
-from orders.purchases.history_words import actor_name
+from orders.purchases.history_texts import actor_name
+from orders.ui.spending.actions import WIDEN, SpendingAction, offers
 from orders.ui.spending.lists import find, list_page, render, render_list
 from orders.ui.spending.requested import request_facts, title_of
-from orders.ui.spending.steps import WIDEN, SpendingStep, offers
 from orders.ui.viewer import Viewer
 
 Status = ConfirmationIntent.Status
@@ -32,7 +32,7 @@ def find_intent(viewer: Viewer, intent_id: str) -> ConfirmationIntent:
     return find(viewer, ConfirmationIntent.objects.all(), intent_id)
 
 
-class Decision(SpendingStep[ConfirmationIntent]):
+class Decision(SpendingAction[ConfirmationIntent]):
     """A decision that is possible while the intent has one of the statuses in `sources`."""
 
     permission = WIDEN
@@ -56,7 +56,7 @@ class Decision(SpendingStep[ConfirmationIntent]):
 
 class Approve(Decision):
     name, route, sources = "approve-request", "approve_confirmation", (Status.PENDING,)
-    title, button_words = "Approve", "Approve this request"
+    title, submit_label = "Approve", "Approve this request"
     needs_password = True
     success_message = "The request was approved."
 
@@ -74,13 +74,13 @@ class Approve(Decision):
             ]
         return ["The API key can then send exactly this request, once, within ten minutes."]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return approve_confirmation(claim=claim, now=timezone.now())
 
 
 class Reject(Decision):
     name, route = "reject-request", "reject_confirmation"
-    title, button_words, is_grave = "Reject", "Reject this request", True
+    title, submit_label, is_destructive = "Reject", "Reject this request", True
     sources = (Status.PENDING, Status.APPROVED)
     success_message = "The request was rejected."
 
@@ -91,7 +91,7 @@ class Reject(Decision):
             else []
         )
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return reject_confirmation(claim=claim, now=timezone.now())
 
 

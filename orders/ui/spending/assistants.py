@@ -16,7 +16,7 @@ from orders.core.spending.mandate_usage import read_usages, status_of
 from orders.errors import first_or_404
 from orders.models import Connection, Mandate
 from orders.search.lookups import checkouts_of_buyer
-from orders.ui.forms.steps import Step
+from orders.ui.forms.actions import Action
 from orders.ui.spending.bars import main_bar
 from orders.ui.viewer import Viewer
 
@@ -59,11 +59,11 @@ def find_connection(viewer: Viewer, connection_id: str) -> Connection:
     return first_or_404(rows, "No such assistant.")
 
 
-class DisconnectAssistant(Step[Connection]):
+class DisconnectAssistant(Action[Connection]):
     """End a buyer's connection. A repeat changes nothing, so it needs no idempotency key."""
 
     route, permission, section = "disconnect_assistant", "orders.stop_mandate", "orders"
-    title, button_words, is_grave = "Disconnect assistant", "Disconnect the assistant", True
+    title, submit_label, is_destructive = "Disconnect assistant", "Disconnect the assistant", True
     about = "Customer"
     effects = [
         (

@@ -13,8 +13,8 @@ from django.utils.http import urlencode
 from orders.core.paging import page_of
 from orders.errors import Invalid, first_or_404
 from orders.models import Beneficiary, Card, ConfirmationIntent, Payout
-from orders.ui.forms.order_offers import Offer
-from orders.ui.spending.steps import WIDEN
+from orders.ui.forms.available_actions import Offer
+from orders.ui.spending.actions import WIDEN
 from orders.ui.tabs import empty_tabs
 from orders.ui.viewer import Viewer
 

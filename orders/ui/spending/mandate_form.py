@@ -26,8 +26,8 @@ from orders.handlers.registry import configured_handlers, label_of
 from orders.mandates.change_limits import current_limits
 from orders.merchants.mandate_requirement import agent_names
 from orders.models import Beneficiary, Mandate
+from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import AmountField
-from orders.ui.forms.step_forms import StepForm
 from orders.ui.forms.time_zones import time_zone_choices
 from orders.ui.viewer import Viewer
 
@@ -119,7 +119,7 @@ def _clean_names(self: forms.Form, name: str) -> list[str]:
     return items
 
 
-class LimitsForm(StepForm):
+class LimitsForm(ActionForm):
     """The limits that can change in place."""
 
     seen = SeenLimits(required=True)

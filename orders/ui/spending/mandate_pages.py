@@ -14,13 +14,13 @@ from orders.errors import NotFound
 from orders.models import Mandate
 from orders.ui.purchases.consents import consents_of_mandate
 from orders.ui.spending import mandate_history, mandate_terms
+from orders.ui.spending.actions import WIDEN, offers
 from orders.ui.spending.bars import bars_of, main_bar
-from orders.ui.spending.card_steps import allows_cards
+from orders.ui.spending.card_actions import allows_cards
 from orders.ui.spending.labels import mandate_name
 from orders.ui.spending.lists import find, list_page, paginate, render, render_list
-from orders.ui.spending.mandate_steps import MANDATE_STEPS, CreateMandate
+from orders.ui.spending.mandate_actions import MANDATE_ACTIONS, CreateMandate
 from orders.ui.spending.operation_rows import operation_row, reservation_row, reservations_of
-from orders.ui.spending.steps import WIDEN, offers
 from orders.ui.viewer import Viewer
 
 
@@ -61,7 +61,7 @@ def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpR
         usage=usage,
         why_paused=explain_pauses(mandate, for_merchant=True),
         bars=bars_of(mandate, usage),
-        offers=offers(viewer, mandate, MANDATE_STEPS),
+        offers=offers(viewer, mandate, MANDATE_ACTIONS),
         limits=mandate_terms.limit_facts(mandate),
         scope=mandate_terms.scope_facts(mandate, viewer),
         lacks_key=not has_agent and not mandate.has_ended(usage.at),

@@ -9,7 +9,7 @@ from datetime import datetime
 from django.db.models import QuerySet
 
 from orders.accounting.line_items import line_name
-from orders.base.verbs import VERBS
+from orders.base.operation_types import VERBS
 from orders.core.messages.operation_messages import pending_message, private_error, public_error
 from orders.currencies import format_amount
 from orders.models import Mandate, Operation, Reservation

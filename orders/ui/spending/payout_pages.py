@@ -13,10 +13,10 @@ from orders.core.mode_filters import IS_TEST
 from orders.currencies import format_amount
 from orders.handlers.payouts import provider_class
 from orders.models import Beneficiary, Operation, Payout
-from orders.ui.spending.beneficiary_step import CreateBeneficiary
+from orders.ui.spending.actions import offers
+from orders.ui.spending.beneficiary_action import CreateBeneficiary
 from orders.ui.spending.lists import find, list_page, paginate, render, render_list
 from orders.ui.spending.operation_rows import operation_row
-from orders.ui.spending.steps import offers
 from orders.ui.viewer import Viewer
 
 

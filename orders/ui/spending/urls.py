@@ -8,13 +8,13 @@ from typing import Any
 from django.urls import register_converter
 from django.urls.converters import StringConverter
 
-from orders.ui.forms.steps import StepView
+from orders.ui.forms.actions import ActionView
 from orders.ui.spending import approvals, card_pages, mandate_pages, payout_pages
+from orders.ui.spending.actions import SpendingAction, own_merchant
 from orders.ui.spending.assistants import DisconnectAssistant, find_connection
-from orders.ui.spending.beneficiary_step import CreateBeneficiary
-from orders.ui.spending.card_steps import CARD_STEPS, CreateCard
-from orders.ui.spending.mandate_steps import MANDATE_STEPS, CreateMandate
-from orders.ui.spending.steps import SpendingStep, own_merchant
+from orders.ui.spending.beneficiary_action import CreateBeneficiary
+from orders.ui.spending.card_actions import CARD_ACTIONS, CreateCard
+from orders.ui.spending.mandate_actions import MANDATE_ACTIONS, CreateMandate
 from orders.ui.viewer import SharedView
 
 Route = tuple[str, str, SharedView[...]]
@@ -29,11 +29,11 @@ APPROVAL = "approvals/<ci-id:intent_id>"
 
 
 def _actions(
-    base: str, actions: Iterable[type[SpendingStep[Any]]], find: Callable[..., Any]
+    base: str, actions: Iterable[type[SpendingAction[Any]]], find: Callable[..., Any]
 ) -> list[Route]:
     """Return a route for each action, named by the verb that its URL name begins with."""
     return [
-        (f"{base}/{action.name.partition('-')[0]}", action.name, StepView(action, find))
+        (f"{base}/{action.name.partition('-')[0]}", action.name, ActionView(action, find))
         for action in actions
     ]
 
@@ -43,11 +43,11 @@ SPENDING: list[Route] = [
     (MANDATE, "mandate", mandate_pages.mandate_page),
     (f"{MANDATE}/reports/<mut-id:mutation_id>", "mandate-report", mandate_pages.stop_report),
     *_actions("mandates", [CreateMandate], own_merchant),
-    *_actions(MANDATE, MANDATE_STEPS, mandate_pages.find_mandate),
+    *_actions(MANDATE, MANDATE_ACTIONS, mandate_pages.find_mandate),
     ("cards", "cards", card_pages.card_list),
     (CARD, "card", card_pages.card_page),
     *_actions("cards", [CreateCard], own_merchant),
-    *_actions(CARD, CARD_STEPS, card_pages.find_card),
+    *_actions(CARD, CARD_ACTIONS, card_pages.find_card),
     ("beneficiaries", "beneficiaries", payout_pages.beneficiary_list),
     ("beneficiaries/<ben-id:beneficiary_id>", "beneficiary", payout_pages.beneficiary_page),
     *_actions("beneficiaries", [CreateBeneficiary], own_merchant),
@@ -59,6 +59,6 @@ SPENDING: list[Route] = [
     (
         "assistants/<con-id:connection_id>/disconnect",
         "disconnect-assistant",
-        StepView(DisconnectAssistant, find_connection),
+        ActionView(DisconnectAssistant, find_connection),
     ),
 ]

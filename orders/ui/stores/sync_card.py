@@ -17,7 +17,7 @@ from orders.stores.records import Note
 from orders.stores.registry import connector_class
 from orders.stores.retry import writes_again
 from orders.stores.snapshots import snapshot_of
-from orders.ui.stores.retry_step import PERMISSION
+from orders.ui.stores.retry_action import PERMISSION
 from orders.ui.stores.sync_status import store_orders, sync_status
 from orders.ui.viewer import Viewer
 

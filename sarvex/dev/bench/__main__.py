@@ -18,7 +18,7 @@ from sarvex.dev.bench import people, phases, scale, table
 from sarvex.dev.bench.sizes import FULL, QUICK, TINY, Size
 from sarvex.dev.bench.stack import Stack, stack
 from sarvex.dev.console import progress, show
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 from sarvex.dev.tether import follow_parent
 
 MAX_SECONDS = 600

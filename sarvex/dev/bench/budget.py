@@ -18,7 +18,7 @@ from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.client import Api, Failed
 from sarvex.dev.demos.assistant import ADDRESS, MCP_VERSION, SAVED, Assistant, tool_call
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 RATE = 20  # purchases for each of a round's seconds
 MERCHANT = "bench-budget"

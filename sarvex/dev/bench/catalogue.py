@@ -16,7 +16,7 @@ from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import Cost
 from sarvex.dev.console import say
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 RATE = 50  # completions a second
 CHECKOUTS: dict[str, dict[str, Any]] = {

@@ -17,7 +17,7 @@ from psycopg import sql
 from orders.search_words import vector
 from sarvex.dev.bench.load import post
 from sarvex.dev.bench.stack import Server, Stack
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 MERCHANT = "bench"
 ACCOUNT = "sk_test_bench"

@@ -16,7 +16,7 @@ from sarvex.dev.bench.goods import Goods
 from sarvex.dev.bench.mail_server import Inbox, mail_server
 from sarvex.dev.bench.memory import MIB
 from sarvex.dev.bench.stack import Process, Server, Stack
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 BACKGROUND = "background"
 POLL_INTERVAL = 0.25  # seconds

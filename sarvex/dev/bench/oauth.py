@@ -13,7 +13,7 @@ from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.client import Api
 from sarvex.dev.demos.assistant import JSON, MCP_VERSION, tool_call
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 RATE = 100  # requests a second
 CLIENTS = 400  # at that rate, each has left the cache before it sends again

@@ -14,7 +14,7 @@ from sarvex.dev.bench import people, release, scale
 from sarvex.dev.bench.page_requests import MERCHANT
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Stack
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 PATH = "/orders/"
 NEWEST = "SELECT order_id FROM orders_order WHERE merchant_id = %s ORDER BY created_at DESC LIMIT 1"

@@ -16,7 +16,7 @@ from sarvex.dev.bench.load import Result, pour
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack, wait_until
 from sarvex.dev.console import say
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 RATE = 200  # completions per second while the lag is measured
 LOOK = 0.25  # seconds between polls

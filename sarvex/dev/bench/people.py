@@ -25,7 +25,7 @@ from sarvex.dev.bench.page_requests import MERCHANT, MERCHANT_PAGES, SHIPPING_PA
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.console import say
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 PURCHASES_PER_SMALL_MERCHANT = 4
 TIMEOUT = 120  # seconds for one page

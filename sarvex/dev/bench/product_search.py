@@ -16,7 +16,7 @@ from sarvex.dev.bench.goods import Goods
 from sarvex.dev.bench.load import Result, pour
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 MERCHANT = "bench-search"
 COLUMNS = (

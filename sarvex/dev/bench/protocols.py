@@ -14,7 +14,7 @@ from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.console import say
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 RATE = 30  # completions a second
 SKU, TOKEN = "CAP", PAYMENT["payment"]["token"]

@@ -14,7 +14,7 @@ from sarvex.dev.bench.goods import AMOUNT, LINE_ITEMS, MANDATE_LIMITS, PAYMENT
 from sarvex.dev.bench.installation import Installation
 from sarvex.dev.bench.load import Result, post, pour
 from sarvex.dev.demos.assistant import MCP_VERSION, tool_call
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 AGENT = "shopper"
 SKU, QUANTITY, PRICE, SHIPPING, STOCK = "TEE-M", 2, 1500, 500, 1_000_000

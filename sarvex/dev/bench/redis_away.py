@@ -21,8 +21,8 @@ from sarvex.dev.bench.load import Result, pour
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.console import say
+from sarvex.dev.errors import Refused
 from sarvex.dev.places import Places, places_of
-from sarvex.dev.refusals import Refused
 
 HEALTHY, STOPPED, HUNG = "healthy", "stopped", "hung"
 # Low enough that requests rarely queue, which would hide the cost of Redis.

@@ -18,9 +18,9 @@ import psutil
 import psycopg
 
 from sarvex.dev import ports, servers
+from sarvex.dev.errors import Refused
 from sarvex.dev.places import places_of
 from sarvex.dev.procfile import development_commands
-from sarvex.dev.refusals import Refused
 from sarvex.dev.supervisor import MARK, Supervisor
 
 DATABASE = "sarvex_bench"

@@ -21,7 +21,7 @@ from sarvex.dev.bench.outbox import Lag, background
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack, wait_until
 from sarvex.dev.console import say
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 RATE = 10  # purchases a second at the healthy store
 BUYERS = 16

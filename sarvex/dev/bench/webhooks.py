@@ -15,7 +15,7 @@ from sarvex.dev.bench.outbox import Lag
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Stack, wait_until
 from sarvex.dev.console import say
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 
 SHOPS = [f"shop-{number}" for number in range(50)]
 DEAD = "dead-shop"

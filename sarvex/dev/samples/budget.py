@@ -7,7 +7,7 @@ from orders.base.mandate_terms import Terms
 from orders.buyers.budgets import MONTHLY, claim_of
 from orders.buyers.connections import connect
 from orders.buyers.consents import wording_of
-from orders.core.audit_lines import noted
+from orders.core.audit_entries import noted
 from orders.currencies import format_amount
 from orders.mandates.create_mandate import write_mandate
 from orders.models import Buyer, Connection, Consent

@@ -11,10 +11,10 @@ from hashlib import sha256
 from typing import Any
 
 from idempotency.models import Arrival, IdempotencyRecord
-from idempotency.rows import remembered, write
+from idempotency.rows import track_changes, write
 from orders.base.tracking_links import carrier_link
-from orders.core import audit_lines, locks
-from orders.core.audit_lines import Origin
+from orders.core import audit_entries, locks
+from orders.core.audit_entries import Origin
 from orders.core.rules.checkout_rules import PASSED
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.mandate_rules import Spend
@@ -82,7 +82,7 @@ class PastPurchase:
             order=order,
             planned_order_id=order.id,
         )
-        write([order, *rows, refund, audit_lines.attempted(refund, [])])
+        write([order, *rows, refund, audit_entries.attempted(refund, [])])
         self._settle(refund, self.stripe.refund(refund, order.payment_reference))
 
     def request_return(self, reason: str, at: datetime) -> None:
@@ -122,7 +122,7 @@ class PastPurchase:
         )
         spend = Spend(skus=self.checkout.skus) if mandate else None
         reserved = reservations.reserve(charge, spend, earlier=None, now=at)
-        write([charge, *reserved, audit_lines.attempted(charge, PASSED)])
+        write([charge, *reserved, audit_entries.attempted(charge, PASSED)])
         return charge
 
     def _record(
@@ -190,7 +190,7 @@ class PastPurchase:
     def _order(self) -> Order:
         order = Order.objects.get(checkout=self.checkout)
         order.merchant, order.checkout = self.merchant, self.checkout
-        return remembered(order)
+        return track_changes(order)
 
     def _origin(self, actor: str, at: datetime) -> Origin:
         return Origin(actor=actor, request_id=self._id("req", at), traceparent="", now=at)

@@ -18,7 +18,7 @@ from pathlib import Path
 
 from sarvex.dev import servers
 from sarvex.dev.console import say
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 from sarvex.dev.tether import follow_parent
 from tests.crashes.cells import CELLS, Cell
 from tests.crashes.matrix import page

@@ -17,7 +17,7 @@ from typing import Any
 import psycopg
 
 from sarvex.dev import servers
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 from sarvex.dev.servers import CHECKOUT
 from tests.crashes.cells import Cell
 from tests.support.database import databases

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from idempotency.models import IdempotencyRecord
-from orders.base.verbs import VERBS
+from orders.base.operation_types import VERBS
 from orders.models import Operation, Reservation
 from tests.crashes.spending.scenario import AMOUNT
 from tests.support.spending.mandates import spent_and_held

@@ -13,7 +13,7 @@ from django.test import Client
 from django.urls import URLPattern, URLResolver
 
 from idempotency.models import IdempotencyRecord, OutboxEvent
-from orders.admin.office import back_office
+from orders.admin.registry import back_office
 from orders.models import ApiKey, Member, Merchant, RefundRequest, StoreOrder
 from orders.sandbox.client import SandboxControl
 from orders.ui.spending.urls import SPENDING

@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 
 from orders.models import Order, RefundRequest
-from orders.refunds.refund_by_person import left_within_limit
+from orders.refunds.refund_by_user import left_within_limit
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page, refund_request_by, set_support_limit
 from tests.orders.api.late_money import fail_as_not_sent

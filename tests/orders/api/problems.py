@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.errors import PROBLEM_TYPE, REFUSALS
+from orders.errors import ERROR_TYPES, PROBLEM_TYPE
 from orders.sandbox.client import SandboxControl
 from tests.support.shops.shop import Reply, Shop, new_key
 
@@ -15,7 +15,7 @@ def problem(response: Reply, code: str) -> dict[str, Any]:
     """Assert that the response is a complete problem document with this code; return its body."""
     assert response.headers["Content-Type"] == PROBLEM_TYPE, response.content[:300]
     body: dict[str, Any] = response.json()
-    kind = REFUSALS[code]
+    kind = ERROR_TYPES[code]
     assert (body["code"], response.status) == (code, kind.status), body
     assert body["status"] == response.status
     assert body["type"] == f"urn:sarvex:problem:{code}"

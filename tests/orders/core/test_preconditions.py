@@ -15,7 +15,7 @@ from orders.payments.orphans import OrphanNotHeld, orphan_to_take_up, release_or
 from orders.payments.submit import SubmittedInsideTransaction, submit
 from orders.refunds.assign_amount import InvalidTransition, ItemChoice, assign_amount
 from orders.refunds.refund_from_store import _check_limit
-from orders.refunds.refuse_refund import refuse_refund
+from orders.refunds.reject_refund import refuse_refund
 from orders.refunds.set_refund_limit import set_refund_limit
 from orders.refunds.store_questions import AnswersNeeded, Question, require_answers
 from tests.idempotency.rows import a_claim

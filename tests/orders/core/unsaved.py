@@ -2,7 +2,7 @@
 
 from orders.base.order_items import price_of
 from orders.core.rules.item_rules import ItemChoice
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid, ServiceError
 from orders.models import CheckoutSession, Order
 from orders.payments.effects import refunded_items
 
@@ -35,5 +35,5 @@ def result_of(rule, *arguments, **options):
     """Return the rule's result, or the code of its error."""
     try:
         return rule(*arguments, **options)
-    except (Invalid, Refusal) as error:
+    except (Invalid, ServiceError) as error:
         return error.code

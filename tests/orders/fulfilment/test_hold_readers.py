@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from orders.accounting.shipping_holds import Code, shipping_holds
-from orders.admin.showing import status_of
+from orders.admin.formatting import status_of
 from orders.core.rules.order_rules import InvalidTransition
 from orders.fulfilment.overrides import refuse_if_held
 from orders.mails.payment_notices import dispute_opened

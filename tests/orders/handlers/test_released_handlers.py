@@ -13,7 +13,7 @@ from orders.handlers.base import NOT_CONFIRMED, Handler, Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, OrphanCharge
 from orders.payments import look_up
-from orders.reconciliation.differences import Comparison
+from orders.reconciliation.discrepancies import Comparison
 from orders.reconciliation.possible_verdicts import impossible_verdicts
 from orders.reconciliation.read_balances import read_balance
 from orders.reconciliation.reconcile_provider import reconcile_provider

@@ -11,7 +11,7 @@ from orders.accounting.order_units import parcels_of
 from orders.base.locales import use_locale
 from orders.base.order_items import RELEASED
 from orders.core.error_charges import ErrorCharge
-from orders.core.purchase_status.flags import Release, Sign
+from orders.core.purchase_status.flags import Release, StatusFlag
 from orders.core.purchase_status.labels import charged_in_error
 from orders.core.purchase_status.progress import Progress
 from orders.core.purchase_status.states import UTC
@@ -70,7 +70,7 @@ def test_every_status_is_translated_and_addresses_the_buyer():
     def render(_):
         texts = []
         for flag, fields in product(ORDER_SIGNS, VARIANTS):
-            facts = replace(PAID, signs=frozenset({flag, Sign.SHIPPED}), **fields)
+            facts = replace(PAID, signs=frozenset({flag, StatusFlag.SHIPPED}), **fields)
             status = order_status(facts, UTC)
             texts += [status.title, status.message, status.advice]
         for state, refunded in product(("authorized", "captured", "voided", "returned"), range(3)):

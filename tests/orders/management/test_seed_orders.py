@@ -24,7 +24,7 @@ from orders.anomalies.anomalies import anomalies
 from orders.anomalies.attention import needs_attention
 from orders.base.inline import planned_for_a_page
 from orders.core.money import money_position
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases.purchase_lists import (
@@ -244,7 +244,7 @@ def page_queries(shop: Shop) -> dict[str, Callable[[], Any]]:
         for queue in QUEUES:
             waiting = PurchaseFilters(merchants=merchants, queue=queue)
             add_purchases(queries, f"{queue.name}{scope}", waiting, order=OLDEST_FIRST)
-        for flag in (Sign.REFUSED, Sign.SHIPPED, Sign.REFUND_PENDING):
+        for flag in (StatusFlag.REFUSED, StatusFlag.SHIPPED, StatusFlag.REFUND_PENDING):
             add_purchases(
                 queries, f"{flag}{scope}", PurchaseFilters(merchants=merchants, state=flag)
             )

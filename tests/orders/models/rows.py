@@ -157,7 +157,7 @@ def set_payment_status(order: Order) -> None:
     elif order.amount_captured <= 0:
         order.payment_status = "authorized"
     else:
-        order.tell_payment_status()
+        order.update_payment_status()
 
 
 def an_external_movement(**fields: Any) -> ExternalMovement:

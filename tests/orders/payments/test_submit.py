@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 from django.utils import timezone
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.clock import Stopwatch
 from orders.handlers.base import Outcome, Result
 from orders.handlers.registry import handler_for
@@ -30,7 +30,7 @@ class TestReplacedSecretKey:
     ) -> None:
         former, checkout, key = acme.account, acme.checkout(), new_key()
 
-        def submit_with_new_key(intent: Intent, *, actor: str) -> Answer | None:
+        def submit_with_new_key(intent: Intent, *, actor: str) -> ActionResponse | None:
             """Submit as after an unacknowledged COMMIT, which reloads the merchant."""
             acme.set_stripe_key(f"{former}_new")
             handler = handler_for("stripe", Merchant.objects.get(id=acme.id))

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from audit.sealed_files import open_sealed
+from audit.signed_archives import open_sealed
 from orders.models import Order
 from tests.orders.printing.reading import page_count, pdf_text, text_of
 from tests.support.shops.users import member_of, staff_of

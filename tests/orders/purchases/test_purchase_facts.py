@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
 from orders.purchases.order_states import orders_in
@@ -25,38 +25,46 @@ from tests.support.shops.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-def paid_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Sign]:
+def paid_orders(shop: Shop, stripe: SandboxControl) -> dict[str, StatusFlag]:
     """Create orders in each state, and return their expected states by ID."""
-    orders = {shop.bought(): Sign.TO_SHIP, shop.bought(capture="manual"): Sign.AUTHORISED}
+    orders = {
+        shop.bought(): StatusFlag.TO_SHIP,
+        shop.bought(capture="manual"): StatusFlag.AUTHORISED,
+    }
 
-    def add(order_id: str, flag: Sign) -> str:
+    def add(order_id: str, flag: StatusFlag) -> str:
         orders[order_id] = flag
         return order_id
 
-    assert shop.order_action(add(shop.bought(), Sign.SHIPPED), "ship").status == 200
-    partly_refunded = add(shop.bought(), Sign.PARTIALLY_REFUNDED)
+    assert shop.order_action(add(shop.bought(), StatusFlag.SHIPPED), "ship").status == 200
+    partly_refunded = add(shop.bought(), StatusFlag.PARTIALLY_REFUNDED)
     assert shop.order_action(partly_refunded, "ship").status == 200
     assert shop.order_action(partly_refunded, "refund", {"amount": 500}).status == 200
-    assert shop.order_action(add(shop.bought(), Sign.REFUNDED), "refund").status == 200
+    assert shop.order_action(add(shop.bought(), StatusFlag.REFUNDED), "refund").status == 200
     assert (
-        shop.order_action(add(shop.bought(capture="manual"), Sign.CANCELLED), "void").status == 200
+        shop.order_action(add(shop.bought(capture="manual"), StatusFlag.CANCELLED), "void").status
+        == 200
     )
-    refund_pending = add(shop.bought("pm_card_pendingRefund"), Sign.REFUND_PENDING)
+    refund_pending = add(shop.bought("pm_card_pendingRefund"), StatusFlag.REFUND_PENDING)
     assert shop.order_action(refund_pending, "refund").status == 202
-    unknown = add(shop.bought(), Sign.BEING_CHECKED)
+    unknown = add(shop.bought(), StatusFlag.BEING_CHECKED)
     stripe.fault("drop_after", account=shop.account, path="/v1/refunds", method="POST")
     assert shop.order_action(unknown, "refund", {"amount": 700}).status == 202
-    failed = add(shop.bought(), Sign.REFUND_FAILED)
+    failed = add(shop.bought(), StatusFlag.REFUND_FAILED)
     refund = shop.order_action(failed, "refund").json()
     stripe.end_refund(refund["reference"], "failed")
     shop.post_events(stripe, "refund.failed")
-    for flag, outcome in ((Sign.DISPUTED, ""), (Sign.DISPUTE_LOST, "lost"), (Sign.TO_SHIP, "won")):
+    for flag, outcome in (
+        (StatusFlag.DISPUTED, ""),
+        (StatusFlag.DISPUTE_LOST, "lost"),
+        (StatusFlag.TO_SHIP, "won"),
+    ):
         disputed = add(shop.bought(), flag)
         payment = shop.order(disputed)["payment"]["reference"]
         dispute = stripe.dispute(payment, account=shop.account)
         if outcome:
             stripe.move_dispute(dispute["id"], outcome)
-    inquired = add(shop.bought("pm_card_createDisputeInquiry"), Sign.INQUIRY)
+    inquired = add(shop.bought("pm_card_createDisputeInquiry"), StatusFlag.INQUIRY)
     shop.post_events(
         stripe,
         *{event["type"] for event in stripe.events(shop.account) if "dispute" in event["type"]},
@@ -65,7 +73,7 @@ def paid_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Sign]:
     return orders
 
 
-def checkouts_without_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Sign]:
+def checkouts_without_orders(shop: Shop, stripe: SandboxControl) -> dict[str, StatusFlag]:
     """Create checkouts without orders, and return their expected states by ID."""
     declined, unknown, canceled = shop.checkout(), shop.checkout(), shop.checkout()
     unpaid, expired = shop.checkout(), shop.checkout()
@@ -78,12 +86,12 @@ def checkouts_without_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Si
     shop.call("POST", f"/checkout/{canceled}/cancel", {}, role="merchant")
     CheckoutSession.objects.filter(id=expired).update(expires_at="2026-01-01T00:00:00Z")
     return {
-        charged_late: Sign.CHARGED_WITHOUT_ORDER,
-        declined: Sign.REFUSED,
-        unknown: Sign.BEING_CHECKED,
-        canceled: Sign.CANCELED,
-        unpaid: Sign.UNPAID,
-        expired: Sign.EXPIRED,
+        charged_late: StatusFlag.CHARGED_WITHOUT_ORDER,
+        declined: StatusFlag.REFUSED,
+        unknown: StatusFlag.BEING_CHECKED,
+        canceled: StatusFlag.CANCELED,
+        unpaid: StatusFlag.UNPAID,
+        expired: StatusFlag.EXPIRED,
     }
 
 
@@ -97,7 +105,7 @@ class TestOrderStates:
         states = states_of_orders(rows)
 
         assert {order_id: state.code for order_id, state in states.items()} == expected
-        for flag in Sign:
+        for flag in StatusFlag:
             found = set(rows.filter(has_state(flag)).values_list("id", flat=True))
             assert found == {order_id for order_id, code in expected.items() if code == flag}, flag
 
@@ -120,7 +128,7 @@ class TestCheckoutStates:
         states = states_of_checkouts(rows)
 
         assert {checkout_id: state.code for checkout_id, state in states.items()} == expected
-        for flag in Sign:
+        for flag in StatusFlag:
             found = set(rows.filter(checkout_has_state(flag)).values_list("id", flat=True))
             assert found == {row_id for row_id, code in expected.items() if code == flag}, flag
 
@@ -148,9 +156,9 @@ class TestStatesAfterARestore:
 
         [state] = states_of_orders(rows).values()
 
-        assert state.code == Sign.CHARGED_TWICE
+        assert state.code == StatusFlag.CHARGED_TWICE
         assert format_amount(lost["amount_total"], "usd") in state.headline
-        found = orders_in(rows, [Sign.CHARGED_TWICE], merchants=[acme.id])
+        found = orders_in(rows, [StatusFlag.CHARGED_TWICE], merchants=[acme.id])
         assert [order.checkout_id for order in found] == [checkout]
 
     def test_cancelled_order_may_have_a_lost_payment(
@@ -160,9 +168,9 @@ class TestStatesAfterARestore:
         stripe.expire(acme.order(order)["payment"]["reference"])
         acme.post_events(stripe, "payment_intent.canceled")
         rows = Order.objects.filter(id=order)
-        assert [state.code for state in states_of_orders(rows).values()] == [Sign.CANCELLED]
+        assert [state.code for state in states_of_orders(rows).values()] == [StatusFlag.CANCELLED]
 
         close_all()
 
-        assert [state.code for state in states_of_orders(rows).values()] == [Sign.RESTORING]
-        assert orders_in(rows, [Sign.RESTORING], merchants=[acme.id]).get().id == order
+        assert [state.code for state in states_of_orders(rows).values()] == [StatusFlag.RESTORING]
+        assert orders_in(rows, [StatusFlag.RESTORING], merchants=[acme.id]).get().id == order

@@ -22,7 +22,7 @@ from orders.models import (
 )
 from orders.payments.look_up import look_up
 from orders.reconciliation.compare_providers import compare_what_is_due
-from orders.reconciliation.differences import Comparison
+from orders.reconciliation.discrepancies import Comparison
 from orders.reconciliation.record_comparison import record_comparison
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.support.database.restores import after_restore, close_all

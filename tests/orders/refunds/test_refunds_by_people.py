@@ -14,9 +14,9 @@ from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import Options
 from orders.refunds.approve_refund import OwnRequest, approve_refund
 from orders.refunds.record_offline_refund import record_offline_refund
-from orders.refunds.refund_by_person import AboveLimit, left_within_limit
+from orders.refunds.refund_by_user import AboveLimit, left_within_limit
 from orders.refunds.refund_request_rules import AlreadyDecided, PaidMeanwhile, Seen
-from orders.refunds.refuse_refund import refuse_refund
+from orders.refunds.reject_refund import refuse_refund
 from orders.refunds.request_refund import AlreadyRequested, request_refund
 from tests.orders.admin.conftest import set_support_limit
 from tests.orders.api.late_money import post_cancel

@@ -17,7 +17,7 @@ from django.core.management import CommandError, call_command
 from django.test import Client
 from django.utils import timezone
 
-from audit.sealed_files import open_sealed, own_keys, seal
+from audit.signed_archives import open_sealed, own_keys, seal
 from audit.verify import unsealed_lines
 from orders.models import Order
 from orders.reports.purchase_evidence import purchase_evidence

@@ -18,7 +18,7 @@ from orders.payments.look_up import look_up
 from orders.payments.orphans import release_orphan
 from orders.reconciliation.after_restore import compare_merchant
 from orders.reconciliation.check_mandates import check_mandates
-from orders.reconciliation.differences import Comparison
+from orders.reconciliation.discrepancies import Comparison
 from orders.reconciliation.record_comparison import record_comparison
 from sarvex.doctor.examine import _check_restore
 from tests.orders.buyers.test_budgets import code_of

@@ -3,7 +3,7 @@
 from django.template.loader import render_to_string
 from django.utils import timezone
 
-from orders.admin.front import concerns
+from orders.admin.home import concerns
 from orders.mails.receipts import receipt
 from orders.models import Operation, Order
 from sarvex.metrics.installation import QUEUES

@@ -24,7 +24,7 @@ from xdist.remote import Producer
 
 from sarvex.config.garbage_collection import collect_less_often
 from sarvex.dev import postgres, servers
-from sarvex.dev.refusals import Refused
+from sarvex.dev.errors import Refused
 from sarvex.home import metrics_folder
 from tests.crashes import selection
 from tests.support.database import databases

@@ -24,7 +24,7 @@ from orders.api.buyer.order_requests.request_forms import FORM_POLICY, RequestFo
 from orders.api.problems import request_id_of
 from orders.base.digests import Record, encode
 from orders.base.locales import active_formats
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.core.buyers.buyer_links import BuyerLink, read_link
 from orders.errors import Invalid
 from orders.models import CheckoutSession, Order, OrderRequest

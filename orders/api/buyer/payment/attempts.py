@@ -15,7 +15,7 @@ from django.utils.translation import gettext as _
 from rest_framework import serializers
 
 from idempotency.claims import read_key
-from idempotency.responses import Answer, Claim
+from idempotency.responses import ActionResponse, Claim
 from orders.api.buyer.account.browsers import browser_of
 from orders.api.buyer.budgets.budget_box import (
     SIGN_IN_AGAIN,
@@ -33,7 +33,15 @@ from orders.api.protocols.pay import FromPage, PaymentRequest
 from orders.api.public_url import public_url
 from orders.api.validation.card_data import has_card_data
 from orders.api.validation.checkout_inputs import CompleteInput
-from orders.api.validation.inputs import Amount, Email, Integer, Members, Text, Truth, validated
+from orders.api.validation.inputs import (
+    Amount,
+    Email,
+    Integer,
+    StrictBooleanField,
+    StrictSerializer,
+    Text,
+    validated,
+)
 from orders.base.client_address import client_address
 from orders.base.locales import active_locale
 from orders.buyers.consents import record_consent
@@ -56,7 +64,7 @@ MAX_RISK_BYTES = 32 * 1024
 APPROVAL = "approval"
 
 
-class AttemptInput(Members):
+class AttemptInput(StrictSerializer):
     """One press of the pay button. `total` and `version` are those that the page showed."""
 
     key = Text(max_length=100)
@@ -69,11 +77,13 @@ class AttemptInput(Members):
     risk = serializers.DictField(required=False)
     repeat_of = Text(required=False, max_length=100)  # if the buyer ticked the box to buy again
     form_token = Text(required=False, max_length=8192)
-    default_address = Truth(required=False)
+    default_address = StrictBooleanField(required=False)
     budget = Text(required=False, max_length=30, allow_blank=True)  # a monthly limit, as typed
     replaces = Text(required=False, max_length=40)  # as in `Consent.replaces`
     consent = Text(required=False, max_length=40)  # of the saved method that the page showed
-    approve_address = Truth(required=False)  # with the saved method; any other always does
+    approve_address = StrictBooleanField(
+        required=False
+    )  # with the saved method; any other always does
 
     def validate_risk(self, risk: dict[str, Any]) -> dict[str, Any]:
         """Drop data that must not be stored. It is optional, so it never fails a payment."""
@@ -83,7 +93,7 @@ class AttemptInput(Members):
 
 def complete_attempt(
     request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, attempt: dict[str, Any]
-) -> Answer:
+) -> ActionResponse:
     """Complete the checkout with a validated `AttemptInput`, or with a `returned_attempt`.
 
     Raises:

@@ -8,7 +8,7 @@ from django.http import HttpRequest
 from django.utils import timezone
 from django.utils.translation import gettext as _
 
-from idempotency.responses import Answer
+from idempotency.responses import ActionResponse
 from orders.api.buyer.cart_problems import problem_text
 from orders.api.buyer.payment.delivery import change_purchase
 from orders.api.buyer.payment.open_purchases import OpenPurchase
@@ -61,7 +61,7 @@ def apply_code(request: HttpRequest, purchase: OpenPurchase, typed: str) -> None
     # A guest could avoid the page's own limit by opening more checkouts.
     guest_limits.count_request(request, purchase.principal)
 
-    def accept(priced: CheckoutSession) -> Answer:
+    def accept(priced: CheckoutSession) -> ActionResponse:
         if message := _rejection(priced, code) or _worse_swap(purchase.checkout, priced, code):
             needs_email = message.message.endswith(CODE_NEEDS_EMAIL)
             raise CodeRejected(problem_text(message), needs_email=needs_email)  # rolls back

@@ -37,7 +37,7 @@ from orders.checkouts.offers import PriceChanged
 from orders.checkouts.repeats import RepeatedPurchase
 from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
-from orders.errors import Refusal, ServiceUnavailable
+from orders.errors import ServiceError, ServiceUnavailable
 from orders.handlers.payment_forms import RedirectForm
 
 # For one checkout. Each request can reach a provider or the store.
@@ -149,7 +149,7 @@ def returned(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Ht
 def cancel(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
     """Cancel the buyer's own cart."""
     if request.method == "POST" and purchase.is_changeable:
-        with suppress(Refusal):  # a payment has begun, and the next page shows it
+        with suppress(ServiceError):  # a payment has begun, and the next page shows it
             cancel_checkout(claim=purchase.claim(request, "cancel_checkout"), now=timezone.now())
     return redirect(ticket.link.path)
 

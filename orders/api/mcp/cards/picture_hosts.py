@@ -12,7 +12,7 @@ from idempotency.statements import fetch_all
 from orders.api.protocols.caches import ExpiringCache
 from orders.api.protocols.products import product_page
 from orders.core.access import Principal
-from orders.errors import Refusal
+from orders.errors import ServiceError
 from orders.models import Merchant
 from orders.stores.cache import StoreCache
 
@@ -67,7 +67,7 @@ def _read_origins(principal: Principal) -> list[str]:
         return origins_of(url for [url] in rows)
     try:
         products = product_page(principal, {})["data"]
-    except Refusal:  # the cards also work without pictures
+    except ServiceError:  # the cards also work without pictures
         return []
     remember_origins(principal.merchant_id, products)
     return origins_of(product["image_url"] for product in products)

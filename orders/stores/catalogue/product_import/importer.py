@@ -14,7 +14,7 @@ from psycopg.errors import DeadlockDetected, LockNotAvailable, QueryCanceled
 from audit.record import record
 from orders.base import storable
 from orders.clock import Stopwatch
-from orders.core import audit_lines
+from orders.core import audit_entries
 from orders.models import Merchant, Product, ProductImport
 from orders.stores.catalogue.product_import.preview import (
     BATCH_SIZE,
@@ -220,7 +220,7 @@ def _apply_batch(
         "created": created,
         "updated": updated,
     }
-    audit_entry = audit_lines.noted
+    audit_entry = audit_entries.noted
     record(
         [audit_entry("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
     )

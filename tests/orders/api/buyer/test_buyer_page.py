@@ -12,7 +12,7 @@ from django.utils import timezone
 from audit.masking import mask
 from orders.base.locales import use_locale
 from orders.core.buyers.buyer_links import buyer_url, read_link
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.states import UTC
 from orders.models import AgentSettings, CheckoutSession, Merchant
 from orders.purchases.buyer_status import buyer_status, order_status
@@ -160,7 +160,7 @@ class TestPage:
 @pytest.mark.fast
 def test_no_order_state_shows_text_meant_for_the_merchant():
     for flag in ORDER_SIGNS:
-        facts = replace(PAID, signs=frozenset({flag, Sign.SHIPPED}), unknown_verb="refund")
+        facts = replace(PAID, signs=frozenset({flag, StatusFlag.SHIPPED}), unknown_verb="refund")
         status = order_status(facts, UTC)
         text = f"{status.title} {status.message} {status.advice}".lower()
 

@@ -15,7 +15,7 @@ from orders.checkouts import chargeable_totals, guest_holds
 from orders.checkouts.delivery import check_delivery
 from orders.checkouts.limited_codes import USED_UP
 from orders.checkouts.pricing import shortages
-from orders.errors import REFUSALS, Refusal
+from orders.errors import ERROR_TYPES, ServiceError
 from orders.models import CheckoutSession, DiscountCode, Product, TaxRate
 from orders.stores import quotes
 from orders.stores.catalogue.pricing import PriceList, price_cart
@@ -128,8 +128,8 @@ def test_a_stores_own_words_stay(words):
 
 
 def test_every_api_error_has_a_translated_sentence():
-    for code in REFUSALS:
-        error = type("Error", (Refusal,), {"code": code})("Ask the buyer.")
+    for code in ERROR_TYPES:
+        error = type("Error", (ServiceError,), {"code": code})("Ask the buyer.")
         with use_locale("en"):
             english = message_for(error)
 

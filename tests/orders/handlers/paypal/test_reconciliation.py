@@ -10,7 +10,7 @@ from django.utils import timezone
 from orders.anomalies.anomaly_kinds import NOT_AT_THE_PROVIDER
 from orders.handlers.base import ProviderUnreadable
 from orders.models import Merchant
-from orders.reconciliation.differences import Comparison
+from orders.reconciliation.discrepancies import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.orders.handlers.paypal.calls import charge_request, handler_of, reference_of
 from tests.support.database.restores import lose_purchase

@@ -12,7 +12,7 @@ import pytest
 from orders.handlers.base import EventRequest, ProviderUnreadable
 from orders.handlers.shop_pay import documents
 from orders.models import ExternalMovement, Merchant, ProviderEvent
-from orders.reconciliation.differences import Comparison
+from orders.reconciliation.discrepancies import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.sandbox.provider_client import SignedEvent
 from tests.orders.handlers.shop_pay.shops import authorize, handler_of, pay, set_credentials

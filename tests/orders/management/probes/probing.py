@@ -29,7 +29,7 @@ from orders.models import (
     ProbeRun,
     ProviderEvent,
 )
-from orders.reconciliation.differences import Comparison
+from orders.reconciliation.discrepancies import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 
 

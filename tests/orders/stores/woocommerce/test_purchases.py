@@ -8,7 +8,7 @@ from django.db.models import F
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from orders.core.audit_lines import Origin
+from orders.core.audit_entries import Origin
 from orders.models import Store, StoreOrder
 from orders.order_requests.receive_withdrawal import Statement, receive_withdrawal
 from orders.stores.connect import set_store

@@ -8,7 +8,7 @@ from django.db import connections
 
 from audit.models import MutationAttempt
 from orders.models import CheckoutSession, Mail, Order
-from orders.ui.purchases import erase_step
+from orders.ui.purchases import erase_action
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_notices import add_email
 from tests.orders.ui.conftest import in_both_uis
@@ -104,7 +104,7 @@ def test_shows_the_blocking_payment(acme):
 def test_times_out_before_the_requests_deadline(acme, monkeypatch):
     manager, order_id = member_of(acme, "manager"), acme.bought(buyer=BUYER)
     form = manager.opens(f"/orders/{order_id}/erase-customer")
-    monkeypatch.setattr(erase_step, "TIMEOUT", timedelta(milliseconds=50))
+    monkeypatch.setattr(erase_action, "TIMEOUT", timedelta(milliseconds=50))
     other = connections.create_connection("default")
 
     with other.cursor() as cursor:

@@ -9,7 +9,7 @@ import pytest
 from django.utils import timezone
 
 from orders.anomalies.watch_anomalies import watch_anomalies
-from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.flags import StatusFlag
 from orders.models import Comment, Merchant
 from orders.purchases import purchase_lists
 from orders.purchases.work_queues import QUEUES
@@ -58,7 +58,7 @@ class TestAWorkQueue:
         purchases = {**paid_orders(acme, stripe), **checkouts_without_orders(acme, stripe)}
         rival.bought()
         support = staff_of("support")
-        unattempted = {Sign.CANCELED, Sign.EXPIRED, Sign.UNPAID}
+        unattempted = {StatusFlag.CANCELED, StatusFlag.EXPIRED, StatusFlag.UNPAID}
 
         unfiltered = manager.see("/orders/")
 
@@ -66,7 +66,7 @@ class TestAWorkQueue:
             purchase_id for purchase_id, flag in purchases.items() if flag not in unattempted
         }
         assert set(names(unfiltered)) == id_suffixes(attempted)
-        for flag in set(Sign) - {*unattempted, *MOVED_STATES}:
+        for flag in set(StatusFlag) - {*unattempted, *MOVED_STATES}:
             expected = {purchase_id for purchase_id, state in purchases.items() if state == flag}
             assert set(names(manager.see(f"/orders/?state={flag}"))) == id_suffixes(expected), flag
         counts = dict(TAB.findall(unfiltered))

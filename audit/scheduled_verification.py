@@ -1,0 +1,86 @@
+"""Verify the whole audit log automatically, in daily rounds that advance every minute."""
+
+from __future__ import annotations
+
+import time
+from datetime import timedelta
+
+import structlog
+from django.conf import settings
+from django.db import transaction
+
+from audit.carry_over import carry_over
+from audit.chain import content_between, database_time, difference, walk
+from audit.digest_export import ChainMadeAnew, NotHandedOver, compare_newest
+from audit.models import Link, Verification
+from audit.prune import pruned_through
+
+log = structlog.get_logger(__name__)
+
+PAUSE = timedelta(days=1)  # between the starts of two rounds
+MOST_LINKS = 5000  # per batch, because behind a pooler the whole result is loaded into memory
+
+
+def go_on_verifying(*, at_most: timedelta) -> None:
+    """Compare the next links with their entries. A broken link is rechecked until it passes.
+
+    Of concurrent callers, only one advances the round.
+    """
+    pruned = pruned_through()
+    broken = carry_over(pruned=pruned, at_most=at_most)
+    if broken and pruned != pruned_through():
+        return  # a concurrent prune deleted the entries
+    _continue_round(broken[1] if broken else "", at_most=at_most)
+
+
+@transaction.atomic
+def _continue_round(legacy_problem: str, *, at_most: timedelta) -> None:
+    Verification.objects.get_or_create(id=1)
+    round_ = Verification.objects.select_for_update(skip_locked=True).filter(id=1).first()
+    if round_ is None:
+        return
+    round_.broken = _export_mismatch() or legacy_problem or _verify_next(round_, at_most=at_most)
+    if round_.broken:
+        log.error("trail_broken", reason=round_.broken)
+    round_.save()
+
+
+def _export_mismatch() -> str:
+    """Describe how the chain differs from its export; "" if it matches or cannot be compared."""
+    try:
+        if settings.SARVEX_DIGESTS_TO:
+            compare_newest(settings.SARVEX_DIGESTS_TO)
+    except ChainMadeAnew as error:
+        return str(error)
+    except NotHandedOver:
+        return ""
+    return ""
+
+
+def _verify_next(round_: Verification, *, at_most: timedelta) -> str:
+    """Advance the round for up to `at_most`. Return why the next link is broken, or ""."""
+    now, started = database_time(), time.monotonic()
+    if round_.whole_at == round_.began_at:
+        if now < round_.began_at + PAUSE:
+            return ""
+        round_.began_at, round_.through = now, 0
+    last_verified = Link.objects.filter(number=round_.through).first()
+    pruned = pruned_through()
+    if pruned and pruned.number > round_.through:
+        last_verified = pruned
+    count = 0
+    for link, since, reason in walk(after=last_verified, at_most=MOST_LINKS):
+        if problem := reason or _difference(link, since):
+            return f"{link}: {problem}"
+        round_.through, count = link.number, count + 1
+        if count == MOST_LINKS or time.monotonic() - started > at_most.total_seconds():
+            return ""
+    round_.whole_at = round_.began_at
+    return ""
+
+
+def _difference(link: Link, since: int) -> str:
+    problem = difference(link, content_between(since, link.last_id))
+    if problem and (pruned := pruned_through()) and link.number <= pruned.number:
+        return ""  # a concurrent prune deleted the entries
+    return problem

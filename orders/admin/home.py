@@ -1,0 +1,202 @@
+"""The back office home page, which lists the items that need attention."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import datetime
+from functools import partial
+from typing import Any
+from urllib.parse import urlencode
+
+from django import forms
+from django.db.models import QuerySet
+from django.http import HttpRequest, HttpResponse
+from django.urls import reverse
+from django.utils import timezone
+from django.views.decorators.http import require_safe
+
+from orders.admin.anomalies import PARAGRAPHS, WORDS
+from orders.admin.documents import Paragraph
+from orders.admin.formatting import (
+    age,
+    moment,
+)
+from orders.admin.lists import admin_page
+from orders.admin.requests import NOT_SENT
+from orders.admin.site import BackOffice
+from orders.admin.staff import viewer_of
+from orders.anomalies.attention import (
+    MOST_ANOMALIES,
+    Queue,
+    needs_attention,
+    overdue_reconciliations,
+    queue_of,
+)
+from orders.base.inline import planned_for_a_page
+from orders.handlers.registry import label_of
+from orders.models import RefundRequest, WebhookEndpoint
+from orders.purchases.purchase_lists import PurchaseFilters
+from orders.ui.merchant_choice import MerchantField, suggested_merchants
+from orders.ui.purchases.purchase_tabs import tabs_of
+
+LATE_WORKER = "Check that a worker is running."
+
+
+@dataclass(frozen=True, slots=True)
+class Concern:
+    """A group of items that need attention, with their count, age, URL and advice."""
+
+    words: str
+    count: str
+    since: str
+    address: str
+    advice: str
+    runbook: str = ""
+
+
+class MerchantForm(forms.Form):
+    merchant = MerchantField(required=False)
+
+
+def front_page(site: BackOffice) -> Any:
+    @require_safe
+    def front(request: HttpRequest) -> HttpResponse:
+        """Show the work queues and concerns of one merchant or all merchants."""
+        now, viewer = timezone.now(), viewer_of(request)
+        form = MerchantForm(request.GET or None)
+        merchant = form.cleaned_data["merchant"] if form.is_valid() else None
+        merchant_id = merchant.id if merchant else ""
+        filters = PurchaseFilters(merchants=[merchant_id] if merchant else None, is_staff=True)
+        with planned_for_a_page():
+            tabs = tabs_of(filters, merchant=merchant_id, has_list=False)
+        context = {
+            "title": "Needs attention",
+            "viewer": viewer,
+            "tabs": tabs,
+            "form": form,
+            "merchants": suggested_merchants(viewer),
+            "concerns": concerns(merchant_id, now=now),
+            "at": moment(now),
+        }
+        return admin_page(site, request, "admin/front.html", context)
+
+    return front
+
+
+def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
+    """Return the non-empty concerns of one merchant or all merchants."""
+    attention = needs_attention(merchant_id or None, now=now)
+    merchant_filter = {"merchant": merchant_id} if merchant_id else {}
+    waiting = _queue(
+        RefundRequest.objects.filter(status=RefundRequest.Status.WAITING, **merchant_filter)
+    )
+    unsent = _queue(RefundRequest.to_send_again().filter(**merchant_filter))
+    operations = reverse("admin:orders_operation_changelist")
+    events = reverse("admin:idempotency_outboxevent_changelist")
+    merchants = reverse("admin:orders_merchant_changelist")
+    requests = reverse("admin:orders_refundrequest_changelist")
+    concern_of = partial(_concern, now)
+    candidates = [
+        concern_of(
+            "operations of unknown outcome",
+            attention.indeterminate,
+            f"{operations}?status=indeterminate&outcome=unknown",
+            "They may have moved money. Sarvex keeps checking with the provider.",
+            Paragraph.OUTCOME_UNKNOWN,
+        ),
+        concern_of(
+            "operations rejected in the last hour because of a merchant's payment setup",
+            attention.misconfigured,
+            f"{operations}?outcome=misconfigured",
+            "Each operation names the cause. Such payments fail until it is corrected.",
+            Paragraph.MISCONFIGURED,
+        ),
+        concern_of(
+            "refunds awaiting approval",
+            waiting,
+            f"{requests}?status=waiting",
+            "A member of finance other than the requester must decide.",
+        ),
+        concern_of(
+            "approved refunds that were not sent",
+            unsent,
+            f"{requests}?status={NOT_SENT}",
+            "Finance must approve each one again. An order that has changed needs a new refund.",
+        ),
+        concern_of(
+            "accepted operations that have not been sent",
+            attention.accepted,
+            f"{operations}?status=accepted",
+            LATE_WORKER,
+            Paragraph.OUTBOX_STUCK,
+        ),
+        concern_of(
+            "notifications that failed",
+            attention.parked,
+            f"{events}?delivery=parked",
+            "Each one shows the cause. Once it is corrected, support or finance can resend them.",
+            Paragraph.OUTBOX_STUCK,
+        ),
+        concern_of(
+            "notifications that are overdue",
+            attention.overdue,
+            f"{events}?delivery=waiting",
+            LATE_WORKER,
+            Paragraph.OUTBOX_STUCK,
+        ),
+        concern_of(
+            "webhook endpoints disabled after failures",
+            queue_of(
+                WebhookEndpoint.disabled_by_failures().filter(**merchant_filter), "disabled_at"
+            ),
+            f"{reverse('admin:orders_webhookendpoint_changelist')}?state=disabled",
+            "These merchants receive no events. Their pages show a warning.",
+            Paragraph.WEBHOOK_ENDPOINT_DEAD,
+        ),
+        concern_of(
+            "merchants whose provider reconciliation is overdue",
+            attention.uncompared,
+            merchants,
+            _furthest_behind(merchant_id, now=now) if attention.uncompared.count else "",
+            Paragraph.NOT_COMPARED,
+        ),
+    ]
+    candidates += [
+        Concern(
+            WORDS[kind],
+            f"more than {MOST_ANOMALIES}" if count > MOST_ANOMALIES else str(count),
+            "",
+            f"{reverse('admin:anomalies')}?{urlencode({'kind': kind})}",
+            "",
+            PARAGRAPHS[kind].address,
+        )
+        for kind, count in attention.anomalies.items()
+    ]
+    nonempty = [concern for concern in candidates if concern.count != "0"]
+    return [
+        replace(concern, address=_with_query(concern.address, merchant_filter))
+        for concern in nonempty
+    ]
+
+
+def _furthest_behind(merchant_id: str, *, now: datetime) -> str:
+    overdue = overdue_reconciliations(merchant_id or None, now=now).order_by("compared_until")
+    names = ", ".join(f"{row.merchant_id} at {label_of(row.handler)}" for row in overdue[:5])
+    return f"Furthest behind: {names}. Changes there go unnoticed. The log has the cause."
+
+
+def _with_query(url: str, query: dict[str, str]) -> str:
+    return f"{url}{'&' if '?' in url else '?'}{urlencode(query)}" if query else url
+
+
+def _queue(requests: QuerySet[RefundRequest]) -> Queue:
+    oldest = requests.order_by("asked_at").values_list("asked_at", flat=True).first()
+    return Queue(count=requests.count(), oldest_at=oldest)
+
+
+def _concern(
+    now: datetime, label: str, queue: Queue, url: str, advice: str, section: Paragraph | None = None
+) -> Concern:
+    since = f"oldest {age(now - queue.oldest_at)}" if queue.oldest_at else ""
+    runbook = section.address if section else ""
+    return Concern(label, f"{queue.count:,}", since, url, advice, runbook)

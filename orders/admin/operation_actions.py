@@ -1,0 +1,71 @@
+"""The forms on an operation's page: cancel it, check its status, or resolve it manually."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.utils import timezone
+
+from idempotency.responses import ActionResponse, Claim
+from orders.admin.actions import RowAction
+from orders.admin.formatting import end_of, link_to_subject
+from orders.models import Operation
+from orders.payments.cancel_operation import cancel_operation
+from orders.ui.forms.end_authentication_action import EndAuthentication
+from orders.ui.forms.operation_form import OperationForm
+from orders.ui.forms.resolve_actions import CONSEQUENCES as CONSEQUENCES
+from orders.ui.forms.resolve_actions import VERDICTS as VERDICTS
+from orders.ui.forms.resolve_actions import WORDS as WORDS
+from orders.ui.forms.resolve_actions import WRITE_WORDS as WRITE_WORDS
+from orders.ui.forms.resolve_actions import CheckStatus, Resolve
+from orders.ui.forms.resolve_actions import SettleForm as SettleForm
+
+
+class OperationAction(RowAction[Operation], OperationForm):
+    section = ""
+
+    @property
+    def about(self) -> str:
+        return self.row.id
+
+    def facts(self) -> list[tuple[str, Any]]:
+        facts = [*super().facts(), ("Status", end_of(self.row))]
+        if not self.row.checkout_id:
+            facts.append(
+                (self.row.subject_field.capitalize(), link_to_subject(self.row.subject_id))
+            )
+        return facts
+
+
+class Cancel(OperationAction):
+    """Cancel an accepted operation that has not been sent."""
+
+    route, permission = "cancel_operation", "orders.cancel_operation"
+    title, submit_label = "Cancel operation", "Cancel operation"
+    begins = (Operation.Status.ACCEPTED,)
+    effects = ["It has not been sent and will not be. Its idempotency key cannot be used again."]
+    success_message = "The operation was cancelled before it was sent."
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+        """Cancel the operation, unless a worker sends it first."""
+        return cancel_operation(operation_id=self.row.id, claim=claim, now=timezone.now())
+
+
+class LookUp(OperationAction, CheckStatus):
+    pass
+
+
+class CancelPayment(OperationAction, EndAuthentication):
+    pass
+
+
+class Settle(OperationAction, Resolve):
+    calls_provider = True
+
+
+OPERATION_ACTIONS: dict[str, type[OperationAction]] = {
+    "look-up": LookUp,
+    "settle": Settle,
+    "cancel": Cancel,
+    "end-authentication": CancelPayment,
+}

@@ -1,0 +1,240 @@
+"""The actions under POST /merchants/{m}/orders/{id}/."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, ClassVar
+
+from django.http import HttpResponse
+from django.utils import timezone
+from drf_spectacular.utils import extend_schema, extend_schema_view
+from rest_framework.request import Request
+
+from idempotency.responses import ActionResponse, Claim
+from orders.api.authentication import MERCHANT
+from orders.api.bodies import announces_no_body
+from orders.api.capacity import slow_request
+from orders.api.idempotent import prefers_async, reply, required_key
+from orders.api.openapi import order_schemas as schemas
+from orders.api.rest.claims import request_claim
+from orders.api.rest.endpoints import Endpoint
+from orders.api.validation.inputs import (
+    NothingInput,
+    StrictSerializer,
+    validated,
+)
+from orders.api.validation.order_inputs import (
+    AssignInput,
+    CaptureInput,
+    ConfirmInput,
+    RefundInput,
+    ShipInput,
+    ShippingInput,
+)
+from orders.core import access
+from orders.core.rules.fee_rules import with_fees
+from orders.core.rules.item_rules import ItemChoice, are_free, quantities_of
+from orders.errors import Invalid
+from orders.fulfilment.capture_order import capture_order
+from orders.fulfilment.confirm_order import confirm_order
+from orders.fulfilment.ship_order import ship_order
+from orders.fulfilment.update_shipping import update_shipping
+from orders.fulfilment.void_order import void_order
+from orders.models import Order
+from orders.payments.retries import keys
+from orders.refunds.assign_amount import assign_amount, remove_free_items
+from orders.refunds.refund_order import refund_order
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VerbRequest:
+    """An action's input. `fields` is the validated body. `order` was read without a lock."""
+
+    claim: Claim
+    order: Order
+    fields: dict[str, Any]
+    respond_async: bool
+    now: datetime
+
+
+class OrderVerb(Endpoint):
+    """An idempotent action on an order. `route` identifies it in the request fingerprint."""
+
+    roles = {"POST": frozenset({MERCHANT})}
+    route: ClassVar[str]
+    form: ClassVar[type[StrictSerializer]] = NothingInput
+    may_be_async: ClassVar[bool] = False
+    requires_body: ClassVar[bool] = False
+
+    def post(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:
+        """Run the action, or replay the cached response for a retry."""
+        is_omitted = not self.requires_body and announces_no_body(self.http_request)
+        body, now = {} if is_omitted else self.body, timezone.now()
+        key = required_key(self.http_request)
+        try:
+            claim = request_claim(self, key, self.route, body, order_id=order_id)
+        except Invalid:
+            validated(self.form, body)  # its error names the invalid field
+            raise
+        cached = keys.cached_answer(claim, now=now)
+        if cached is not None:
+            return reply(cached, key=key)
+        fields = validated(self.form, body)
+        order = access.order(self.principal, order_id)
+        respond_async = self.may_be_async and prefers_async(self.http_request)
+        action_request = VerbRequest(
+            claim=claim, order=order, fields=fields, respond_async=respond_async, now=now
+        )
+        with slow_request(self.principal.merchant_id, claim):
+            result = self.do(action_request)
+        return reply(result, key=key, respond_async=respond_async)
+
+    @abstractmethod
+    def do(self, request: VerbRequest) -> ActionResponse:
+        """Run the action."""
+
+
+@extend_schema_view(post=extend_schema(**schemas.CONFIRM_ORDER))
+class ConfirmOrder(OrderVerb):
+    """Confirm an order whose payment is captured; 200 with the order."""
+
+    route, form = "confirm_order", ConfirmInput
+
+    def do(self, request: VerbRequest) -> ActionResponse:
+        in_stock = request.fields.get("stock_available")
+        return confirm_order(claim=request.claim, stock_available=in_stock, now=request.now)
+
+
+@extend_schema_view(post=extend_schema(**schemas.SHIP_ORDER))
+class ShipOrder(OrderVerb):
+    """Ship all or some items of a confirmed order; 200 with the order."""
+
+    route, form = "ship_order", ShipInput
+
+    def do(self, request: VerbRequest) -> ActionResponse:
+        items = request.fields.get("line_items")
+        return ship_order(
+            claim=request.claim,
+            carrier=request.fields.get("carrier"),
+            tracking_number=request.fields.get("tracking_number"),
+            tracking_url=request.fields.get("tracking_url"),
+            quantities=None if items is None else quantities_of(items),
+            despite_refund=request.fields.get("despite_refund", False),
+            replaces=request.fields.get("replaces"),
+            despite_dispute=request.fields.get("despite_dispute", False),
+            despite_failed_capture=request.fields.get("despite_failed_capture", False),
+            despite_cancellation=request.fields.get("despite_cancellation", False),
+            despite_holds=request.fields.get("despite_holds", ()),
+            now=request.now,
+        )
+
+
+@extend_schema_view(post=extend_schema(**schemas.UPDATE_SHIPPING))
+class UpdateShipping(OrderVerb):
+    """Correct a parcel or the shipping address; 200 with the order."""
+
+    route, form, requires_body = "update_shipping", ShippingInput, True
+
+    def do(self, request: VerbRequest) -> ActionResponse:
+        return update_shipping(claim=request.claim, changes=request.fields, now=request.now)
+
+
+@extend_schema_view(post=extend_schema(**schemas.CAPTURE_ORDER))
+class CaptureOrder(OrderVerb):
+    """Capture all or part of the payment, and confirm the order; 200 with the operation."""
+
+    route, form, may_be_async = "capture_order", CaptureInput, True
+
+    def do(self, request: VerbRequest) -> ActionResponse:
+        fields, items = request.fields, None
+        if "line_items" in fields:
+            defaults = {"shipping_amount": request.order.amount_total, "restock": True}
+            items = _items(request.order, defaults | fields)
+        elif fields.keys() & {"shipping_amount", "restock"}:
+            message = "Name the items to capture, or omit shipping_amount and restock."
+            raise Invalid(message, errors={"line_items": [message]})
+        return capture_order(
+            claim=request.claim,
+            amount=fields.get("amount"),
+            items=items,
+            respond_async=request.respond_async,
+            now=request.now,
+        )
+
+
+@extend_schema_view(post=extend_schema(**schemas.VOID_ORDER))
+class VoidOrder(OrderVerb):
+    """Void the authorisation and cancel the order; 200 with the operation."""
+
+    route, may_be_async = "void_order", True
+
+    def do(self, request: VerbRequest) -> ActionResponse:
+        return void_order(claim=request.claim, respond_async=request.respond_async, now=request.now)
+
+
+@extend_schema_view(post=extend_schema(**schemas.REFUND_ORDER))
+class RefundOrder(OrderVerb):
+    """Refund all or part of the captured payment; 200 with the operation."""
+
+    route, form, may_be_async = "refund_order", RefundInput, True
+    requires_body = True  # a forgotten body must not become a full refund
+
+    def do(self, request: VerbRequest) -> ActionResponse:
+        fields, currency = request.fields, request.order.currency
+        if fields.get("currency", currency) != currency:
+            message = f"The refund currency must match the order's currency, {currency}."
+            raise Invalid(message, errors={"currency": [message]})
+        items = _item_choice(request.order, fields)
+        if items and are_free(request.order, items) and "amount" not in fields:
+            return remove_free_items(claim=request.claim, items=items, now=request.now)
+        return refund_order(
+            claim=request.claim,
+            amount=fields.get("amount"),
+            reason=fields.get("reason", ""),
+            expected_amount_refunded=fields.get("expected_amount_refunded"),
+            expected_amount_refunded_offline=fields.get("expected_amount_refunded_offline"),
+            items=items,
+            respond_async=request.respond_async,
+            now=request.now,
+        )
+
+
+@extend_schema_view(post=extend_schema(**schemas.ASSIGN_AMOUNT))
+class AssignAmount(OrderVerb):
+    """Assign money to items, or call it goodwill; 200 with the order."""
+
+    route, form, requires_body = "assign_amount", AssignInput, True
+
+    def do(self, request: VerbRequest) -> ActionResponse:
+        return assign_amount(
+            claim=request.claim,
+            refund=request.fields.get("refund", ""),
+            items=_items(request.order, request.fields),
+            despite_shortfall=request.fields.get("despite_shortfall", False),
+            now=request.now,
+        )
+
+
+def _items(order: Order, fields: dict[str, Any]) -> ItemChoice:
+    items = fields.get("line_items", ())
+    choice = ItemChoice(
+        quantities=quantities_of(items),
+        returned=quantities_of(items, "quantity_returned"),
+        shipping=fields.get("shipping_amount", 0),
+        adds_shipping_tax=True,
+        restock=fields.get("restock", False),
+        is_goodwill=fields.get("goodwill", False),
+        despite_unassigned=fields.get("despite_unassigned", False),
+    )
+    return with_fees(order, choice, fields["fees"]) if "fees" in fields else choice
+
+
+def _item_choice(order: Order, fields: dict[str, Any]) -> ItemChoice | None:
+    """Return None for a refund by amount. An empty choice must not become a full refund."""
+    choice = _items(order, fields)
+    if choice.is_everything and fields.keys() & {"line_items", "shipping_amount"}:
+        message = "Name an item or a shipping amount, or omit both fields to refund by amount."
+        raise Invalid(message, errors={"line_items": [message]})
+    return choice if choice.restock or not choice.is_everything else None

@@ -1,0 +1,192 @@
+"""Idempotent forms that create, edit and delete catalogue entries."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+import orjson
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.utils import timezone
+from django.utils.http import urlencode
+
+from idempotency.claims import ClaimedKey
+from idempotency.responses import ActionResponse, Claim
+from orders.core.responses import done
+from orders.errors import NotFound
+from orders.models import Merchant, Product
+from orders.pages.store.forms import EntryForm
+from orders.pages.store.tabs import PERMISSION, SECTION, TABS, with_pictures
+from orders.payments.retries.keys import Change, respond_once
+from orders.stores.catalogue.entries import (
+    Entry,
+    create_entry,
+    delete_entry,
+    entry_type,
+    update_entry,
+)
+from orders.ui.forms.action_forms import ActionForm
+from orders.ui.forms.actions import Action, Button, serve
+from orders.ui.forms.claims import earlier_request, is_intent
+from orders.ui.spending.actions import own_merchant
+from orders.ui.spending.lists import PAGE_SIZE, find
+from orders.ui.viewer import Viewer
+
+
+@dataclass(frozen=True)
+class EntryPages:
+    """The form views of one kind of entry. `tab` is the URL name of its list."""
+
+    model: type[Entry]
+    form_class: type[EntryForm]
+    tab: str
+
+    @property
+    def noun(self) -> str:
+        return str(self.model._meta.verbose_name)
+
+    def create(self, request: HttpRequest, viewer: Viewer) -> HttpResponse:
+        return serve(request, SaveEntry(viewer, self, None))
+
+    def edit(self, request: HttpRequest, viewer: Viewer, entry_id: str) -> HttpResponse:
+        action = SaveEntry(viewer, self, self._find(viewer, entry_id))
+        return with_pictures(serve)(request, action) if action.picture else serve(request, action)
+
+    def delete(self, request: HttpRequest, viewer: Viewer, entry_id: str) -> HttpResponse:
+        try:
+            entry = self._find(viewer, entry_id)
+        except NotFound:
+            # A double click or the Back button returns to the form of an entry that is gone.
+            intent = request.POST.get("intent") or request.GET.get("intent", "")
+            if not (is_intent(intent) and earlier_request(viewer, own_merchant(viewer).id, intent)):
+                raise
+            messages.info(request, f"The {self.noun} is deleted.")
+            return redirect(viewer.address(self.tab))
+        return serve(request, DeleteEntry(viewer, self, entry))
+
+    def _find(self, viewer: Viewer, entry_id: str) -> Entry:
+        rows: Any = self.model._default_manager.all()
+        entry: Entry = find(viewer, rows, entry_id)
+        return entry
+
+
+class EntryAction(Action[Merchant]):
+    """An action on the merchant's catalogue. `entry` is None when one is being created."""
+
+    permission, section, template = PERMISSION, SECTION, "pages/store/entry_form.html"
+
+    def __init__(self, viewer: Viewer, pages: EntryPages, entry: Entry | None) -> None:
+        super().__init__(viewer, own_merchant(viewer))
+        self.pages, self.entry = pages, entry
+
+    @property
+    def verb(self) -> str:
+        raise NotImplementedError
+
+    @property
+    def route(self) -> str:  # type: ignore[override]
+        return f"{self.verb}_{entry_type(self.pages.model)}"
+
+    @property
+    def back(self) -> str:
+        return self.viewer.address(self.pages.tab)
+
+    @property
+    def about(self) -> str:
+        return TABS[self.pages.tab]
+
+    def write(self, values: dict[str, Any], claim: Claim) -> Entry:
+        raise NotImplementedError
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+        def change(key: ClaimedKey | None) -> Change:
+            values = {name: value for name, value in form_data.items() if name != "intent"}
+            entry = self.write(values, claim)
+            return Change(answer=done({"sku": entry.sku if isinstance(entry, Product) else None}))
+
+        return respond_once(claim, change, now=timezone.now())
+
+
+class SaveEntry(EntryAction):
+    @property
+    def form_class(self) -> type[EntryForm]:  # type: ignore[override]
+        return self.pages.form_class
+
+    @property
+    def verb(self) -> str:
+        return "update" if self.entry else "create"
+
+    @property
+    def title(self) -> str:
+        return f"Edit {self.entry}" if self.entry else f"New {self.pages.noun}"
+
+    @property
+    def delete_url(self) -> str:
+        name = f"delete-{self.pages.tab}"
+        return self.viewer.address(name, entry_id=str(self.entry.pk)) if self.entry else ""
+
+    @property
+    def picture(self) -> str:
+        return self.entry.image_url if isinstance(self.entry, Product) else ""
+
+    def initial(self) -> dict[str, Any]:
+        return self.form_class.values_of(self.entry) if self.entry else {}
+
+    def button(self, form: ActionForm) -> Button:
+        """Ask for confirmation if an amount is ambiguous."""
+        assert isinstance(form, EntryForm)
+        if amounts := form.ambiguous_amounts():
+            return Button(
+                words=f"Save with {' and '.join(amounts)}", explanation="Check the amount."
+            )
+        return Button(words="Save")
+
+    def write(self, values: dict[str, Any], claim: Claim) -> Entry:
+        actor, now, model = claim.actor, timezone.now(), self.pages.model
+        if self.entry:
+            return update_entry(
+                self.entry, changes=values, actor=actor, now=now, claim=claim, is_edited=True
+            )
+        return create_entry(
+            model, merchant=self.row, values=values, actor=actor, now=now, claim=claim
+        )
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return f"The {self.pages.noun} is saved."
+
+    def next_url(self, response: ActionResponse | str, claim: Claim) -> str:
+        """Return the URL of the list page that contains the saved product."""
+        assert isinstance(response, ActionResponse)
+        sku = orjson.loads(response.body)["sku"]
+        if sku and self.row.products.filter(sku__lt=sku)[PAGE_SIZE - 1 :].exists():
+            before = self.row.products.filter(sku__lt=sku).latest("sku")
+            return f"{self.back}?{urlencode({'after': before.sku})}"
+        return self.back
+
+
+class DeleteEntry(EntryAction):
+    verb, is_destructive = "delete", True
+
+    @property
+    def title(self) -> str:
+        return f"Delete {self.entry}"
+
+    @property
+    def submit_label(self) -> str:
+        return f"Delete the {self.pages.noun}"
+
+    def sentences(self) -> list[str]:
+        sentences = ["New and open checkouts can no longer use it. Existing orders do not change."]
+        if isinstance(self.entry, Product):
+            sentences.append("To stop selling it for a while, edit it and clear “For sale”.")
+        return sentences
+
+    def write(self, values: dict[str, Any], claim: Claim) -> Entry:
+        assert self.entry is not None
+        delete_entry(self.entry, actor=claim.actor, now=timezone.now())
+        return self.entry
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return f"The {self.pages.noun} is deleted."

@@ -1,0 +1,333 @@
+"""The text of a purchase's history entries.
+
+An entry never changes, so its text uses only its audit entry and fields that are fixed by then.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any, NamedTuple
+
+from audit.models import MutationAttempt
+from orders.accounting.shipments import is_pickup
+from orders.base.actor_names import PEOPLE
+from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
+from orders.base.operation_types import VERBS
+from orders.core.error_charges import ErrorCharge
+from orders.core.messages.dashboards import dashboard_name
+from orders.core.messages.operation_messages import (
+    CAUSES,
+    MISCONFIGURED,
+    RELEASED_UNCONFIRMED,
+    pending_message,
+)
+from orders.core.messages.wording import provider_name
+from orders.core.purchase_status.labels import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
+from orders.currencies import format_amount
+from orders.handlers.base import BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
+from orders.models import CheckoutSession, Operation, Order
+from orders.payments.outcomes.mismatches import CHARGED_IN_ERROR
+from orders.purchases.actors import buyer_side_name
+from orders.purchases.refund_history import refunded_items, taken_off
+from orders.purchases.store_history import store_entry
+from orders.stores.results import ACTOR as STORE
+
+Type = Operation.Type
+BEING_CHECKED = "Sarvex is checking with the provider and does not send it again."
+MISMATCH = re.compile(r"The payment provider has .+ instead of ")
+
+# The result of each operation type. See `_success_text` for a charge that only authorises.
+DONE = {
+    Type.CHARGE: "{money} paid",
+    Type.CAPTURE: "{money} captured",
+    Type.REFUND: "{money} refunded",
+    Type.VOID: "Authorisation of {money} voided",
+}
+# The mutation types that move money.
+MOVEMENTS = {VERBS[kind].trail for kind in Type.values}
+# Labels for rejected attempts.
+ATTEMPTS = {
+    **{verb.trail: verb.entry for verb in VERBS.values()},
+    "update_checkout": "Changing the checkout",
+    "cancel_checkout": "Cancelling the checkout",
+    "cancel_operation": "Cancelling the operation",
+    "end_authentication": "Cancelling the payment",
+    "resolve_operation": "Manual resolution",
+    "offline_refund": "Recording a payment made another way",
+    "update_shipping": "Updating the shipping details",
+    "send_receipt": "Sending a receipt",
+}
+# Titles for changes reported after an operation ended, by the audit entry's status.
+LATER = {
+    "reversed": "Refund of {money} failed",
+    "contradicted": "{provider} reported an unexpected transaction",
+    "contradiction_ended": "Unexpected transaction returned to the buyer",
+    "contradicted_again": "Refund of the unexpected transaction failed",
+}
+STATUSES: dict[str, str] = {
+    Order.Status.CONFIRMED: "Order confirmed",
+    Order.Status.SHIPPED: "Order shipped",
+    Order.Status.CANCELLED: "Order cancelled",
+    Order.Status.REFUNDED: "Order refunded",
+}
+EXTERNAL = {
+    ("external_refund", "pending"): "Refund of {money} made in the {dashboard}, pending",
+    ("external_refund", "succeeded"): "{money} refunded in the {dashboard}",
+    ("external_refund", "failed"): "Refund of {money} made in the {dashboard} failed",
+    ("external_dispute", "inquiry"): "Inquiry opened for {money}",
+    ("external_dispute", "open"): "Dispute opened: {money} withdrawn",
+    ("external_dispute", "won"): "Dispute won: {money} returned to the merchant",
+    ("external_dispute", "lost"): "Dispute lost: {money} returned to the buyer",
+    ("external_capture", "succeeded"): "{money} captured in the {dashboard}",
+}
+# Titles for refund requests and the decisions on them.
+DECISIONS = {
+    "request_refund": "Refund of {money} requested, awaiting approval",
+    "approve_refund": "Refund of {money} approved",
+    "refuse_refund": "Refund of {money} rejected",
+}
+FRAUD_WARNINGS = {
+    "review": "Fraud review opened",
+    "early_fraud_warning": "Early fraud warning from the card issuer",
+    "cleared": "Fraud warning cleared",
+}
+OTHERS = {
+    "create_checkout": "Checkout created",
+    "cancel_checkout": "Checkout cancelled",
+    "cancel_operation": "Cancelled before it was sent",
+    "end_authentication": "Cancellation of the payment requested",
+    "resolve_operation": "Resolved manually",
+    "update_shipping": "Shipping details updated",
+    "override_holds": "Shipping hold overridden",
+    "export_list": "Evidence exported",
+    "request_cancellation": "Cancellation requested",
+    "request_return": "Return requested",
+    "approve_return": "Return approved",
+    "request_address_change": "Address change requested",
+    "request_withdrawal": "Withdrawal received",
+    "confirm_address": "New address confirmed by the buyer",
+    "accept_request": "Buyer's request accepted",
+    "decline_request": "Buyer's request declined",
+    "close_request": "Buyer's request closed: it no longer applies",
+    "erase_buyer": "Buyer's personal data erased",
+}
+# A charge whose operation the database has lost.
+LOST = {
+    "held": "Payment of {money} found at the provider with no record in Sarvex",
+    "released": "Payment of {money} released: the checkout can be paid again",
+}
+
+
+class Sentence(NamedTuple):
+    """The title and detail of a history entry."""
+
+    title: str
+    detail: str = ""
+
+
+def actor_name(actor: str) -> str:
+    """Return an actor's display name."""
+    kind, _, name = actor.partition(":")
+    if actor == "system:hand-off":
+        return "The buyer"
+    if readable := buyer_side_name(actor):
+        return readable
+    if actor == STORE:
+        return "Store sync"
+    if kind == "system":
+        return provider_name(name.removesuffix("-event")) if name.endswith("-event") else "Sarvex"
+    if name.endswith(PEOPLE):
+        return name.removesuffix(PEOPLE)
+    kinds = {"staff": "Sarvex staff", "agent": "agent", "merchant": "API key", "store": "plugin"}
+    return f"{name} ({kinds[kind]})" if kind in kinds else actor
+
+
+def opened(checkout: CheckoutSession) -> str:
+    """Return the title for a new checkout, with its total unless that can change."""
+    if checkout.pricing is not None:
+        return "Checkout created"
+    return f"Checkout created for {format_amount(checkout.amount_total, checkout.currency)}"
+
+
+def sent(operation: Operation) -> str:
+    """Return the title for an operation's submission to the provider."""
+    money = format_amount(operation.amount, operation.currency)
+    return f"{VERBS[operation.type].entry} of {money} sent to {provider_name(operation.handler)}"
+
+
+def of_operation(
+    line: MutationAttempt, operation: Operation, checkout: CheckoutSession
+) -> Sentence:
+    """Describe an audit entry about an operation."""
+    money = format_amount(operation.amount, operation.currency)
+    provider = provider_name(operation.handler)
+    noun = f"{VERBS[operation.type].entry} of {money}"
+    match line.local_status:
+        case "succeeded":
+            detail = f"{refunded_items(operation, checkout, is_done=True)} {reason_of(operation)}"
+            return Sentence(_success_text(operation, checkout, money), detail.strip())
+        case "failed":
+            return _failed(line, operation, noun)
+        case "refused":
+            return Sentence(f"{noun} not possible", line.error_message)
+        case "cancelled":
+            return Sentence(f"{noun} cancelled before it was sent")
+        case "indeterminate" if MISMATCH.match(line.error_message):
+            return Sentence(f"{noun}: {provider} reported a different amount", line.error_message)
+        case "indeterminate" if _is_refund_pending(line, operation):
+            if line.handler_response.get("pending_reason") == INSUFFICIENT_FUNDS:
+                return Sentence(f"{noun} delayed", f"The {provider} balance did not cover it.")
+            return Sentence(f"{noun} pending", BANKS_TAKE)
+        case "indeterminate" if waiting_for := line.handler_response.get("waiting_for"):
+            return Sentence(f"{noun} {pending_message(waiting_for)}")
+        case "indeterminate":
+            return Sentence(f"{noun}: outcome unknown", BEING_CHECKED)
+    title = LATER.get(line.local_status, "{noun}: {status}")
+    status = line.local_status.replace("_", " ")
+    return Sentence(title.format(money=money, provider=provider, noun=noun, status=status))
+
+
+def _success_text(operation: Operation, checkout: CheckoutSession, money: str) -> str:
+    is_authorisation = checkout.capture == CheckoutSession.Capture.MANUAL
+    if operation.type == Type.CHARGE and is_authorisation:
+        return f"{money} authorised"
+    if (
+        operation.type == Type.CAPTURE
+        and (released := checkout.amount_total - operation.amount) > 0
+    ):
+        return f"{money} captured, {format_amount(released, operation.currency)} released"
+    return DONE[Type(operation.type)].format(money=money)
+
+
+def _failed(audit_entry: MutationAttempt, operation: Operation, noun: str) -> Sentence:
+    facts, message = audit_entry.handler_response, audit_entry.error_message
+    if facts.get(BY_HAND) and operation.may_complete_late:
+        return Sentence(f"{noun} not confirmed", RELEASED_UNCONFIRMED)
+    if facts.get(BY_HAND):
+        return Sentence(f"{noun} marked as failed", message)
+    if charge := facts.get(CHARGED_IN_ERROR):
+        return Sentence(f"{noun} failed", f"{ErrorCharge(**charge).summary}.")
+    if operation.pending_reason == NOT_SETTLED:
+        return Sentence(f"{noun} not possible yet", after_settlement(operation.handler))
+    # Entries of earlier releases have no `failure`.
+    cause = CAUSES.get(facts.get("failure") or operation.error_code, "")
+    cause = MISCONFIGURED if operation.misconfigured else cause
+    outcome = "declined" if facts.get("result") == "declined" else "not sent"
+    title = f"{noun} {'failed' if cause else outcome}"
+    if operation.type != Type.CHARGE:
+        return Sentence(title, message)
+    reason = GENERIC_MESSAGE if operation.decline_code in CONFIDENTIAL_CODES else cause or message
+    if facts.get("result") != "declined":
+        # A request that seemed lost can still arrive, and this entry must stay true if it does.
+        return Sentence(title, why_refused(reason))
+    return Sentence(title, f"{why_refused(reason)} {NO_MONEY_TAKEN}")
+
+
+def after_settlement(handler: str) -> str:
+    """Return the advice for a refund that the provider allows only after settlement."""
+    return (
+        f"{provider_name(handler)} allows this refund only after the payment has settled, usually"
+        " within a day. No money moved. Try again after settlement."
+    )
+
+
+def why_refused(message: str) -> str:
+    """Return a payment's decline reason as a sentence."""
+    reason = reason_of_refusal(message)
+    return f"{reason[0].upper()}{reason[1:]}"
+
+
+def _is_refund_pending(audit_entry: MutationAttempt, operation: Operation) -> bool:
+    """Whether the provider has made a refund that the bank has yet to confirm."""
+    is_accepted = bool({"id", "reference"} & audit_entry.handler_response.keys())
+    return operation.type == Type.REFUND and is_accepted
+
+
+def reason_of(operation: Operation) -> str:
+    """Return the reason given for an operation, if any."""
+    reason = operation.handler_request.get("reason")
+    return f"Reason: {reason}" if reason else ""
+
+
+def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
+    """Describe an audit entry about an order or a checkout."""
+    if entry := store_entry(line):
+        return Sentence(*entry)
+    if sentence := _without_operation(line):
+        return sentence
+    if line.mutation_type in DECISIONS:
+        return _decision(line)
+    if line.mutation_type.startswith("external_"):
+        return _external(line, order)
+    if (
+        line.mutation_type == "create"
+        and line.local_status == "succeeded"
+        and order
+        and order.is_free
+    ):
+        return Sentence("Free order placed")
+    is_done = line.order_id and line.local_status == "succeeded"
+    if is_done and (title := _progress_title(line, order)):
+        return Sentence(title)
+    name = line.mutation_type.replace("_", " ").capitalize()
+    if line.local_status == "refused":
+        attempt = ATTEMPTS.get(line.mutation_type, name)
+        return Sentence(f"{attempt} not possible", line.error_message)
+    if line.mutation_type == "fraud_warning":
+        name = FRAUD_WARNINGS.get(line.to_status, name)
+    return Sentence(OTHERS.get(line.mutation_type, name), line.error_message)
+
+
+def _progress_title(audit_entry: MutationAttempt, order: Order | None) -> str:
+    """Return the title of a change of status, a parcel or a delivery; "" for other entries."""
+    facts, is_last = audit_entry.handler_response, audit_entry.to_status == Order.Status.SHIPPED
+    if audit_entry.mutation_type == "ship":
+        location = " in the store" if audit_entry.actor == STORE else ""
+        if order and is_pickup(order):
+            return f"{'Order' if is_last else 'Items'} collected{location}"
+        return f"{'Order' if is_last else 'Parcel'} shipped{location}"
+    if order and (title := taken_off(audit_entry, order)):
+        return title
+    if is_last and order and order.item_refunds:
+        return "Nothing left to ship: the other items were refunded or released"
+    if facts.get("delivered_at") and facts.get("previous") == {"delivered_at": None}:
+        return "Parcel delivered"
+    return STATUSES.get(audit_entry.to_status, "")
+
+
+def _without_operation(audit_entry: MutationAttempt) -> Sentence | None:
+    """Return the entry for money that no operation accounts for."""
+    if audit_entry.mutation_type == CHARGED_IN_ERROR:
+        return Sentence(ErrorCharge(**audit_entry.handler_response).event)
+    if audit_entry.mutation_type == "offline_refund" and audit_entry.local_status == "succeeded":
+        return Sentence(
+            f"{_amount(audit_entry)} paid to the buyer another way", audit_entry.error_message
+        )
+    if audit_entry.mutation_type == "orphan_charge" and audit_entry.local_status in LOST:
+        return Sentence(
+            LOST[audit_entry.local_status].format(money=_amount(audit_entry)),
+            audit_entry.error_message,
+        )
+    return None
+
+
+def _decision(audit_entry: MutationAttempt) -> Sentence:
+    facts, money = audit_entry.handler_response, _amount(audit_entry)
+    if audit_entry.mutation_type == "refuse_refund" and facts.get("asked_by") == audit_entry.actor:
+        return Sentence(f"Refund request for {money} withdrawn", audit_entry.error_message)
+    return Sentence(
+        DECISIONS[audit_entry.mutation_type].format(money=money), audit_entry.error_message
+    )
+
+
+def _external(audit_entry: MutationAttempt, order: Order | None) -> Sentence:
+    kind = audit_entry.mutation_type.removeprefix("external_").capitalize()
+    text = EXTERNAL.get((audit_entry.mutation_type, audit_entry.to_status), f"{kind} of {{money}}")
+    dashboard = dashboard_name(order.payment_handler) if order else "provider's dashboard"
+    return Sentence(text.format(money=_amount(audit_entry), dashboard=dashboard))
+
+
+def _amount(audit_entry: MutationAttempt) -> str:
+    facts: dict[str, Any] = audit_entry.handler_response
+    amount = facts.get("amount", facts.get("amount_captured"))
+    return "money" if amount is None else format_amount(amount, facts["currency"])

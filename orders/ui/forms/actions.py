@@ -1,0 +1,322 @@
+"""Idempotent action forms. GET shows the form, and POST performs the action once.
+
+The page's URL carries an intent, which becomes the action's idempotency key. A double click, the
+Back button, a reload and a second window therefore count as one request.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any, ClassVar, Generic, TypeVar
+
+from django.contrib import messages
+from django.core.exceptions import PermissionDenied
+from django.db.models import Model
+from django.http import HttpRequest, HttpResponse, HttpResponseNotAllowed, HttpResponseRedirect
+
+from idempotency.claims import ClaimedKey
+from idempotency.responses import ActionResponse, Claim
+from orders.core.pending import IS_WAITING
+from orders.errors import Invalid, ServiceError
+from orders.models import Merchant, Operation
+from orders.payments.retries.keys import RequestInProgress
+from orders.ui.forms.action_forms import ActionForm
+from orders.ui.forms.action_results import (
+    CONFLICT,
+    UNDER_WAY,
+    Result,
+    result_of,
+    was_not_sent,
+    why_not_sent,
+)
+from orders.ui.forms.claims import claim_of, earlier_request, is_intent, new_intent
+from orders.ui.sign_in.confirm_password import is_confirmed
+from orders.ui.viewer import Viewer
+
+SEE_OTHER, UNPROCESSABLE, UNAVAILABLE = 303, 422, 503
+
+Row = TypeVar("Row", bound=Model)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Button:
+    """A submit button whose label states the action's effect.
+
+    If the label depends on an input, `field` names it and `pattern` has `{}` for its value. A
+    script keeps the label current. Without the script, the server asks for confirmation and also
+    shows `explanation`.
+
+    If a larger amount leads to another action, `pattern_above` applies above `limit`, a decimal
+    string. `any_amount` describes both actions, and is shown until the amount is known.
+    """
+
+    words: str
+    explanation: str = ""
+    field: str = ""
+    pattern: str = ""
+    limit: str = ""
+    pattern_above: str = ""
+    any_amount: str = ""
+    is_ambiguous: bool = False  # the typed amount can be read in two ways
+
+    def is_described_by(self, label: str) -> bool:
+        """Whether the label that the user clicked matches the form's effect."""
+        return label in ("", self.words) or (label == self.any_amount and not self.is_ambiguous)
+
+
+class Action(Generic[Row]):
+    """An action that a user can perform on a row.
+
+    `route` identifies it in fingerprints and the request log. Subclasses implement the action in
+    `do`.
+    """
+
+    route: ClassVar[str]
+    permission: ClassVar[str]
+    form_class: ClassVar[type[ActionForm]] = ActionForm
+    section: ClassVar[str] = ""  # the active menu item
+    effects: ClassVar[Sequence[str]] = ()  # override `sentences` if they vary
+    success_message: ClassVar[str]  # override `done` if it varies
+    back_name: ClassVar[str]  # the URL name of `back`, unless that depends on the row
+    template: ClassVar[str] = "people/step.html"
+    # Set it if the action redirects money or grants access. It must then call `notify_managers`.
+    needs_password: ClassVar[bool] = False
+    exemption_help: ClassVar[str] = ""  # tells the user when `only_restricts` applies
+
+    def __init__(self, viewer: Viewer, row: Row) -> None:
+        self.viewer = viewer
+        self.row = row
+
+    @property
+    def title(self) -> str:
+        raise NotImplementedError
+
+    @property
+    def submit_label(self) -> str:
+        """The button's label, if it does not depend on a field."""
+        return self.title
+
+    @property
+    def is_destructive(self) -> bool:
+        """Whether the action returns money or is irreversible."""
+        return False
+
+    @property
+    def merchant_id(self) -> str:
+        if isinstance(self.row, Merchant):
+            return self.row.id
+        return str(self.row.merchant_id)  # type: ignore[attr-defined]
+
+    @property
+    def back(self) -> str:
+        """The URL of the page to return to."""
+        return self.viewer.address(self.back_name)
+
+    @property
+    def about(self) -> str:
+        """The row's name in the back link."""
+        return str(self.row)
+
+    def may(self) -> bool:
+        """Whether the viewer may do this to the row."""
+        return self.viewer.may(self.permission)
+
+    def only_restricts(self, form_data: dict[str, Any]) -> bool:
+        """Whether these values only reduce access or spending, and so need no password."""
+        return False
+
+    def obstacles(self) -> list[str]:
+        """Return the reasons that currently block the action."""
+        return []
+
+    def is_offered(self) -> bool:
+        """Whether to show the action's button. The row's page calls this for every action."""
+        return self.may() and not self.obstacles()
+
+    def sentences(self) -> list[str]:
+        """Describe the action's effects."""
+        return list(self.effects)
+
+    def notice(self) -> str:
+        """Return a warning to highlight above the form, if there is one."""
+        return ""
+
+    def facts(self) -> list[tuple[str, Any]]:
+        """Return the details to review before confirming, as (label, value)."""
+        return []
+
+    def initial(self) -> dict[str, Any]:
+        return {}
+
+    def button(self, form: ActionForm) -> Button:
+        """Return the button for the form's current values."""
+        return Button(words=self.submit_label)
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
+        """Perform the action, and return its response or a success message. Raises `ServiceError`."""
+        raise NotImplementedError
+
+    def next_url(self, response: ActionResponse | str, claim: Claim) -> str:
+        """Return the page to show after the action."""
+        return self.back
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        """Return the success message."""
+        return self.success_message
+
+    def unknown(self, form_data: dict[str, Any]) -> str:
+        """Return the message for an unknown outcome."""
+        return "It may have been done. It is being checked; do not do it again."
+
+    def on_its_way(self, form_data: dict[str, Any]) -> str:
+        """Return the message for an operation that the provider accepted but is still pending."""
+        return "The payment provider is processing it. Do not do it again."
+
+
+@dataclass(frozen=True)
+class ActionView(Generic[Row]):
+    """An action's view in both UIs. `find` loads the row from the URL parameters."""
+
+    step: type[Action[Row]]
+    find: Callable[..., Row]
+    writes_on_get: bool = False  # see `orders.ui.snapshots`
+
+    def __call__(self, request: HttpRequest, viewer: Viewer, **kwargs: str) -> HttpResponse:
+        return serve(request, self.step(viewer, self.find(viewer, **kwargs)))
+
+
+def serve(request: HttpRequest, step: Action[Any]) -> HttpResponse:
+    """Show the form on GET, and perform the action on POST.
+
+    The intent is in the URL, so the Back button returns to the same intent and cannot repeat the
+    action.
+    """
+    if request.method not in {"GET", "HEAD", "POST"}:
+        return HttpResponseNotAllowed(["GET", "HEAD", "POST"])
+    if not step.may():
+        lacks_permission = not step.viewer.may(step.permission)
+        raise PermissionDenied(step.permission if lacks_permission else "")
+    is_post = request.method == "POST"
+    if is_post and "intent" in request.POST:
+        return _submit(request, step)
+    intent = request.GET.get("intent", "")
+    if not is_intent(intent):
+        return HttpResponseRedirect(
+            f"{request.path}?intent={new_intent()}", preserve_request=is_post
+        )
+    earlier = earlier_request(step.viewer, step.merchant_id, intent)
+    # As in version 0.1.0, a post without an intent only fills in the form.
+    typed = step.form_class(request.POST, step=step).typed() if is_post else {}
+    return _render_form(request, step, initial={**typed, "intent": intent}, earlier=earlier)
+
+
+def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
+    """Validate the form, perform the action and report its result."""
+    form = action.form_class(request.POST, step=action)
+    if not form.is_valid():
+        return _render_form(request, action, form=form, status=UNPROCESSABLE)
+    intent = form.cleaned_data["intent"]
+    button = action.button(form)
+    is_label_stale = not button.is_described_by(request.POST.get("says", ""))
+    if is_label_stale and earlier_request(action.viewer, action.merchant_id, intent) is None:
+        return _render_form(request, action, form=form, is_changed=True)
+    needs_password = action.needs_password and not action.only_restricts(form.cleaned_data)
+    if needs_password and not is_confirmed(request, form):
+        return _render_form(request, action, form=form, button=button, status=UNPROCESSABLE)
+    claim = claim_of(
+        request,
+        action.viewer,
+        merchant_id=action.merchant_id,
+        route=action.route,
+        subject=str(action.row.pk),
+        intent=intent,
+        body=form.body(),
+    )
+    try:
+        response = action.do(form.cleaned_data, claim)
+    except Invalid as error:
+        # Keep the input so that the user can correct it.
+        return _render_form(request, action, form=form.marked(error), status=UNPROCESSABLE)
+    except ServiceError as error:
+        return _render_error(request, action, form, error)
+    if isinstance(response, str):
+        result = Result(messages.SUCCESS, response)
+    elif was_not_sent(response):
+        # Nothing was started, so the same form can safely be resubmitted.
+        status = response.status if response.status == CONFLICT else UNAVAILABLE
+        return _render_form(
+            request, action, form=form, problem=why_not_sent(response), status=status
+        )
+    else:
+        result = result_of(
+            response,
+            done=action.done(form.cleaned_data),
+            on_its_way=action.on_its_way(form.cleaned_data),
+            unknown=action.unknown(form.cleaned_data),
+        )
+    messages.add_message(request, result.level, result.sentence)
+    return HttpResponseRedirect(action.next_url(response, claim), status=SEE_OTHER)
+
+
+def _render_error(
+    request: HttpRequest, action: Action[Any], form: ActionForm, error: ServiceError
+) -> HttpResponse:
+    """Show the error with the row's current state.
+
+    A final error gets a new intent and keeps the input. A retryable error keeps the intent, so that
+    a retry finds any operation already started instead of creating another.
+    """
+    action.row.refresh_from_db()
+    status = error.kind.status
+    if isinstance(error, RequestInProgress):
+        return _render_form(
+            request, action, form=form, problem=UNDER_WAY, is_open=True, status=status
+        )
+    if error.kind.retryable:
+        return _render_form(request, action, form=form, problem=error.detail, status=status)
+    return _render_form(request, action, initial=form.typed(), problem=error.detail, status=status)
+
+
+def _render_form(
+    request: HttpRequest,
+    action: Action[Any],
+    *,
+    form: ActionForm | None = None,
+    initial: dict[str, Any] | None = None,
+    button: Button | None = None,
+    problem: str = "",
+    is_open: bool = False,
+    is_changed: bool = False,
+    earlier: ClaimedKey | None = None,
+    status: int = 200,
+) -> HttpResponse:
+    """Render the form, or a notice that it was already submitted as the request `earlier`.
+
+    Without a `form`, build a new one from `initial`.
+    """
+    if form is None:
+        defaults = {"intent": new_intent(), **action.initial(), **(initial or {})}
+        form = action.form_class(step=action, initial=defaults)
+    if first_empty := form.to_fill_in():
+        form.fields[first_empty].widget.attrs["autofocus"] = True
+    context = {
+        "step": action,
+        "title": action.title,
+        "facts": action.facts(),
+        "anew": request.path,
+        "obstacles": [] if is_open else action.obstacles(),
+        "sentences": action.sentences(),
+        "form": form,
+        "problem": problem,
+        "is_open": is_open,
+        "is_changed": is_changed,
+        "was_sent": earlier is not None,
+        "is_answered": earlier is not None and earlier.answer is not None,
+        "is_pending": earlier is not None
+        and Operation.objects.filter(IS_WAITING, id=earlier.operation_id).exists(),
+        "button": button or action.button(form),
+    }
+    return action.viewer.page(
+        request, action.template, context, section=action.section, status=status
+    )

@@ -1,0 +1,82 @@
+"""The action buttons on a purchase page, and hints for actions that need another role."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from django.utils.text import get_text_list
+
+from orders.models import Order
+from orders.ui.forms.assign_action import Assign
+from orders.ui.forms.capture_items_action import CaptureItems
+from orders.ui.forms.item_refund_actions import CancelOrder, RefundItems
+from orders.ui.forms.order_actions import Capture, Confirm, OrderAction, Void
+from orders.ui.forms.receipt_action import SendReceipt
+from orders.ui.forms.refund_action import Refund
+from orders.ui.forms.ship_action import Ship
+from orders.ui.forms.shipping_action import EditShipping
+from orders.ui.viewer import Viewer
+
+# The likeliest first.
+OFFERED: list[type[OrderAction]] = [
+    Capture,
+    Confirm,
+    Ship,
+    Assign,
+    Refund,
+    CancelOrder,
+    Void,
+    SendReceipt,
+]
+# Editing shipping is a plain link after the buttons, and a form by item is a tab of its form.
+ORDER_ACTIONS: list[type[OrderAction]] = [*OFFERED, CaptureItems, RefundItems, EditShipping]
+
+# The actions that advance fulfilment.
+LEADS_ON = {"capture", "confirm", "ship"}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Offer:
+    """An action that is currently possible on an order.
+
+    If the viewer lacks permission, `address` is empty and `words` names the roles that have it.
+    `is_main` marks the primary action, and `is_destructive` marks one that returns money.
+    """
+
+    words: str
+    address: str = ""
+    is_main: bool = False
+    is_destructive: bool = False
+
+
+def actions_for(viewer: Viewer, order: Order) -> list[Offer]:
+    """Return the order's available actions for this viewer, the likeliest first."""
+    classes = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
+    possible = [action for cls in classes if not (action := cls(viewer, order)).obstacles()]
+    allowed = [action for action in possible if action.may()]
+    fulfilling = [action for action in allowed if action.verb in LEADS_ON]
+    main = next((action for action in fulfilling if not action.warning()), None)
+    offers = [
+        Offer(
+            words=action.title,
+            address=viewer.address(action.verb, order_id=order.id),
+            is_main=action is main,
+            is_destructive=action.is_destructive,
+        )
+        for action in allowed
+    ]
+    others: dict[str, list[str]] = {}
+    for action in possible:
+        if not action.may():
+            others.setdefault(action.who, []).append(action.phrase or action.verb)
+    return offers + [
+        Offer(words=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
+        for role, verbs in others.items()
+    ]
+
+
+def edit_shipping_url(viewer: Viewer, order: Order | None) -> str:
+    """Return the URL of the Edit shipping form, or "" if the viewer cannot use it."""
+    if order is None or not EditShipping(viewer, order).is_offered():
+        return ""
+    return viewer.address(EditShipping.verb, order_id=order.id)

@@ -1,0 +1,77 @@
+"""The form that captures some of an order's items, and releases the others."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+from django import forms
+from django.utils import timezone
+
+from idempotency.responses import ActionResponse, Claim
+from orders.accounting.order_account import account_of
+from orders.core.rules.item_rules import amount_to_capture, released_by
+from orders.currencies import decimal_text, format_amount
+from orders.errors import ServiceError
+from orders.fulfilment.capture_order import capture_order
+from orders.ui.forms.action_forms import ActionForm
+from orders.ui.forms.actions import Button
+from orders.ui.forms.item_fields import ItemFields, chosen_items, shipping_fields
+from orders.ui.forms.order_actions import Capture, Void
+
+
+class CaptureItemsForm(ItemFields):
+    restock = forms.BooleanField(label="Restock the other items", required=False)
+    field_order = ("shipping", "restock")
+    unshipped_label = "Quantity"
+
+    def clean(self) -> dict[str, Any]:
+        values = super().clean()
+        if not self.errors and not chosen_items(self.step.row, values).quantities:
+            raise forms.ValidationError("Enter a quantity. To capture nothing, void the order.")
+        return values
+
+
+class CaptureItems(Capture):
+    """Capture the price of chosen units. The amount is shown before anything is sent."""
+
+    verb, title, form_class = "capture-items", "Capture items", CaptureItemsForm
+    permission = Void.permission  # it releases the rest
+
+    def may(self) -> bool:
+        return super().may() and self.viewer.may(Capture.permission)
+
+    def obstacles(self) -> list[str]:
+        return Capture(self.viewer, self.row).obstacles()
+
+    def initial(self) -> dict[str, Any]:
+        account = account_of(self.row)
+        return {
+            **{f"unshipped_{line.index}": line.ordered for line in account.lines},
+            **{
+                name: decimal_text(amount, self.row.currency)
+                for name, amount in shipping_fields(account).items()
+            },
+            "restock": True,
+        }
+
+    def sentences(self) -> list[str]:
+        return ["The buyer pays for these items. The others are released, and do not ship."]
+
+    def amount(self, form_data: dict[str, Any]) -> int:
+        return amount_to_capture(self.row, chosen_items(self.row, form_data), None)
+
+    def button(self, form: ActionForm) -> Button:
+        with suppress(ServiceError):  # pressing the button shows why
+            if form.is_valid():
+                money = format_amount(self.amount(form.cleaned_data), self.row.currency)
+                remainder = released_by(self.row, chosen_items(self.row, form.cleaned_data))
+                remainder = replace(remainder, is_goodwill=False)
+                released = "nothing" if remainder.is_everything else remainder.describe(self.row)
+                return Button(words=f"Capture {money}", explanation=f"This releases {released}.")
+        return Button(words="Calculate capture")
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+        items = chosen_items(self.row, form_data)
+        return capture_order(claim=claim, items=items, now=timezone.now())

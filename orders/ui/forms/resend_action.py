@@ -1,0 +1,118 @@
+"""The form that sends a lost or broken parcel again."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.utils import timezone
+
+from idempotency.responses import ActionResponse, Claim
+from orders.accounting.line_items import line_name
+from orders.accounting.replacements import resendable_units
+from orders.accounting.shipments import shipped_word
+from orders.accounting.shipping_holds import Hold
+from orders.core.messages.destinations import destinations
+from orders.core.purchase_status.labels import EXCLUDED
+from orders.core.rules.request_rules import is_open
+from orders.fulfilment.replacement_contents import NOTHING_TO_RESEND
+from orders.fulfilment.replacement_holds import replacement_holds
+from orders.fulfilment.ship_order import ship_order
+from orders.fulfilment.update_shipping import shipping_version
+from orders.models import OrderRequest
+from orders.ui.forms.parcel_actions import ParcelAction
+from orders.ui.forms.parcel_form import ParcelForm, link_field
+from orders.ui.forms.ship_action import CHECKBOXES, MAX_QUANTITY, QUANTITY, hold_checkbox
+
+OPEN_RETURN = "The buyer has asked for a return. Decline it if this replacement settles it."
+
+
+class ResendForm(ParcelForm):
+    """Limits and holds are checked under the order's lock, so that a repeated form is valid."""
+
+    tracking_url = link_field()
+    version = forms.CharField(widget=forms.HiddenInput, max_length=32)
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        allowed, names = self.step.units, []
+        for item in self.step.parcel["line_items"]:
+            name, maximum = QUANTITY.format(item["index"]), allowed.get(item["index"], 0)
+            self.fields[name] = forms.IntegerField(
+                label=line_name(self.step.row.line_items[item["index"]]),
+                help_text=f"{maximum} of {item['quantity']} can be sent again.",
+                min_value=0,
+                max_value=MAX_QUANTITY,
+            )
+            self.fields[name].widget.attrs |= {"max": maximum, "inputmode": "numeric"}
+            names.append(name)
+        self.order_fields(names)
+        for hold in self.step.holds():
+            if hold.code in CHECKBOXES:
+                self.fields[CHECKBOXES[hold.code]] = checkbox = hold_checkbox(hold)
+                checkbox.required = False
+
+    def body(self) -> dict[str, Any]:
+        fields = super().body().items()
+        body = {name: value for name, value in fields if name not in CHECKBOXES.values()}
+        return body | {"replaces": self.step.parcel["id"]}
+
+
+class Resend(ParcelAction):
+    verb, route = "resend", "ship_order"
+    title, submit_label = "Send again", "Send replacement"
+    form_class = ResendForm
+
+    @property
+    def units(self) -> dict[int, int]:
+        return resendable_units(self.row, self.parcel)
+
+    def holds(self) -> list[Hold]:
+        return replacement_holds(self.row, self.units)
+
+    def obstacles(self) -> list[str]:
+        if self.row.is_excluded:
+            return [EXCLUDED]
+        return [] if self.units else [NOTHING_TO_RESEND]
+
+    def notice(self) -> str:
+        notices = list(map(str, self.holds()))
+        requests = filter(is_open, self.row.requests.all())
+        if any(row.withdrawal or row.type == OrderRequest.Type.RETURN for row in requests):
+            notices.append(OPEN_RETURN)
+        return " ".join(notices)
+
+    def facts(self) -> list[tuple[str, Any]]:
+        addresses = destinations(self.row.checkout.pricing, self.row.shipping_address)
+        return [*super().facts(), *((name, ", ".join(lines)) for name, lines in addresses.items())]
+
+    def sentences(self) -> list[str]:
+        checkout = self.row.checkout
+        stock = "The items are deducted from your stock."
+        if checkout.pricing is None or checkout.pricing_store_id:
+            stock = "Check that your store's stock counts the replacement."
+        return [f"The buyer pays nothing. {stock} You cannot undo this."]
+
+    def initial(self) -> dict[str, Any]:
+        units, indexes = self.units, range(len(self.row.line_items))
+        quantities = {QUANTITY.format(index): units.get(index, 0) for index in indexes}
+        return {**quantities, "version": shipping_version(self.row)}
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+        counts = (form_data.get(QUANTITY.format(i)) for i in range(len(self.row.line_items)))
+        return ship_order(
+            claim=claim,
+            carrier=form_data["carrier"] or None,
+            tracking_number=form_data["tracking_number"] or None,
+            tracking_url=form_data["tracking_url"] or None,
+            quantities={index: count for index, count in enumerate(counts) if count},
+            replaces=self.parcel["id"],
+            is_as_seen=lambda order: shipping_version(order) == form_data["version"],
+            despite_holds=[code for code, name in CHECKBOXES.items() if form_data.get(name)],
+            is_by_user=True,
+            now=timezone.now(),
+        )
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        self.row.refresh_from_db()
+        return f"The replacement is {shipped_word(self.row)}."

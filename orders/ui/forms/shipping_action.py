@@ -1,0 +1,114 @@
+"""The form that corrects an order's carrier, tracking number or shipping address."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.utils import timezone
+
+from idempotency.responses import ActionResponse, Claim
+from orders.accounting.order_units import parcels_of
+from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
+from orders.fulfilment.corrections import address_errors
+from orders.fulfilment.update_shipping import (
+    shipping_obstacles,
+    shipping_version,
+    update_shipping,
+)
+from orders.models import Order, StoreOrder
+from orders.payments.effects.shipping_corrections import PARCEL_FIELDS
+from orders.ui.forms.order_actions import OrderAction
+from orders.ui.forms.parcel_form import ParcelForm
+
+ADDRESS_FIELDS = ("name", "line1", "line2", "city", "state", "postal_code", "country", "phone")
+UPDATE_THE_STORE = "Sarvex sends this to your store if it accepts corrections. Check it there too."
+
+
+class ShippingForm(ParcelForm):
+    name = forms.CharField(label="Recipient name", required=False, max_length=200)
+    line1 = forms.CharField(label="Address line 1", required=False, max_length=200)
+    line2 = forms.CharField(label="Address line 2", required=False, max_length=200)
+    city = forms.CharField(label="City", required=False, max_length=100)
+    state = forms.CharField(label="State or county", required=False, max_length=100)
+    postal_code = forms.CharField(label="Postal code", required=False, max_length=20)
+    country = forms.CharField(
+        label="Country", required=False, max_length=100, help_text="A name, or a code such as US."
+    )
+    phone = forms.CharField(label="Phone", required=False, max_length=40)
+    version = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        for name in PARCEL_FIELDS:
+            self.ask_only_if(name, is_asked=len(parcels_of(self.step.row)) == 1)
+
+    def body(self) -> dict[str, Any]:
+        """Fingerprint the country as typed, so that "UK" matches a form that 0.5.0 accepted."""
+        return super().body() | {"country": (self["country"].data or "").strip().upper()}
+
+    def clean_country(self) -> str:
+        text: str = self.cleaned_data["country"]
+        if text in ("", (self.step.row.shipping_address or {}).get("country")):
+            return text
+        if code := country_code(text):
+            return code
+        raise forms.ValidationError(UNKNOWN_COUNTRY)
+
+    def clean(self) -> dict[str, Any]:
+        """An address can be added or changed, but not removed. A download's may have no street."""
+        values = super().clean()
+        if _changes_address(self.step.row, values):
+            blank = [name for name in ("line1", "country") if values.get(name) == ""]
+            errors = address_errors(self.step.row, _address(values))
+            for name, message in (errors | dict.fromkeys(blank, "This field is required.")).items():
+                if name not in self.errors:
+                    self.add_error(name, message)
+        return values
+
+
+class EditShipping(OrderAction):
+    verb, route, permission = "shipping", "update_shipping", "orders.ship_order"
+    title, submit_label = "Edit shipping", "Save"
+    form_class = ShippingForm
+
+    def obstacles(self) -> list[str]:
+        return shipping_obstacles(self.row)
+
+    def initial(self) -> dict[str, Any]:
+        order = self.row
+        parcel = {name: getattr(order, name) for name in PARCEL_FIELDS}
+        return {**(order.shipping_address or {}), **parcel, "version": shipping_version(order)}
+
+    def facts(self) -> list[tuple[str, Any]]:
+        return [*self.identity(), *self.shipping_facts()]
+
+    def notice(self) -> str:
+        """An HTTP store takes corrections only if it implements the optional action."""
+        return UPDATE_THE_STORE if StoreOrder.objects.filter(order=self.row).exists() else ""
+
+    def sentences(self) -> list[str]:
+        if parcels_of(self.row):
+            return ["This corrects the order's record. It does not redirect a parcel."]
+        return ["The total, tax and shipping cost stay the same."]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+        changes = {name: form_data[name] for name in PARCEL_FIELDS}
+        if _changes_address(self.row, form_data):
+            changes["shipping_address"] = _address(form_data)
+        return update_shipping(
+            claim=claim, changes=changes, expected_version=form_data["version"], now=timezone.now()
+        )
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return f"Shipping details saved. {self.notice()}".strip()
+
+
+def _address(values: dict[str, Any]) -> dict[str, str]:
+    return {name: values[name] for name in ADDRESS_FIELDS if values.get(name)}
+
+
+def _changes_address(order: Order, values: dict[str, Any]) -> bool:
+    """Ignore surrounding whitespace, which the form trims."""
+    stored = (order.shipping_address or {}).items()
+    return _address(values) != {name: value.strip() for name, value in stored if value.strip()}

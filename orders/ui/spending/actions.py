@@ -1,0 +1,95 @@
+"""The base of the action forms of the spending pages."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, ClassVar
+
+import orjson
+from django.db.models import Model
+
+from idempotency.responses import ActionResponse, Claim
+from orders.errors import NotFound
+from orders.models import Merchant
+from orders.ui.forms.actions import Action, Row
+from orders.ui.forms.available_actions import Offer
+from orders.ui.spending.links import PAGES, url_of
+from orders.ui.viewer import Viewer
+
+# The permission for actions that allow more spending. Only a merchant's managers have it.
+WIDEN = "orders.add_mandate"
+
+
+class SpendingAction(Action[Row]):
+    """An action on a mandate, card, beneficiary or approval. `name` is its URL name."""
+
+    name: ClassVar[str]
+    section = "spending"
+
+    @property
+    def url(self) -> str:
+        _, parameter = PAGES[self.row.pk.partition("_")[0]]
+        return self.viewer.address(self.name, **{parameter: self.row.pk})
+
+    @property
+    def back(self) -> str:
+        return url_of(self.viewer, self.row.pk)
+
+    def may(self) -> bool:
+        """Staff can stop spending but never widen it, although a superuser has every permission."""
+        return super().may() and not (self.viewer.is_staff and self.permission == WIDEN)
+
+    def merchant_facts(self) -> list[tuple[str, Any]]:
+        """Name the merchant for staff."""
+        return [("Merchant", self.merchant_id)] if self.viewer.is_staff else []
+
+
+class CreateAction(SpendingAction[Merchant]):
+    """Create an object for the viewer's merchant, from the list named `list_name`."""
+
+    permission = WIDEN
+    list_name: ClassVar[str]
+    needs_password = True
+
+    @property
+    def url(self) -> str:
+        return self.viewer.address(self.name)
+
+    @property
+    def back(self) -> str:
+        return self.viewer.address(self.list_name)
+
+    @property
+    def about(self) -> str:
+        return self.list_name.capitalize()
+
+    def is_offered(self) -> bool:
+        """Offer it despite obstacles, so that the form can say what is missing."""
+        return self.may()
+
+    def next_url(self, response: ActionResponse | str, claim: Claim) -> str:
+        """Return the page of the object that the request created, or began to create."""
+        assert isinstance(response, ActionResponse)
+        body = orjson.loads(response.body)
+        document = body.get("operation") or body
+        object_id = document.get("card_id") or document.get("beneficiary_id") or document.get("id")
+        return url_of(self.viewer, object_id or "") or self.back
+
+
+def own_merchant(viewer: Viewer) -> Merchant:
+    """Return the viewer's merchant. Raises `NotFound` for staff, who create nothing."""
+    if viewer.merchant is None:
+        raise NotFound("Only a merchant's managers can do this.")
+    return viewer.merchant
+
+
+def offers(
+    viewer: Viewer, row: Model | None, kinds: Iterable[type[SpendingAction[Any]]]
+) -> list[Offer]:
+    """Return the actions that the viewer can take on the row now."""
+    actions = [kind(viewer, row) for kind in kinds] if row else []
+    return [
+        Offer(words=action.title, address=action.url, is_main=isinstance(action, CreateAction))
+        for action in actions
+        if action.is_offered()
+    ]

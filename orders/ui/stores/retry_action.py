@@ -1,0 +1,79 @@
+"""Retry an order's sync with its store."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.utils import timezone
+
+from idempotency.responses import Claim
+from orders.errors import first_or_404
+from orders.models import StoreOrder
+from orders.stores.retry import retry_store_order, writes_again
+from orders.ui.forms.action_forms import ActionForm
+from orders.ui.forms.actions import Action, Button
+from orders.ui.stores.sync_status import store_label, store_orders, sync_status
+from orders.ui.viewer import Viewer
+
+PERMISSION = "orders.retry_store_order"
+REWRITE = "Write the order to the store again"
+
+
+def find_store_order(viewer: Viewer, order_id: str) -> StoreOrder:
+    """Raises `NotFound`, also for an order that has no store."""
+    rows = store_orders().filter(order=viewer.order(order_id))
+    return first_or_404(rows, "This order has no store.")
+
+
+class RetryStoreOrder(Action[StoreOrder]):
+    route, permission, section = "retry_store_order", PERMISSION, "orders"
+    title = "Retry the store sync"
+
+    @property
+    def merchant_id(self) -> str:
+        return self.row.store.merchant_id
+
+    @property
+    def back(self) -> str:
+        return self.viewer.address("purchase", purchase_id=self.row.order_id)
+
+    @property
+    def about(self) -> str:
+        return f"Order {self.row.order.name}"
+
+    def obstacles(self) -> list[str]:
+        is_synced = self.row.state == StoreOrder.State.SYNCED
+        return ["The order is in sync with the store."] if is_synced else []
+
+    def facts(self) -> list[tuple[str, Any]]:
+        status, store = sync_status(self.row, now=timezone.now()), self.row.store
+        facts = [
+            ("Merchant", self.merchant_id if self.viewer.is_staff else ""),
+            ("Store", f"{store_label(store)} at {store.public_url}"),
+            ("State", status.state.word),
+            ("Cause", status.cause),
+        ]
+        return [(label, value) for label, value in facts if value]
+
+    def sentences(self) -> list[str]:
+        if writes_again(self.row, self.row.order):
+            return [
+                "This writes the order to the store again, with its payment and refunds.",
+                "No money moves. The store may renumber it, deduct stock and email the buyer.",
+            ]
+        if self.row.state == StoreOrder.State.MISSING:
+            return ["The order has shipped, so it is not written again. Restore it in the store."]
+        return ["Sarvex reads the store's copy and writes only what is missing. No money moves."]
+
+    def button(self, form: ActionForm) -> Button:
+        """Ask again if the order was deleted while the form was open.
+
+        The second click of a double click finds the order pending, and must not be asked again.
+        """
+        if writes_again(self.row, self.row.order) or form.data.get("says") == REWRITE:
+            return Button(words=REWRITE, explanation="The order has been deleted in the store.")
+        return Button(words="Retry now")
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+        retry_store_order(order_id=self.row.order_id, actor=claim.actor, now=timezone.now())
+        return "The sync is queued. Reload this page to see the result."
