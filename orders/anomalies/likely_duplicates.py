@@ -90,24 +90,24 @@ def _in_day_after(orders: QuerySet[Order]) -> QuerySet[Order]:
     return orders.filter(created_at__gte=at, created_at__lt=at + DAY).order_by("created_at", "id")
 
 
-def _matching_ids(order_ids: list[str], *, standing: bool) -> dict[str, set[str]]:
+def _matching_ids(order_ids: list[str], *, active_only: bool) -> dict[str, set[str]]:
     """Return the ids of each order's nearest matches, if it has any, in one query."""
     if not order_ids:
         return {}
-    if standing and len(order_ids) > 1:
+    if active_only and len(order_ids) > 1:
         return matches_of(order_ids, limit=MAX_MATCHES)
-    rows = fetch_all(_matching_statement(standing=standing), [order_ids])
+    rows = fetch_all(_matching_statement(active_only=active_only), [order_ids])
     matches = {order_id: set().union(*ids) for order_id, *ids in rows if any(ids)}
     if any(MAX_MATCHES in map(len, ids) for _, *ids in rows):  # those may all be gifts to others
-        statement = _matching_statement(standing=standing, same_street=True)
+        statement = _matching_statement(active_only=active_only, same_street=True)
         for order_id, *ids in fetch_all(statement, [order_ids]):
             matches[order_id].update(*ids)
     return matches
 
 
 @cache
-def _matching_statement(*, standing: bool, same_street: bool = False) -> str:
-    orders = others = STANDING if standing else Order.objects.filter(IS_COUNTED)
+def _matching_statement(*, active_only: bool, same_street: bool = False) -> str:
+    orders = others = STANDING if active_only else Order.objects.filter(IS_COUNTED)
     if same_street:
         street = order_identity().street
         others = orders.filter(Exact(street, order_identity(OuterRef).street))
@@ -128,7 +128,7 @@ def unresolved_duplicates(orders: Iterable[Order]) -> dict[str, list[Order]]:
     marked it as not a duplicate. Orders without an unresolved pair are left out.
     """
     by_id = {order.id: order for order in orders if can_be_compared(order)}
-    ids = _matching_ids(list(by_id), standing=True)
+    ids = _matching_ids(list(by_id), active_only=True)
     if not ids:
         return {}
     rows = Order.objects.filter(is_among("id", set().union(*ids.values()))).defer("search")
@@ -216,7 +216,7 @@ def is_money_back(order: Order) -> bool:
 
 def looking_like(order: Order) -> QuerySet[Order]:
     """Return the other orders that look like the same purchase, a day before or after it."""
-    ids = _matching_ids([order.id], standing=False)
+    ids = _matching_ids([order.id], active_only=False)
     return Order.objects.filter(id__in=ids.get(order.id, ())).order_by("created_at", "id")
 
 

@@ -14,9 +14,9 @@ Kind = Mail.Kind
 _WITH_WITHDRAWAL = (Kind.RECEIPT, Kind.ORDER_PLACED, Kind.BUDGET_PURCHASE, Kind.SHIPMENT)
 
 
-def with_order_links(letter: Letter, order: Order) -> Letter:
+def with_order_links(content: Letter, order: Order) -> Letter:
     links = {"order_url": link(buyer_url(order.checkout_id, actor=order.actor, base_url=""))}
-    if letter.kind in _WITH_WITHDRAWAL:
+    if content.kind in _WITH_WITHDRAWAL:
         path = withdrawal_path(order, stored_profile(order.merchant).get("sells_to_eu"))
         links["withdrawal_url"] = path and link(path)
-    return replace(letter, context={**letter.context, **links})
+    return replace(content, context={**content.context, **links})

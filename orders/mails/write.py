@@ -84,26 +84,26 @@ def write_mail(
     return rows
 
 
-def _render(letter: Letter, merchant: Merchant | None) -> tuple[str, str, str]:
+def _render(content: Letter, merchant: Merchant | None) -> tuple[str, str, str]:
     """Return the subject, text and HTML. A buyer's email ends with the shop's contact."""
     # A line break would begin another header.
-    subject = " ".join(letter.subject.split())
-    subject = (_("[Test] %(subject)s") % {"subject": subject} if letter.is_test else subject)[:200]
-    profile = shop_profile(merchant) if merchant and letter.kind in Mail.TO_BUYERS else None
+    subject = " ".join(content.subject.split())
+    subject = (_("[Test] %(subject)s") % {"subject": subject} if content.is_test else subject)[:200]
+    profile = shop_profile(merchant) if merchant and content.kind in Mail.TO_BUYERS else None
     context = {
-        **letter.context,
+        **content.context,
         "subject": subject,
         "merchant": merchant,
         "profile": profile,
         "locale": active_locale(),
-        "is_test": letter.is_test,
-        "is_about_order": "destinations" in letter.context,
+        "is_test": content.is_test,
+        "is_about_order": "destinations" in content.context,
     }
     engine, values = Engine.get_default(), Context(context, use_l10n=False)
-    text: str = engine.get_template(f"mails/{letter.template}.txt").render(values)
+    text: str = engine.get_template(f"mails/{content.template}.txt").render(values)
     if profile:
         text = f"{text.strip()}\n\n{engine.get_template('mails/contact.txt').render(values)}"
-    return subject, text, engine.get_template(f"mails/{letter.template}.html").render(values)
+    return subject, text, engine.get_template(f"mails/{content.template}.html").render(values)
 
 
 def was_written(cause: str, recipient: str) -> bool:

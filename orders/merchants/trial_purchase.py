@@ -54,7 +54,7 @@ def make_test_purchase(
 
     Raises:
         NotInTestMode: nothing was created.
-        Refusal: as `create_checkout` and `complete_checkout` do.
+        ServiceError: as `create_checkout` and `complete_checkout` do.
     """
     if handler not in testable_handlers(modes_of(merchant)):
         raise NotInTestMode(NEEDS_TEST_MODE)

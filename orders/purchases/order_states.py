@@ -154,14 +154,14 @@ def _is_in(flags: Iterable[StatusFlag], for_shipping: bool) -> Q:
     return reduce(or_, [has_state(flag, for_shipping=for_shipping) for flag in flags])
 
 
-def rare_ids(signs: Sequence[StatusFlag], merchants: Merchants) -> list[str] | None:
+def rare_ids(flags: Sequence[StatusFlag], merchants: Merchants) -> list[str] | None:
     """Return the orders that may be in these states, or None if there could be too many."""
-    if not all(flag in RARE for flag in signs):
+    if not all(flag in RARE for flag in flags):
         return None
-    if StatusFlag.RESTORING in signs:  # its query names the merchants that are being restored now
-        rows = list(_candidates(merchants, *signs))
+    if StatusFlag.RESTORING in flags:  # its query names the merchants that are being restored now
+        rows = list(_candidates(merchants, *flags))
     else:
-        rows = rows_of(_candidates, merchants, *signs)
+        rows = rows_of(_candidates, merchants, *flags)
     ids = {pk for (pk,) in rows}
     return list(ids) if len(ids) <= FEW else None
 

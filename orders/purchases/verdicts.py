@@ -209,9 +209,9 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
         )
     # An earlier order of the same checkout was released before it could be paid again.
     matches = looking_like(order).exclude(checkout=order.checkout_id)
-    alike = list(matches.select_related("checkout"))
-    separate = separate_purchases(order, [other.id for other in alike])
-    similar = [other for other in alike if other.id not in separate][:MOST]
+    candidates = list(matches.select_related("checkout"))
+    separate = separate_purchases(order, [other.id for other in candidates])
+    similar = [other for other in candidates if other.id not in separate][:MOST]
     similar += [other for other in same_number if other not in similar]
     intended = intended_repeats_of(order.checkout_id) if similar else {}
     duplicates = [other for other in similar if other.checkout_id not in intended]
@@ -219,8 +219,8 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
     paid = [other for other in duplicates if other.id not in reversals]
     money, buyer = format_amount(order.amount_total, order.currency), buyer_name(order)
     unsettled = unsettled_like(order)
-    if doubt := doubt_about(order, money, is_alone=not paid, unsettled=unsettled):
-        return BuyerVerdict(verdict=NOT_KNOWN, sentence=doubt, similar=similar)
+    if uncertainty := doubt_about(order, money, is_alone=not paid, unsettled=unsettled):
+        return BuyerVerdict(verdict=NOT_KNOWN, sentence=uncertainty, similar=similar)
     if not paid and (waiting := [charge for charge in unsettled if charge.is_waiting]):
         sentence = (
             f"Not so far: another payment of {money} by {buyer} for the same items is"
@@ -233,9 +233,9 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
             f" same items for {money} within 24 hours, but its customer details were erased."
         )
         return BuyerVerdict(verdict=CANNOT_TELL, sentence=sentence)
-    if not similar and alike:
-        sentence = f"The matching {order_names(alike[:1])} counts as a separate purchase."
-        return BuyerVerdict(verdict=ALONE, sentence=f"{sentence} {separate[alike[0].id]}")
+    if not similar and candidates:
+        sentence = f"The matching {order_names(candidates[:1])} counts as a separate purchase."
+        return BuyerVerdict(verdict=ALONE, sentence=f"{sentence} {separate[candidates[0].id]}")
     if not similar:
         sentence = f"No other order by {buyer} has the same items for {money} within 24 hours."
         return BuyerVerdict(verdict=ALONE, sentence=sentence)

@@ -332,9 +332,9 @@ def check_account(merchant: Merchant, handler: str) -> None:
         # Such a handler reads stored events, which say nothing about the current credentials.
         charges = Operation.objects.filter(merchant=merchant, handler=handler, reference=reference)
         charge = charges.exclude(credentials="").first()
-        if doubt := charge and absences.doubt_of_account(charge, provider):
+        if problem := charge and absences.doubt_of_account(charge, provider):
             raise NotComparable(
-                f"{label_of(handler)} cannot be reconciled, because {absences.DOUBTS[doubt]}."
+                f"{label_of(handler)} cannot be reconciled, because {absences.DOUBTS[problem]}."
             )
     elif reference and provider.read_payment(reference) is None:
         raise NotComparable(

@@ -75,8 +75,8 @@ def _reconcile_batch(progress: ProviderComparison, *, actor: str, now: datetime)
     if now - end < PATIENCE and counts.not_compared:
         _try_later(progress, now=now)
         return
-    took = timedelta(seconds=time.monotonic() - began)
-    progress.compared_until, progress.step = end, schedule.next_step(progress.step, took=took)
+    elapsed = timedelta(seconds=time.monotonic() - began)
+    progress.compared_until, progress.step = end, schedule.next_step(progress.step, took=elapsed)
     progress.due_at = schedule.period_due_at(current_period) if end >= current_period else now
     progress.save(update_fields=["compared_until", "step", "due_at"])
     log.info(

@@ -85,7 +85,7 @@ class _Run:
         order_ids = sorted(self._own_ids() | self._copies.keys())
         for start in range(0, len(order_ids), BATCH_SIZE):
             yield self._counts
-            self._compare_batch(order_ids[start : start + BATCH_SIZE])
+            self._reconcile_batch(order_ids[start : start + BATCH_SIZE])
         for resolve in self._resolutions:
             resolve()
         if self._window >= WINDOW:
@@ -97,7 +97,7 @@ class _Run:
         unsynced = StoreOrder.unsynced().filter(~has_closed_finding(self._store), store=self._store)
         return {*recent.values_list("pk", flat=True), *unsynced.values_list("pk", flat=True)}
 
-    def _compare_batch(self, order_ids: list[str]) -> None:
+    def _reconcile_batch(self, order_ids: list[str]) -> None:
         # An order that belongs to another store or merchant is known, but is not checked here.
         known = set(Order.objects.filter(id__in=order_ids).values_list("id", flat=True))
         rows = self._store.orders.select_related("order__checkout").in_bulk(known)
@@ -110,10 +110,10 @@ class _Run:
             self._record_copies(STORE_ORDER_UNKNOWN, order_id, None)
             if row := rows.get(order_id):
                 snapshot = snapshot_of(row.order)
-                self._compare_copy(row, snapshot)
+                self._reconcile_copy(row, snapshot)
                 self._look_for_duplicates(row, snapshot)
 
-    def _compare_copy(self, row: StoreOrder, snapshot: OrderSnapshot) -> None:
+    def _reconcile_copy(self, row: StoreOrder, snapshot: OrderSnapshot) -> None:
         if _is_being_synced(row):
             self._counts.skipped += 1
             return

@@ -103,9 +103,9 @@ def _import_next_period(reading: BalanceReading, *, now: datetime) -> None:
         reading.error, reading.due_at = str(error)[:500], now + schedule.RETRY_DELAY
         reading.save(update_fields=["error", "due_at"])
         return
-    took = timedelta(seconds=time.monotonic() - began)
+    elapsed = timedelta(seconds=time.monotonic() - began)
     reading.read_until, reading.error = end, ""
-    reading.step = schedule.next_step(reading.step, took=took)
+    reading.step = schedule.next_step(reading.step, took=elapsed)
     reading.due_at = now + schedule.BALANCE_PERIOD if is_last else now
     reading.save(update_fields=["read_until", "error", "step", "due_at"])
     if is_last and handler.balance_coverage.has_late_fees:

@@ -93,7 +93,7 @@ def take_up_due_events(*, at_most: timedelta) -> int:
 
     Merchants take turns, so that one merchant's backlog or slow provider cannot delay the others.
     """
-    until, tried = time.monotonic() + at_most.total_seconds(), 0
+    until, attempted = time.monotonic() + at_most.total_seconds(), 0
     while time.monotonic() < until:
         last = _turns.last()
         event = stored_events.lease_due(excluded=last) or (
@@ -103,8 +103,8 @@ def take_up_due_events(*, at_most: timedelta) -> int:
             break
         with _turns.of(event.merchant_id):
             _apply_or_defer(event, request_id="")
-        tried += 1
-    return tried
+        attempted += 1
+    return attempted
 
 
 def _apply_or_defer(event: ProviderEvent, *, request_id: str) -> str:

@@ -53,8 +53,8 @@ def reconcile_provider(
             continue  # reconciled with the previous period
         counts.read += 1
         counts.ours += payment.is_made_for(merchant.id)
-        compare = partial(compare_payment, merchant, handler, payment, actor=actor)
-        for discrepancy in noted(merchant, payment.reference, compare):
+        reconcile = partial(compare_payment, merchant, handler, payment, actor=actor)
+        for discrepancy in noted(merchant, payment.reference, reconcile):
             if discrepancy.kind == ORDER_DIFFERED:
                 synced.add(payment.reference)
             yield discrepancy
@@ -84,8 +84,8 @@ def compare_older(
 ) -> Iterator[Difference]:
     """Sync payments that may predate the period, and yield their discrepancies."""
     for reference in references:
-        compare = partial(compare_older_payment, merchant, handler, reference, actor=actor)
-        yield from noted(merchant, reference, compare)
+        reconcile = partial(compare_older_payment, merchant, handler, reference, actor=actor)
+        yield from noted(merchant, reference, reconcile)
 
 
 def noted(

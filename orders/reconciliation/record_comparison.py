@@ -101,11 +101,11 @@ def _recheck(
     payment = handler_for(handler, merchant).read_payment(finding.subject)
     if payment is None:
         return
-    compare = partial(compare_payment, merchant, handler, payment, actor=actor)
+    reconcile = partial(compare_payment, merchant, handler, payment, actor=actor)
     present = Finding.present().filter(id=finding.id)
     if all(
         discrepancy.mended or discrepancy.is_in_rows
-        for discrepancy in noted(merchant, finding.subject, compare)
+        for discrepancy in noted(merchant, finding.subject, reconcile)
     ):
         present.update(ended_at=now, ended_as=Finding.End.GONE)
     else:

@@ -242,16 +242,16 @@ def mutation_rows(
 
 
 def _cells(
-    row: Any, columns: dict[str, str], spelling: Spelling, values: dict[str, str]
+    row: Any, columns: dict[str, str], csv_format: Spelling, values: dict[str, str]
 ) -> list[str]:
     """Return a row's cells. `values` supplies the columns that are not attributes of the row."""
     return [
-        values[attribute] if attribute in values else _cell(row, name, attribute, spelling)
+        values[attribute] if attribute in values else _cell(row, name, attribute, csv_format)
         for name, attribute in columns.items()
     ]
 
 
-def _cell(row: Any, name: str, attribute: str, spelling: Spelling) -> str:
+def _cell(row: Any, name: str, attribute: str, csv_format: Spelling) -> str:
     if attribute.startswith(("buyer.", "shipping_address.")):
         document, field = attribute.split(".")
         return (getattr(row, document) or {}).get(field) or ""
@@ -259,13 +259,13 @@ def _cell(row: Any, name: str, attribute: str, spelling: Spelling) -> str:
     if name == "livemode":
         return LIVEMODE_CELLS[value]
     if name.startswith("amount"):
-        return spelling.money(value, row.currency)
+        return csv_format.money(value, row.currency)
     if name in ("mismatch_amount", "mismatch_refunded") and value is not None:
-        return spelling.money(value, row.mismatch_currency)
+        return csv_format.money(value, row.mismatch_currency)
     if attribute.endswith("currency"):
         return str(value).upper()
     if isinstance(value, datetime):
-        return spelling.local_time(value) if name.endswith("_local") else spelling.time(value)
+        return csv_format.local_time(value) if name.endswith("_local") else csv_format.time(value)
     return Figure(value) if isinstance(value, int) else value or ""
 
 

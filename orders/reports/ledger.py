@@ -158,9 +158,9 @@ BALANCE = Source(
 def open_operations(merchant_id: str) -> QuerySet[Operation]:
     """Return the operations that have not ended."""
     # One condition for each partial index.
-    is_under_way = Q(status__in=[Inline(Status.ACCEPTED), Inline(Status.SUBMITTING)])
+    is_in_progress = Q(status__in=[Inline(Status.ACCEPTED), Inline(Status.SUBMITTING)])
     is_indeterminate = Q(status=Inline(Status.INDETERMINATE))
-    return Operation.objects.filter(is_under_way | is_indeterminate, merchant=merchant_id)
+    return Operation.objects.filter(is_in_progress | is_indeterminate, merchant=merchant_id)
 
 
 # Money that has not moved yet. Amounts are positive, and `kind` names a field of `Amounts`.

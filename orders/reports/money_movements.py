@@ -230,10 +230,10 @@ def _taxes_before_conversion(
     return tax_by_transaction(converted, in_sale_currency=True)
 
 
-def _sale_cells(order: Order | None, tax: int | None, spelling: Spelling) -> list[str]:
+def _sale_cells(order: Order | None, tax: int | None, csv_format: Spelling) -> list[str]:
     if order is None:
         return ["", "", ""]
-    tax_cell = "" if tax is None else spelling.money(tax, order.currency)
+    tax_cell = "" if tax is None else csv_format.money(tax, order.currency)
     return [order.number, order.currency.upper(), tax_cell]
 
 
@@ -261,17 +261,17 @@ def _both_payouts(row: BalanceTransaction) -> list[BalanceTransaction]:
 
 
 def _line(
-    row: BalanceTransaction, order: Order | None, tax: int | None, spelling: Spelling
+    row: BalanceTransaction, order: Order | None, tax: int | None, csv_format: Spelling
 ) -> list[str]:
     return [
-        spelling.time(row.made_at),
+        csv_format.time(row.made_at),
         row.kind,
-        spelling.money(row.gross, row.currency),
-        spelling.money(row.fee, row.currency) if row.is_fee_known else "",
-        spelling.money(row.net, row.currency),
+        csv_format.money(row.gross, row.currency),
+        csv_format.money(row.fee, row.currency) if row.is_fee_known else "",
+        csv_format.money(row.net, row.currency),
         row.currency.upper(),
-        "" if tax is None else spelling.money(tax, row.currency),
-        spelling.money(row.fee_tax, row.currency) if row.is_fee_known else "",
+        "" if tax is None else csv_format.money(tax, row.currency),
+        csv_format.money(row.fee_tax, row.currency) if row.is_fee_known else "",
         row.payout,
         (order.merchant_order_id or "") if order else "",
         order.id if order else "",
@@ -280,6 +280,6 @@ def _line(
         row.category,
         row.source or row.reference,
         label_of(row.handler),
-        spelling.local_time(row.made_at),
+        csv_format.local_time(row.made_at),
         LIVEMODE_CELLS[row.livemode],
     ]

@@ -21,12 +21,12 @@ def month_rows(report: MonthReport, *, spelling: Spelling) -> Iterator[list[str]
         yield [cells.get(name, "") for name in MONTH_COLUMNS]
 
 
-def _rows(report: MonthReport, spelling: Spelling) -> Iterator[dict[str, str]]:
+def _rows(report: MonthReport, csv_format: Spelling) -> Iterator[dict[str, str]]:
     for currency in report.currencies:
         for line in currency.providers:
             notes = " ".join([*report.gaps[line.provider].notes, *line.notes])
-            yield {"type": "provider", **_cells(line, spelling), "notes": notes}
-        yield {"type": "total", **_cells(currency.total, spelling)}
+            yield {"type": "provider", **_cells(line, csv_format), "notes": notes}
+        yield {"type": "total", **_cells(currency.total, csv_format)}
     active = {line.provider for currency in report.currencies for line in currency.providers}
     for provider, gaps in report.gaps.items():
         if provider not in active and gaps.missing:
@@ -34,50 +34,50 @@ def _rows(report: MonthReport, spelling: Spelling) -> Iterator[dict[str, str]]:
     others = {"pending_refunds": report.pending_refunds, "offline_refunds": report.offline_refunds}
     for kind, amounts in others.items():
         for code, amount in sorted(amounts.items()):
-            yield {"type": kind, "currency": code.upper(), "amount": spelling.money(amount, code)}
+            yield {"type": kind, "currency": code.upper(), "amount": csv_format.money(amount, code)}
     for payout in report.supplier_payouts:
         yield {
             "type": "supplier_payout",
             "provider": label_of(payout.beneficiary.handler),
             "currency": payout.currency.upper(),
-            "amount": spelling.money(payout.amount, payout.currency),
-            "amount_returned": spelling.money(payout.amount_returned, payout.currency),
+            "amount": csv_format.money(payout.amount, payout.currency),
+            "amount_returned": csv_format.money(payout.amount_returned, payout.currency),
             "status": payout.status,
             "payee": payout.beneficiary.name,
             "invoice_reference": payout.reference,
-            "date_local": spelling.local_time(payout.created_at),
+            "date_local": csv_format.local_time(payout.created_at),
         }
     for currency in report.currencies:
         for rate in currency.rates:
-            yield {"type": "tax_rate", **_rate_cells(rate, currency.currency, spelling)}
+            yield {"type": "tax_rate", **_rate_cells(rate, currency.currency, csv_format)}
 
 
-def _rate_cells(line: RateLine, currency: str, spelling: Spelling) -> dict[str, str]:
+def _rate_cells(line: RateLine, currency: str, csv_format: Spelling) -> dict[str, str]:
     return {
         "country": line.country,
         "tax_rate": Figure(
-            line.rate.replace(".", ",") if spelling.has_decimal_comma else line.rate
+            line.rate.replace(".", ",") if csv_format.has_decimal_comma else line.rate
         ),
         "notes": line.note,
-        **_figure_cells(month_report.rate_figures(line), currency, spelling),
+        **_figure_cells(month_report.rate_figures(line), currency, csv_format),
     }
 
 
-def _cells(line: Line, spelling: Spelling) -> dict[str, str]:
+def _cells(line: Line, csv_format: Spelling) -> dict[str, str]:
     return {
         "provider": line.provider,
         "payments": Figure(line.payments),
-        **_figure_cells({name: line.figures[name] for name in FIGURES}, line.currency, spelling),
+        **_figure_cells({name: line.figures[name] for name in FIGURES}, line.currency, csv_format),
     }
 
 
 def _figure_cells(
-    figures: dict[str, month_report.Figure], currency: str, spelling: Spelling
+    figures: dict[str, month_report.Figure], currency: str, csv_format: Spelling
 ) -> dict[str, str]:
     return {
         "currency": currency.upper(),
         **{
-            name: spelling.money(figure.amount, currency)
+            name: csv_format.money(figure.amount, currency)
             for name, figure in figures.items()
             if figure.amount is not None
         },

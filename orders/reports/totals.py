@@ -45,7 +45,7 @@ def daily_totals(merchant_id: str, *, days: int, time_zone: str, now: datetime) 
     """
     zone = ZoneInfo(time_zone)
     today = now.astimezone(zone).date()
-    dates = [today - timedelta(days=back) for back in reversed(range(days))]
+    dates = [today - timedelta(days=days_ago) for days_ago in reversed(range(days))]
     rows = (
         Order.objects.filter(
             IS_COUNTED,

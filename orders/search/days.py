@@ -82,8 +82,8 @@ def _relative(text: str, today: date) -> Span | None:
     if text in named:
         return named[text]
     if match := _WEEKDAY.fullmatch(text):
-        back = (today.weekday() - _WEEKDAYS.index(match[1])) % 7
-        return Span(today - (back or 7) * DAY, today - (back or 7) * DAY + DAY)
+        days_ago = (today.weekday() - _WEEKDAYS.index(match[1])) % 7
+        return Span(today - (days_ago or 7) * DAY, today - (days_ago or 7) * DAY + DAY)
     if match := _AGO.fullmatch(text):
         return Span(today - int(match[1]) * DAY, today - int(match[1]) * DAY + DAY)
     if match := _PAST.fullmatch(text):

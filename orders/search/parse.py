@@ -44,7 +44,7 @@ def readings(text: str, *, today: date) -> Iterator[Reading]:
     if number := without_id_label(text):
         yield Reading(words=number, is_number=number.isdigit())
     if (bare := without_amount_label(text)) != text:
-        yield from (reading for reading in _literal_readings(bare, today) if reading.amounts)
+        yield from (parsed for parsed in _literal_readings(bare, today) if parsed.amounts)
     phone, remaining = split_phone(number or text)
     if phone and not spans(text, today=today):
         yield Reading(words=remaining, phone=phone)

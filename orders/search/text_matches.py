@@ -156,7 +156,7 @@ def text_matches(text: str, scope: Scope, *, now: datetime) -> Matches:
         return matches
     new_names = {name for table in unindexed for row in table.terms for name in row.names}
     if similar := similar_names(text, also=new_names):
-        interpretations = [reading for reading in interpretations if reading.words]
+        interpretations = [parsed for parsed in interpretations if parsed.words]
         matches = _match_readings(
             interpretations, scope, unindexed, similar=similar, are_similar=True
         )
@@ -183,30 +183,30 @@ def _match_readings(
 ) -> Matches:
     orders = checkouts = NOTHING
     new_orders, new_checkouts = unindexed
-    for reading in interpretations:
+    for parsed in interpretations:
         words = query(
-            reading.words,
+            parsed.words,
             merchants=scope.limit,
-            whole=reading.is_number,
+            whole=parsed.is_number,
             similar=similar,
-            also=postcode_query(reading.postcode) if reading.postcode else reading.phone,
+            also=postcode_query(parsed.postcode) if parsed.postcode else parsed.phone,
         )
-        if reading.words and not words:
+        if parsed.words and not words:
             continue
-        own, days = owned_by(scope.limit), _on_days(reading, scope)
-        if reading.postcode:
-            own &= has_postcode(reading.postcode)
-        total = _has_amount(reading, "amount_total", "currency")
+        own, days = owned_by(scope.limit), _on_days(parsed, scope)
+        if parsed.postcode:
+            own &= has_postcode(parsed.postcode)
+        total = _has_amount(parsed, "amount_total", "currency")
         has_words = _has_words(words, new_orders)
         by_merchant = probing(scope.limit) if total else Q()
         orders |= _selected(Order, own & total & days & has_words, using=by_merchant)
-        if reading.amounts:
-            orders |= _orders_among(_moved_amount(reading, scope), has_words)
-            in_error = Q(pk__in=_charged_in_error(reading, scope).values("checkout"))
+        if parsed.amounts:
+            orders |= _orders_among(_moved_amount(parsed, scope), has_words)
+            in_error = Q(pk__in=_charged_in_error(parsed, scope).values("checkout"))
             has_words = _has_words(words, new_checkouts)
             checkouts |= _selected(CheckoutSession, in_error & WITHOUT_ORDER & has_words)
         # Checkout totals are indexed only as search terms.
-        totals = " | ".join([f"'{total_mark(amount)}'" for amount in reading.amounts])
+        totals = " | ".join([f"'{total_mark(amount)}'" for amount in parsed.amounts])
         both = " & ".join([f"({part})" for part in (words, totals) if part])
         has_words = _has_words(both, new_checkouts)
         indexed = own & has_words if has_words else probing(scope.limit)
@@ -219,31 +219,31 @@ def _has_words(words: str, unindexed: Unindexed) -> Q:
     return Q(HasWords(words)) | is_among("pk", unindexed.matching(words)) if words else Q()
 
 
-def _has_amount(reading: Reading, amount: str, currency: str) -> Q:
+def _has_amount(parsed: Reading, amount: str, currency: str) -> Q:
     amounts = [
         Q(**{amount: Inline(units), f"{currency}__in": codes})
-        for units, codes in reading.amounts.items()
+        for units, codes in parsed.amounts.items()
     ]
     return reduce(or_, amounts, Q())
 
 
-def _on_days(reading: Reading, scope: Scope, *fields: str) -> Q:
+def _on_days(parsed: Reading, scope: Scope, *fields: str) -> Q:
     zone = ZoneInfo(scope.time_zone)
-    days = [span.within(field, zone) for span in reading.days for field in ("created_at", *fields)]
+    days = [span.within(field, zone) for span in parsed.days for field in ("created_at", *fields)]
     return reduce(or_, days, Q())
 
 
-def _moved_amount(reading: Reading, scope: Scope) -> QuerySet[Any, Any]:
+def _moved_amount(parsed: Reading, scope: Scope) -> QuerySet[Any, Any]:
     """Return the ids of orders with the amount captured, refunded, disputed or charged in error.
 
     A day may be that movement's or the order's.
     """
-    condition = owned_by(scope.limit) & _has_amount(reading, "amount", "currency")
-    condition &= _on_days(reading, scope, "order__created_at")
+    condition = owned_by(scope.limit) & _has_amount(parsed, "amount", "currency")
+    condition &= _on_days(parsed, scope, "order__created_at")
     types = [Inline(Operation.Type.CAPTURE), Inline(Operation.Type.REFUND)]
     internal = Operation.objects.filter(condition, type__in=types).values_list("order")
     external = ExternalMovement.objects.filter(condition).values_list("order")
-    in_error = _charged_in_error(reading, scope).values_list("checkout__orders")
+    in_error = _charged_in_error(parsed, scope).values_list("checkout__orders")
     return internal.union(external, in_error, all=True)
 
 
@@ -254,10 +254,10 @@ def _orders_among(ids: QuerySet[Any, Any], condition: Q) -> Selection:
     return _selected(Order, Q(pk__in=ids) & condition)
 
 
-def _charged_in_error(reading: Reading, scope: Scope) -> QuerySet[Operation]:
+def _charged_in_error(parsed: Reading, scope: Scope) -> QuerySet[Operation]:
     """Return the charges for which the provider took the amount instead of the checkout's total."""
-    amount = _has_amount(reading, "mismatch_amount", "mismatch_currency")
-    return Operation.objects.filter(owned_by(scope.limit), amount, _on_days(reading, scope))
+    amount = _has_amount(parsed, "mismatch_amount", "mismatch_currency")
+    return Operation.objects.filter(owned_by(scope.limit), amount, _on_days(parsed, scope))
 
 
 def _selected(

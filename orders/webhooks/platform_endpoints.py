@@ -52,7 +52,7 @@ def subscribe(
     a `secret`: the others come from a platform's profile, during its purchases.
 
     Raises:
-        Invalid: the URL is refused, or the agent has too many endpoints.
+        Invalid: the URL is rejected, or the agent has too many endpoints.
         NotFound: there is no such merchant.
     """
     if len(subscription.url) > MAX_URL_LENGTH or not subscription.url.isprintable():

@@ -181,9 +181,9 @@ def _undelivered(endpoint: WebhookEndpoint) -> QuerySet[WebhookDelivery]:
     return endpoint.deliveries.exclude(status=Inline(WebhookDelivery.Status.DELIVERED))
 
 
-def notify_endpoint(verb: str, endpoint: WebhookEndpoint, *, actor: str, now: datetime) -> None:
+def notify_endpoint(action: str, endpoint: WebhookEndpoint, *, actor: str, now: datetime) -> None:
     """Email the managers. Only the host is named, because the rest of a URL can hold a token."""
-    change = f"{verb} the webhook endpoint {endpoint.id} at {parse_url(endpoint.url).host}"
+    change = f"{action} the webhook endpoint {endpoint.id} at {parse_url(endpoint.url).host}"
     notify_managers(endpoint.merchant_id, change, actor=actor, now=now)
 
 
