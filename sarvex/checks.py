@@ -49,9 +49,9 @@ def dotted_paths_can_be_imported(app_configs: AppConfigs, **_: Any) -> list[Chec
 def variables_are_spelt_correctly(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     return [
         Caution(
-            f"{name} is not a setting, and is ignored", f"Did you mean {meant}?", id="sarvex.W012"
+            f"{name} is not a setting, and is ignored", f"Did you mean {setting}?", id="sarvex.W012"
         )
-        for name, meant in misspelt_variables().items()
+        for name, setting in misspelt_variables().items()
         if not settings.is_overridden(name)  # type: ignore[misc]  # custom settings may read it
     ]
 

@@ -1,6 +1,6 @@
 """Middleware: request ids and logging for all routes, and Django's usual stack for the UIs.
 
-The API uses no sessions, cookies or forms, so the `People*` classes run only for UI paths.
+The API uses no sessions, cookies or forms, so the `Web*` classes run only for UI paths.
 """
 
 from __future__ import annotations
@@ -67,7 +67,7 @@ class RequestContext:
         self.get_response = get_response
 
     def __call__(self, request: HttpRequest) -> HttpResponseBase:
-        began = time.perf_counter()
+        started_at = time.perf_counter()
         header = request.META.get("HTTP_REQUEST_ID", "")
         request_id = header if REQUEST_ID.fullmatch(header) else _new_request_id()
         traceparent = request.META.get("HTTP_TRACEPARENT", "")
@@ -85,7 +85,7 @@ class RequestContext:
             if key := key_to_echo(request):
                 response.headers.setdefault("Idempotency-Key", key)
             _set_content_length(response)
-            route, seconds = route_of(request), time.perf_counter() - began
+            route, seconds = route_of(request), time.perf_counter() - started_at
             count_request(request, response, route=route, key=key, seconds=seconds)
             log_request(
                 request_id=request_id,

@@ -81,10 +81,10 @@ def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
     )
 
 
-def refusal_response(code: str, detail: str, request: HttpRequest, **members: Any) -> HttpResponse:
+def refusal_response(code: str, detail: str, request: HttpRequest, **fields: Any) -> HttpResponse:
     """Return a problem document of one of the codes in `orders.errors`."""
     kind = ERROR_TYPES[code]
-    body = problem(code, detail, request_id=request_id_of(request), **members)
+    body = problem(code, detail, request_id=request_id_of(request), **fields)
     headers = {"Retry-After": str(kind.retry_after)} if kind.retry_after else {}
     return _response(code, body, headers)
 

@@ -14,11 +14,11 @@ PROGRESS_INTERVAL = 10.0  # seconds
 @contextmanager
 def progress(activity: str, *, announce: bool = True) -> Iterator[None]:
     """Name an activity, and report at intervals that it is still running."""
-    began, done = time.monotonic(), threading.Event()
+    started_at, done = time.monotonic(), threading.Event()
 
     def report() -> None:
         while not done.wait(PROGRESS_INTERVAL):
-            say(f"  still {activity} ({time.monotonic() - began:.0f} s)")
+            say(f"  still {activity} ({time.monotonic() - started_at:.0f} s)")
 
     if announce:
         say(activity)

@@ -168,7 +168,7 @@ class Stack:
             with self.details_file.open("a", encoding="utf-8") as file, redirect_stdout(file):
                 yield
 
-    def _say_detail(self, line: str) -> None:
+    def _print_detail(self, line: str) -> None:
         with self._details():
             say(line)
 
@@ -203,7 +203,7 @@ class Stack:
         paths = places_of(self.home)
         say(f"starting {names}{f' in {paths.root}' if paths.is_far else ''}, then Sarvex")
         if line := servers.where_the_data_lies(paths):
-            self._say_detail(line)
+            self._print_detail(line)
         with progress(f"starting {names}", announce=False):
             services = servers.start(
                 self.home, kept=False, database=self.wants_database, redis=self.wants_redis
@@ -224,7 +224,7 @@ class Stack:
             commands["sandbox"] += ["--webhook-url", events]
             commands["sandbox"] += ["--webhook-secret", demonstration.stripe_webhook_secret]
             commands["sandbox"] += ["--demo-key", demonstration.stripe_secret_key]
-        self._say_detail(f"starting {', '.join(commands)}")
+        self._print_detail(f"starting {', '.join(commands)}")
         self.supervisor.start(
             {name: commands.pop(name) for name in ("sandbox", "web") if name in commands}
         )
@@ -276,7 +276,7 @@ class Stack:
                 self._run_demo("spending_burst", "spending at once under one mandate")
             self._run_demo("purchase_demo", sending)
             if order_id := self._demo().cart_order:
-                self._say_detail(f"the cart's order is at {self.address}/orders/{order_id}")
+                self._print_detail(f"the cart's order is at {self.address}/orders/{order_id}")
 
     def _show_details(self, demonstration: demo.Demo) -> None:
         show(f"\n  catalogue      TEE-M and more, discount code {demo.DISCOUNT_CODE}")

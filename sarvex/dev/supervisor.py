@@ -123,7 +123,7 @@ class Supervisor:
         """
         log = self.logs / "setup.log"
         errors = logs.opened(log)
-        began = log.stat().st_size
+        offset = log.stat().st_size
         try:
             with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
                 code = self.run(command, output=output.fileno(), errors=errors)
@@ -132,7 +132,7 @@ class Supervisor:
         finally:
             os.close(errors)
         if code != 0 and not self.ending.is_set():
-            error_lines = logs.last_lines(log, since=began, count=20) or printed.splitlines()[-20:]
+            error_lines = logs.last_lines(log, since=offset, count=20) or printed.splitlines()[-20:]
             if len(error_lines) == 1:
                 raise Refused(error_lines[0])
             for line in error_lines:

@@ -149,8 +149,8 @@ BY_CODE = {
 class AdvisedError(ServiceError):
     """An error whose next step differs from the usual one for its code."""
 
-    def __init__(self, code: str, detail: str, next_step: str, **members: Any) -> None:
-        super().__init__(detail, next_step=next_step, **members)
+    def __init__(self, code: str, detail: str, next_step: str, **fields: Any) -> None:
+        super().__init__(detail, next_step=next_step, **fields)
         self.code = code  # type: ignore[misc]
 
 

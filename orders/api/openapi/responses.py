@@ -108,7 +108,7 @@ def describe_route(
     everywhere: tuple[str, ...] = EVERYWHERE,
     **options: Any,
 ) -> dict[str, Any]:
-    """Return a route's arguments for `extend_schema`, with the responses that `answers` builds."""
+    """Return a route's arguments for `extend_schema`, including its responses."""
     responses = answers(*successes, codes=codes, notes=notes, everywhere=everywhere)
     return {"operation_id": operation_id, "summary": summary, "responses": responses, **options}
 

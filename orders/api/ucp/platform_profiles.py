@@ -194,8 +194,8 @@ def _fetch(merchant_id: str, url: str) -> PlatformProfile:
             read=MAX_BYTES + 1,
         )
     except guarded_http.RequestFailed as error:
-        is_refused = isinstance(error.__cause__, AddressRefused)
-        error_type = InvalidProfileUrl if is_refused else ProfileUnreachable
+        is_blocked = isinstance(error.__cause__, AddressRefused)
+        error_type = InvalidProfileUrl if is_blocked else ProfileUnreachable
         raise error_type(f"The profile could not be fetched. {error}") from error
     if response.status != 200:
         advice = " Redirects are not followed." if 300 <= response.status < 400 else ""

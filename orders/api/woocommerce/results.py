@@ -33,12 +33,12 @@ NOT_SENT = {
 }
 
 
-def result_of(answer: ActionResponse, money: str) -> Result:
-    body = orjson.loads(answer.body)
-    if answer.status == HTTPStatus.OK and answer.replayed:
+def result_of(response: ActionResponse, money: str) -> Result:
+    body = orjson.loads(response.body)
+    if response.status == HTTPStatus.OK and response.replayed:
         message = f"This refund of {money} has gone through, once. Reload in a moment to see it."
         return Result("already_refunded", message)
-    if answer.status == HTTPStatus.OK:
+    if response.status == HTTPStatus.OK:
         return Result("refunded", f"{money} was refunded. Sarvex will now add it to this order.")
     if body.get("waiting_for") or (body.get("error") or {}).get("code") == REFUND_PENDING:
         message = (
@@ -48,7 +48,7 @@ def result_of(answer: ActionResponse, money: str) -> Result:
         return Result("pending", message)
     if body.get("code") in NOT_SENT:
         return _rejected(NOT_SENT[body["code"]])
-    return _rejected(f"The refund failed: {body['detail']}") if answer.final else UNKNOWN
+    return _rejected(f"The refund failed: {body['detail']}") if response.final else UNKNOWN
 
 
 def result_of_error(error: ServiceError) -> Result:

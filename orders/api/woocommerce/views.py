@@ -51,7 +51,7 @@ def _refund(request: HttpRequest, order_id: str) -> Result:
     )
     try:
         with slow_request(principal.merchant_id, claim):
-            answer = refund_from_store(claim=claim, refund=form, now=timezone.now())
+            response = refund_from_store(claim=claim, refund=form, now=timezone.now())
     except ServiceError as error:
         return result_of_error(error)
-    return result_of(answer, format_amount(form.amount, order.currency))
+    return result_of(response, format_amount(form.amount, order.currency))

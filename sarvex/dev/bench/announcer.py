@@ -32,11 +32,11 @@ def announce(rate: float, seconds: float, merchant_ids: list[str]) -> float:
         Merchant.objects.get_or_create(id=MERCHANT, defaults={"name": MERCHANT, "currency": "usd"})
         merchant_ids = [MERCHANT]
     count = int(rate * seconds)
-    began = time.perf_counter()
+    started_at = time.perf_counter()
     for number in range(count):
-        time.sleep(max(began + number / rate - time.perf_counter(), 0))
+        time.sleep(max(started_at + number / rate - time.perf_counter(), 0))
         _write_events(merchant_ids[number % len(merchant_ids)])
-    return count / (time.perf_counter() - began)
+    return count / (time.perf_counter() - started_at)
 
 
 def _write_events(merchant_id: str) -> None:

@@ -139,24 +139,24 @@ class _LoadRun:
             )
             clients.append(client)
         self.open = len(clients)
-        cpu, began = time.process_time(), time.perf_counter()
-        self.deadline = began + self.seconds
+        cpu, started_at = time.process_time(), time.perf_counter()
+        self.deadline = started_at + self.seconds
         if self.rate is None:
             for client in clients:
                 self.ready(client)
         else:
             self.idle.extend(clients)
-            await self._pace(self.rate, began)
+            await self._pace(self.rate, started_at)
             for client in list(self.idle):
                 client.close()
         await self.over.wait()
-        self.result.seconds = time.perf_counter() - began
+        self.result.seconds = time.perf_counter() - started_at
         self.result.cpu = time.process_time() - cpu
         return self.result
 
-    async def _pace(self, rate: float, began: float) -> None:
+    async def _pace(self, rate: float, started_at: float) -> None:
         for number in range(int(self.seconds * rate)):
-            due = began + number / rate
+            due = started_at + number / rate
             await asyncio.sleep(max(due - time.perf_counter(), 0))
             while self.open and not self.idle:
                 self.has_idle.clear()

@@ -54,9 +54,9 @@ def measure(stack: Stack, size: Size) -> OrderList:
 
 
 def _time(reader: people.Reader, newest_order: str) -> float:
-    began = time.perf_counter()
+    started_at = time.perf_counter()
     response = reader.get(PATH, {})
-    milliseconds = 1000 * (time.perf_counter() - began)
+    milliseconds = 1000 * (time.perf_counter() - started_at)
     if response.status_code != 200 or newest_order not in response.text:
         raise Refused(f"{response.url} returned {response.status_code} without the newest order")
     return milliseconds

@@ -95,11 +95,11 @@ def _drain(stack: Stack, goods: Goods) -> Drain:
     backlog = _undelivered(goods)
     goods.database.execute(DUE, ["0"])
     queue = Celery(broker=stack.redis_url)
-    began = time.monotonic()
+    started_at = time.monotonic()
     for _ in range(2):
         queue.send_task("idempotency.deliver_due", ignore_result=True)
     _wait_until_delivered(goods)
-    drain = Drain(backlog, time.monotonic() - began)
+    drain = Drain(backlog, time.monotonic() - started_at)
     say(f"outbox: {backlog} events in {drain.seconds:.1f} s")
     return drain
 

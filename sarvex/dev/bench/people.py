@@ -139,14 +139,14 @@ def _time(pages: Pages, database: Database, size: Size) -> list[Wait]:
     waits = [Wait(name, merchants) for name in pages]
     for number, sample in enumerate(_samples(database, size.page_warm_up + size.page_rounds)):
         for wait in waits:
-            began = time.perf_counter()
+            started_at = time.perf_counter()
             response = pages[wait.name](sample)
-            took = time.perf_counter() - began
+            elapsed = time.perf_counter() - started_at
             # A form for an action that this order does not allow explains that with a 409.
             if response.status_code not in {200, 409}:
                 raise Refused(f"{response.url} returned {response.status_code}")
             if number >= size.page_warm_up:
-                wait.times.append(took)
+                wait.times.append(elapsed)
     return waits
 
 

@@ -81,9 +81,9 @@ def measure(stack: Stack, goods: Goods, size: Size) -> Webhooks:
 def _drain(goods: Goods, events: int) -> float:
     """Commit a backlog of events, and return the seconds until all are delivered."""
     goods.database.execute(BACKLOG, [len(SHOPS), events])
-    began = time.monotonic()
+    started_at = time.monotonic()
     _wait_until_delivered(goods)
-    seconds = time.monotonic() - began
+    seconds = time.monotonic() - started_at
     say(f"webhooks: {events} in {seconds:.1f} s")
     return seconds
 
