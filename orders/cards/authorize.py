@@ -167,17 +167,17 @@ class _Spend:
         return turn, card, track_changes(stored)
 
     def decide(self, seen: tuple[AttemptContext, Card, CardAuthorization]) -> Plan:
-        (turn, card, authorization), request = seen, self.request
+        (context, card, authorization), request = seen, self.request
         if request.sequence in authorization.entries:
             raise Declined("duplicate", "The request has already been decided.")
-        _check(card, turn.mandate, request, turn.claim, now=turn.key.told_at)
+        _check(card, context.mandate, request, context.claim, now=context.key.told_at)
         previous_amount = authorization.total_held + authorization.captured
         entry = RequestEntry(
             sequence=request.sequence,
             amount=request.amount,
             approved=True,
             response=True,
-            operation_id=turn.operation_id,
+            operation_id=context.operation_id,
         )
         _add(authorization, entry, request.seller, self.now)
         return Plan(
@@ -188,7 +188,7 @@ class _Spend:
             preconditions=[{"name": "allowed_by_mandate", "passed": True}],
             changed=[authorization],
             subject=card,
-            mandate=turn.mandate,
+            mandate=context.mandate,
             spend=Spend(increases=previous_amount, seller=request.seller),
             inbound=True,
         )

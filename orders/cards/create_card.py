@@ -121,11 +121,11 @@ class _Issue:
         return turn, card, rows
 
     def decide(self, seen: tuple[AttemptContext, Card, Rows]) -> Plan:
-        turn, card, rows = seen
-        assert turn.mandate is not None, "`read` checked the mandate"
-        limits = card.provider_limits or limits_for(turn.mandate)
-        if turn.earlier:  # the provider rejects a reused key with other parameters
-            limits = turn.earlier.handler_request["limits"]
+        context, card, rows = seen
+        assert context.mandate is not None, "`read` checked the mandate"
+        limits = card.provider_limits or limits_for(context.mandate)
+        if context.earlier:  # the provider rejects a reused key with other parameters
+            limits = context.earlier.handler_request["limits"]
         return Plan(
             type=Operation.Type.CARD_ISSUE,
             amount=0,
@@ -134,8 +134,8 @@ class _Issue:
             preconditions=[{"name": "allowed_by_mandate", "passed": True}],
             changed=rows,
             subject=card,
-            mandate=turn.mandate,
-            earlier=turn.earlier,
+            mandate=context.mandate,
+            earlier=context.earlier,
         )
 
     def note(self, claim: Claim, refusal: ServiceError) -> None:

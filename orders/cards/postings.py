@@ -179,7 +179,7 @@ class _Unapproved:
         return turn, card, authorization, day, rows
 
     def decide(self, seen: tuple[AttemptContext, Card, CardAuthorization, date, Rows]) -> Plan:
-        turn, card, authorization, day, rows = seen
+        context, card, authorization, day, rows = seen
         covered = authorization.held + authorization.captured - authorization.unapproved
         return Plan(
             type=Operation.Type.CARD_SPEND,
@@ -190,7 +190,7 @@ class _Unapproved:
             preconditions=[{"name": "allowed_by_mandate", "passed": False}],
             changed=rows,
             subject=card,
-            mandate=turn.mandate,
+            mandate=context.mandate,
             spend=Spend(increases=covered, is_unapproved=True, day=day),
             inbound=True,
         )

@@ -30,7 +30,7 @@ def has_usable_method(consent: Consent, merchant: Merchant) -> bool:
 
 
 def lock_approved_method(consent_id: str, *, merchant_id: str, actor: str) -> BuyerRequired | None:
-    """Lock the consent's budget against a revocation, and return any objection to its method."""
+    """Lock the consent's budget against a revocation, and return any error for its method."""
     consents = Consent.objects.filter(id=consent_id, connection=connection_id_of(actor))
     mandate_id = consents.values_list("mandate", flat=True).first()
     budget = locks.mandate(merchant_id=merchant_id, mandate_id=mandate_id or "")

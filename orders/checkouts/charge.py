@@ -101,23 +101,23 @@ class Charge(Completion):
         if isinstance(found, ClaimedKey):
             return found
         key = unused_key(claim, operation_id=operation_id, now=found.read_at)
-        turn = AttemptContext(
+        context = AttemptContext(
             claim=claim, key=key, operation_id=operation_id, mandate=found.mandate
         )
         checkout = access.visible_checkout(found.checkout, actor=claim.actor)
         snapshot = ChargeSnapshot(
             actor=claim.actor,
             checkout=CheckoutSeen(checkout=checkout),
-            planned_order_id=_planned_order_id(turn),
+            planned_order_id=_planned_order_id(context),
             earlier=None,
             paid_by=None,
             hand_off_url=self._hand_off_url(claim),
             mandate=found.mandate,
             offer=self._read_offer(checkout, lock=False),
-            objection=self._objection(turn, checkout),
+            objection=self._saved_method_error(context, checkout),
         )
         return UnlockedRead(
-            turn=turn, snapshot=snapshot, guard=found.guard(snapshot.planned_order_id)
+            turn=context, snapshot=snapshot, guard=found.guard(snapshot.planned_order_id)
         )
 
     def read(self, turn: AttemptContext) -> ChargeSnapshot:
@@ -162,27 +162,29 @@ class Charge(Completion):
             needs_recovery=needs_recovery,
             mandate=turn.mandate,
             offer=None if needs_recovery else self._read_offer(checkout),
-            objection=objection or self._objection(turn, checkout),
+            objection=objection or self._saved_method_error(turn, checkout),
         )
 
     def _hand_off_url(self, claim: Claim) -> str:
         base_url = self.base_url or settings.SARVEX_URL
         return new_link(claim, base_url=base_url) if self.payment.return_url else ""
 
-    def _objection(self, turn: AttemptContext, checkout: CheckoutSession) -> ServiceError | None:
+    def _saved_method_error(
+        self, context: AttemptContext, checkout: CheckoutSession
+    ) -> ServiceError | None:
         if not self.payment.is_saved or self.payment.is_approved:
             return None
-        actor, mandate = turn.claim.actor, turn.mandate
-        if mandate and (stopped := why_unusable(mandate, now=turn.key.told_at)):
+        actor, mandate = context.claim.actor, context.mandate
+        if mandate and (stopped := why_unusable(mandate, now=context.key.told_at)):
             return stopped
         reason = why_unapproved(
-            checkout, self._consent_id(turn), actor=actor, mandate=mandate, buyer=self.buyer
+            checkout, self._consent_id(context), actor=actor, mandate=mandate, buyer=self.buyer
         )
         return BuyerRequired(reason) if reason else None
 
-    def _consent_id(self, turn: AttemptContext) -> str:
+    def _consent_id(self, context: AttemptContext) -> str:
         """A retry repeats the first attempt's request, and so charges that attempt's method."""
-        sent = turn.earlier.handler_request if turn.earlier else {}
+        sent = context.earlier.handler_request if context.earlier else {}
         return str(sent.get("consent", self.payment.consent_id))
 
     def _read_offer(self, checkout: CheckoutSession, *, lock: bool = True) -> Offer | None:
@@ -311,19 +313,19 @@ def _refuse_if_changed_since(earlier: Operation, checkout: CheckoutSession) -> N
     )
 
 
-def _planned_order_id(turn: AttemptContext, *, salt: int = 0) -> str:
+def _planned_order_id(context: AttemptContext, *, salt: int = 0) -> str:
     return derive_order_id(
-        claimed_at=turn.key.first_seen_at,
-        merchant=turn.claim.merchant,
-        key=turn.claim.key,
-        generation=turn.key.generation,
+        claimed_at=context.key.first_seen_at,
+        merchant=context.claim.merchant,
+        key=context.claim.key,
+        generation=context.key.generation,
         salt=salt,
     )
 
 
-def _free_order_id(turn: AttemptContext) -> str:
+def _free_order_id(context: AttemptContext) -> str:
     """Return the first derived id that no order has; found before the provider is asked."""
     salt = 1
-    while Order.objects.filter(id=_planned_order_id(turn, salt=salt)).exists():
+    while Order.objects.filter(id=_planned_order_id(context, salt=salt)).exists():
         salt += 1
-    return _planned_order_id(turn, salt=salt)
+    return _planned_order_id(context, salt=salt)

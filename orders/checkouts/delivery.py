@@ -74,7 +74,7 @@ def lacks_recipient(checkout: CheckoutSession) -> bool:
 
 
 def delivery_method(quote: Quote) -> str:
-    """Return `shipping`, `pickup` or `digital`, the words that UCP and ACP use."""
+    """Return `shipping`, `pickup` or `digital`, the terms that UCP and ACP use."""
     if not has_goods(quote):
         return "digital"
     return "pickup" if quote.is_pickup else "shipping"

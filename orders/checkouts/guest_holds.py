@@ -34,7 +34,7 @@ class GuestHoldExceeded(RateLimited):
 
 
 def with_guest_limit(offer: Offer, checkout: CheckoutSession, payment: Payment) -> Offer:
-    """Return the offer, with an objection if it is a guest's and would hold too much.
+    """Return the offer, with an error if it is a guest's and would hold too much.
 
     Raises:
         NeedsLocks: guests' holds are counted under the stock's locks.

@@ -119,7 +119,7 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
     may not have seen.
 
     Raises:
-        OutOfStock, CheckoutNotReady, PriceChanged, and the offer's `objection`.
+        OutOfStock, CheckoutNotReady, PriceChanged, and the offer's `blocking_error`.
     """
     assert checkout.pricing is not None, "only a store-priced checkout has an offer"
     quote = offer.dated.quote

@@ -1,6 +1,6 @@
 """Create the order for a charge that the provider already has, without charging again.
 
-There are two kinds. A late charge (`stray`) was recorded as failed and then succeeded. An orphan
+There are two kinds. A late charge was recorded as failed and then succeeded. An orphan
 lost its operation when the database was restored.
 """
 
@@ -38,7 +38,7 @@ ROUTE = "complete_checkout"
 
 @dataclass(frozen=True, kw_only=True)
 class RecoverySnapshot(ChargeSnapshot):
-    """`takes_up` means that the charge `earlier`, and nothing else, holds the checkout."""
+    """`is_recovery` means that the charge `earlier`, and nothing else, holds the checkout."""
 
     takes_up: bool
 
@@ -47,7 +47,7 @@ class RecoverySnapshot(ChargeSnapshot):
 class RecoveringCharge(Charge):
     """A charge that adopts its request's existing payment, if there is one.
 
-    `stray` or `orphan` names that payment when it is recovered under another key than its own.
+    `late_charge` or `orphan` names that payment when it is recovered under a different key.
     """
 
     stray: Operation | None = None

@@ -57,7 +57,7 @@ def seen_by(checkout: CheckoutSession, actor: str) -> Seen | None:
 
 
 def mark_seen(checkout: CheckoutSession, *, actor: str, seen: Seen | None = None) -> None:
-    """Note on a locked checkout that the actor was given it, by default as it is now."""
+    """Record on a locked checkout that the actor was given it, by default as it is now."""
     if checkout.pricing is not None:
         totals = seen_totals(checkout) | {actor: [*(seen or Seen.of(checkout))]}
         checkout.pricing = checkout.pricing | {"seen_totals": totals}

@@ -27,8 +27,8 @@ class RequestRefused(ServiceError):
 
     code = "invalid_transition"
 
-    def __init__(self, detail: str, order: Order, **members: int) -> None:
-        super().__init__(detail, order_id=order.id, violations=[detail], **members)
+    def __init__(self, detail: str, order: Order, **fields: int) -> None:
+        super().__init__(detail, order_id=order.id, violations=[detail], **fields)
 
 
 def request_of(order: Order, request_id: str) -> OrderRequest:

@@ -126,18 +126,18 @@ def accept(
                 )
             with transaction.atomic(durable=True):
                 locks.limit_waiting(lock_timeout)
-                turn = _acquire_key(claim, operation_id, mandate_id=request.mandate_id)
-                if isinstance(turn, ClaimedKey):
-                    return turn
-                plan = request.decide(request.read(turn))
+                context = _acquire_key(claim, operation_id, mandate_id=request.mandate_id)
+                if isinstance(context, ClaimedKey):
+                    return context
+                plan = request.decide(request.read(context))
                 operation, handler, rows = plan_operation(
-                    turn, plan, respond_async=respond_async, now=now
+                    context, plan, respond_async=respond_async, now=now
                 )
                 write(rows)
                 taken_up(operation)
             # One transaction wrote both, so the key has the operation's version.
-            record = key_to_answer(turn.key.record_id, min_window=claim.min_window)
-            record = track_changes(record, version_of(operation) if turn.key.fresh else "")
+            record = key_to_answer(context.key.record_id, min_window=claim.min_window)
+            record = track_changes(record, version_of(operation) if context.key.fresh else "")
             return Intent(operation=operation, handler=handler, begun_at=begun_at, record=record)
         except (NeedsLocks, ServiceError):
             # Without locks even an error may be stale, or the key may have been taken meanwhile.

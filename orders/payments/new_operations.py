@@ -54,10 +54,10 @@ def plan_operation(
 
 
 def _build_operation(
-    turn: AttemptContext, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
+    context: AttemptContext, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
 ) -> Operation:
     """Return an unsaved operation with everything that a worker needs to send it."""
-    claim, key, earlier, merchant = turn.claim, turn.key, plan.earlier, subject.merchant
+    claim, key, earlier, merchant = context.claim, context.key, plan.earlier, subject.merchant
     request_digest = request_digits(
         merchant=claim.merchant, key=claim.key, generation=key.generation
     )
@@ -68,7 +68,7 @@ def _build_operation(
     )
     metadata |= plan.handler_request.get("metadata", {}) if plan.subject else {}
     operation = Operation(
-        id=turn.operation_id,
+        id=context.operation_id,
         merchant=merchant,
         type=plan.type,
         amount=plan.amount,
@@ -89,7 +89,7 @@ def _build_operation(
         idempotency_key=claim.key,
         generation=key.generation,
         mutation_id=new_mutation_id(),
-        root_id=turn.operation_id,
+        root_id=context.operation_id,
         actor=claim.actor,
         request_id=claim.request_id,
         traceparent=claim.traceparent,

@@ -206,11 +206,11 @@ def _release(
     )
 
 
-def _orphan_of_request(turn: AttemptContext) -> OrphanCharge | None:
-    claim = turn.claim
+def _orphan_of_request(context: AttemptContext) -> OrphanCharge | None:
+    claim = context.claim
     orphans = OrphanCharge.without_order().filter(merchant_id=claim.merchant)
     request_digest = request_digits(
-        merchant=claim.merchant, key=claim.key, generation=turn.key.generation
+        merchant=claim.merchant, key=claim.key, generation=context.key.generation
     )
     return orphans.filter(request_digits=request_digest).order_by("-made_at").first()
 

@@ -76,10 +76,10 @@ class Onboarding:
         return turn, beneficiary, rows
 
     def decide(self, seen: tuple[AttemptContext, Beneficiary, Rows]) -> Plan:
-        (turn, beneficiary, confirmed), details = seen, self.details
+        (context, beneficiary, confirmed), details = seen, self.details
         request = {"name": details.name, "email": details.email, "country": details.country}
         return onboarding_plan(
-            beneficiary, request, earlier=turn.earlier, also=confirmed, now=self.now
+            beneficiary, request, earlier=context.earlier, also=confirmed, now=self.now
         )
 
     def note(self, claim: Claim, refusal: ServiceError) -> None:

@@ -104,18 +104,18 @@ class Execution:
 
     def decide(self, seen: ExecutionSnapshot) -> Plan:
         """Plan the payout, or its recovery if the provider has already made it."""
-        turn, payout, earlier = seen.turn, seen.payout, seen.turn.earlier
+        context, payout, earlier = seen.turn, seen.payout, seen.turn.earlier
         if earlier is not None and earlier.contradicted_by:
-            return payout_plan(payout, turn, earlier=earlier, now=self.now)
+            return payout_plan(payout, context, earlier=earlier, now=self.now)
         for orphan in [] if seen.rival else seen.orphans:
             if (orphan.amount, orphan.currency) == (payout.amount, payout.currency):
                 track_changes(orphan).payout = payout
                 lost = _lost_attempt(orphan)
-                return payout_plan(payout, turn, earlier=lost, also=[orphan], now=self.now)
-        usable_mandate(seen.mandate, actor=turn.claim.actor, now=turn.key.told_at)
+                return payout_plan(payout, context, earlier=lost, also=[orphan], now=self.now)
+        usable_mandate(seen.mandate, actor=context.claim.actor, now=context.key.told_at)
         _refuse_used_reference(seen)
         _refuse_unpayable(payout)
-        return payout_plan(payout, turn, earlier=earlier, now=self.now)
+        return payout_plan(payout, context, earlier=earlier, now=self.now)
 
     def note(self, claim: Claim, refusal: ServiceError) -> None:
         entry = None

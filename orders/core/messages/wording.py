@@ -25,7 +25,7 @@ OUTCOMES = {
     "indeterminate": "The outcome of the first one was not known yet; nothing was sent again.",
 }
 ROUTES = {
-    **{f"{name}_order": verb.request for name, verb in VERBS.items()},
+    **{f"{name}_order": labels.request for name, labels in VERBS.items()},
     "create_checkout": "Opening the checkout",
     "cancel_checkout": "Cancelling the checkout",
     "complete_checkout": VERBS["charge"].request,

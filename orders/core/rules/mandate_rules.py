@@ -46,8 +46,8 @@ class MandateError(ServiceError):
 
     advice = ASK
 
-    def __init__(self, reason: str, **members: Any) -> None:
-        super().__init__(f"{reason} Nothing was spent. {self.advice}", **members)
+    def __init__(self, reason: str, **fields: Any) -> None:
+        super().__init__(f"{reason} Nothing was spent. {self.advice}", **fields)
         self.reason = reason
 
 

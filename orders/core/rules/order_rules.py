@@ -25,9 +25,9 @@ class OrderRefusal(ServiceError):
     """The order's state forbids an action. The audit log records it with the preconditions."""
 
     def __init__(
-        self, detail: str, *, order: Order, preconditions: list[dict[str, Any]], **members: Any
+        self, detail: str, *, order: Order, preconditions: list[dict[str, Any]], **fields: Any
     ) -> None:
-        super().__init__(detail, order_id=order.id, **members)
+        super().__init__(detail, order_id=order.id, **fields)
         self.order = order
         self.preconditions = preconditions
 

@@ -1,6 +1,6 @@
 """Decide whether a purchase repeats an earlier one of its buyer. Makes no query.
 
-The cart's warning, the payment's refusal and the shipping hold all use this rule. Their queries
+The cart's warning, the payment's error and the shipping hold all use this rule. Their queries
 only select a buyer's paid or unfinished purchases within `WINDOW`.
 """
 
@@ -57,14 +57,16 @@ def repeated_items(
     return (purchase.items.keys() & earlier.items.keys()) - earlier.dropped - purchase.dropped
 
 
-def are_duplicates(one: ComparedPurchase, other: ComparedPurchase) -> bool:
+def are_duplicates(purchase: ComparedPurchase, other: ComparedPurchase) -> bool:
     """Whether either order repeats the other, and nobody asked for that."""
-    return not why_intended(one, other) and bool(repeated_items(*_later_first(one, other)))
+    return not why_intended(purchase, other) and bool(
+        repeated_items(*_later_first(purchase, other))
+    )
 
 
-def why_intended(one: ComparedPurchase, other: ComparedPurchase) -> str:
+def why_intended(purchase: ComparedPurchase, other: ComparedPurchase) -> str:
     """Return why two orders of the same items count as separate purchases, or ""."""
-    later, earlier = _later_first(one, other)
+    later, earlier = _later_first(purchase, other)
     if later.repeat_of or earlier.repeat_of == later.checkout_id:
         return "The buyer or their agent asked for a repeat."
     is_withdrawn = earlier.withdrawn_at and earlier.withdrawn_at < later.opened_at

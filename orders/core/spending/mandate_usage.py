@@ -149,14 +149,14 @@ def used_this_month(mandate_ids: Iterable[str], time_zone: str, *, now: datetime
     return sum(day.held + day.spent for day in days)
 
 
-def usage_within(mandate: Mandate, most: Mapping[str, int], *, now: datetime) -> Check:
-    """Return the check that the usage of each limit in `most` is no higher than its value."""
+def usage_within(mandate: Mandate, maximums: Mapping[str, int], *, now: datetime) -> Check:
+    """Return the check that the usage of each limit in `maximums` is no higher than its value."""
     today = day_of(now, mandate.time_zone)
     starts = {name: period.start_of(today) for name, period in PERIODIC_LIMITS.items()}
     starts[TOTAL] = date.min
-    sums = [name for name in most if name not in (PER_PURCHASE, PURCHASES)]
-    since, amounts = [starts[name] for name in sums], [most[name] for name in sums]
-    return Check("mandate_is_within", mandate.id, since, amounts, most.get(PURCHASES))
+    sums = [name for name in maximums if name not in (PER_PURCHASE, PURCHASES)]
+    since, amounts = [starts[name] for name in sums], [maximums[name] for name in sums]
+    return Check("mandate_is_within", mandate.id, since, amounts, maximums.get(PURCHASES))
 
 
 def limits_of(mandate: Mandate, usage: Usage) -> list[Limit]:

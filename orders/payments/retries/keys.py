@@ -100,7 +100,7 @@ def origin(claim: Claim, key: ClaimedKey | None, *, now: datetime) -> Origin:
 class Change:
     """The rows and response of a request that completes in one transaction.
 
-    `result_id` is the affected object's id. `is_nothing` marks a no-op, which leaves the key free.
+    `result_id` is the affected object's id. `is_noop` marks a no-op, which leaves the key free.
     """
 
     answer: ActionResponse
