@@ -49,6 +49,18 @@ def test_an_unassigned_amount_holds_shipping_once_it_covers_the_cheapest_unit(
     assert (account.amount_unassigned, account.may_ship_unpaid) == (unassigned, is_held)
 
 
+def test_the_worked_order_in_the_architecture_guide():
+    order = an_order(amount_refunded=3300)
+    remove_mugs(order, status="succeeded", refund="a", paid=1800)
+
+    account = account_of(order, refunds(a=1800, b=1500))
+
+    assert [refund.tax for refund in account.refunds] == [288, 98]
+    assert account.kept == [(1500, 98), (0, 0), (0, 0)]
+    assert [line.to_ship for line in account.lines] == [2, 0]
+    assert (account.amount_unassigned, account.may_ship_unpaid) == (1500, True)
+
+
 def test_released_units_are_excluded_with_their_tax():
     order = an_order(amount_captured=3000)
     assert amount_to_capture(order, ItemChoice(quantities={0: 2}), None) == 3000
