@@ -60,8 +60,8 @@ class MerchantForm(forms.Form):
 
 def front_page(site: BackOffice) -> Any:
     @require_safe
-    def front(request: HttpRequest) -> HttpResponse:
-        """Show the work queues and concerns of one merchant or all merchants."""
+    def home(request: HttpRequest) -> HttpResponse:
+        """Show the work queues and attention items of one merchant or all merchants."""
         now, viewer = timezone.now(), viewer_of(request)
         form = MerchantForm(request.GET or None)
         merchant = form.cleaned_data["merchant"] if form.is_valid() else None
@@ -80,11 +80,11 @@ def front_page(site: BackOffice) -> Any:
         }
         return admin_page(site, request, "admin/front.html", context)
 
-    return front
+    return home
 
 
 def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
-    """Return the non-empty concerns of one merchant or all merchants."""
+    """Return the non-empty attention items of one merchant or all merchants."""
     attention = needs_attention(merchant_id or None, now=now)
     merchant_filter = {"merchant": merchant_id} if merchant_id else {}
     waiting = _queue(
@@ -95,56 +95,56 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
     events = reverse("admin:idempotency_outboxevent_changelist")
     merchants = reverse("admin:orders_merchant_changelist")
     requests = reverse("admin:orders_refundrequest_changelist")
-    concern_of = partial(_concern, now)
+    make_item = partial(_concern, now)
     candidates = [
-        concern_of(
+        make_item(
             "operations of unknown outcome",
             attention.indeterminate,
             f"{operations}?status=indeterminate&outcome=unknown",
             "They may have moved money. Sarvex keeps checking with the provider.",
             Paragraph.OUTCOME_UNKNOWN,
         ),
-        concern_of(
+        make_item(
             "operations rejected in the last hour because of a merchant's payment setup",
             attention.misconfigured,
             f"{operations}?outcome=misconfigured",
             "Each operation names the cause. Such payments fail until it is corrected.",
             Paragraph.MISCONFIGURED,
         ),
-        concern_of(
+        make_item(
             "refunds awaiting approval",
             waiting,
             f"{requests}?status=waiting",
             "A member of finance other than the requester must decide.",
         ),
-        concern_of(
+        make_item(
             "approved refunds that were not sent",
             unsent,
             f"{requests}?status={NOT_SENT}",
             "Finance must approve each one again. An order that has changed needs a new refund.",
         ),
-        concern_of(
+        make_item(
             "accepted operations that have not been sent",
             attention.accepted,
             f"{operations}?status=accepted",
             LATE_WORKER,
             Paragraph.OUTBOX_STUCK,
         ),
-        concern_of(
+        make_item(
             "notifications that failed",
             attention.parked,
             f"{events}?delivery=parked",
             "Each one shows the cause. Once it is corrected, support or finance can resend them.",
             Paragraph.OUTBOX_STUCK,
         ),
-        concern_of(
+        make_item(
             "notifications that are overdue",
             attention.overdue,
             f"{events}?delivery=waiting",
             LATE_WORKER,
             Paragraph.OUTBOX_STUCK,
         ),
-        concern_of(
+        make_item(
             "webhook endpoints disabled after failures",
             queue_of(
                 WebhookEndpoint.disabled_by_failures().filter(**merchant_filter), "disabled_at"
@@ -153,7 +153,7 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             "These merchants receive no events. Their pages show a warning.",
             Paragraph.WEBHOOK_ENDPOINT_DEAD,
         ),
-        concern_of(
+        make_item(
             "merchants whose provider reconciliation is overdue",
             attention.uncompared,
             merchants,
@@ -172,11 +172,8 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
         )
         for kind, count in attention.anomalies.items()
     ]
-    nonempty = [concern for concern in candidates if concern.count != "0"]
-    return [
-        replace(concern, address=_with_query(concern.address, merchant_filter))
-        for concern in nonempty
-    ]
+    nonempty = [item for item in candidates if item.count != "0"]
+    return [replace(item, address=_with_query(item.address, merchant_filter)) for item in nonempty]
 
 
 def _furthest_behind(merchant_id: str, *, now: datetime) -> str:

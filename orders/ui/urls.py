@@ -95,10 +95,13 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     ("month-end", "month-end", month_end),
     ("exports", "exports", writes_on_get(exports)),
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
-    *((f"{ORDER}/{step.verb}", step.verb, ActionView(step, Viewer.order)) for step in ACTIONS),
     *(
-        (f"{PARCEL}/{step.verb}", f"parcel-{step.verb}", ParcelView(step))
-        for step in PARCEL_ACTIONS
+        (f"{ORDER}/{action.verb}", action.verb, ActionView(action, Viewer.order))
+        for action in ACTIONS
+    ),
+    *(
+        (f"{PARCEL}/{action.verb}", f"parcel-{action.verb}", ParcelView(action))
+        for action in PARCEL_ACTIONS
     ),
     (f"{PARCEL}/resend", "parcel-resend", ParcelView(Resend)),
     (f"{ORDER}/retry-sync", "retry-sync", ActionView(RetryStoreOrder, find_store_order)),

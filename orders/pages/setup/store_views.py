@@ -41,13 +41,13 @@ def connect_store(request: HttpRequest, viewer: Viewer, kind: str) -> HttpRespon
     if kind not in store_kinds():
         raise Http404
     merchant = own_merchant(viewer)
-    step = (
+    action = (
         ConnectWooCommerce(viewer, merchant, request)
         if kind == KIND
         else ConnectStore(viewer, merchant, kind)
     )
-    response = serve(request, step)
-    _show_warnings(request, step)
+    response = serve(request, action)
+    _show_warnings(request, action)
     return response
 
 
@@ -116,20 +116,20 @@ def finish(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         return _failed(request, DENIED)
     if not claimed.encrypted_key:
         return _failed(request, NO_KEY)
-    step = ConnectStore(viewer, merchant, KIND)
+    action = ConnectStore(viewer, merchant, KIND)
     try:
-        message = step.connect(claimed.options(), moved=claimed.moved)
+        message = action.connect(claimed.options(), moved=claimed.moved)
     except Invalid as error:
         return _failed(request, f"{error.detail} Revoke the unused key under {KEYS_PAGE}.")
-    if step.current and (claimed.moved or step.current.url == claimed.url):
+    if action.current and (claimed.moved or action.current.url == claimed.url):
         message += f" This connection no longer uses its previous key, listed under {KEYS_PAGE}."
     messages.success(request, message)
-    _show_warnings(request, step)
-    return redirect(step.back)
+    _show_warnings(request, action)
+    return redirect(action.back)
 
 
-def _show_warnings(request: HttpRequest, step: ConnectStore) -> None:
-    for warning in step.warnings:
+def _show_warnings(request: HttpRequest, action: ConnectStore) -> None:
+    for warning in action.warnings:
         messages.warning(request, warning)
 
 

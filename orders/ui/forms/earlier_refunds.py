@@ -12,7 +12,7 @@ from orders.ui.forms.action_forms import ActionForm
 
 
 class ApprovalForm(ActionForm):
-    """For every step that sends a requested refund. Its `request` is the one still to be sent."""
+    """The form of an action that sends a requested refund. Its `request` is the unsent one."""
 
     is_additional = forms.BooleanField(
         error_messages={"required": "Confirm that this is not one of the earlier refunds."}

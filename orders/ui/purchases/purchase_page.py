@@ -139,15 +139,15 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
 
 
 def _store_request_offers(viewer: Viewer, order: Order) -> list[Offer]:
-    steps = [step(viewer, order) for step in STORE_REQUEST_ACTIONS]
+    actions = [action_class(viewer, order) for action_class in STORE_REQUEST_ACTIONS]
     return [
         Offer(
-            words=step.title,
-            address=viewer.address(step.verb, order_id=order.id),
-            is_main=step is steps[0],
+            words=action.title,
+            address=viewer.address(action.verb, order_id=order.id),
+            is_main=action is actions[0],
         )
-        for step in steps
-        if step.may()
+        for action in actions
+        if action.may()
     ]
 
 
