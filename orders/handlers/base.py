@@ -2,7 +2,7 @@
 
 docs/providers/writing-a-handler.md has a reference generated from this file. After a change, run
 `python -m sarvex.dev.handler_reference`. Third-party handlers depend on every name here, so new
-fields and members need defaults (see `defaults.py`). All amounts are in minor units.
+fields and attributes need defaults (see `defaults.py`). All amounts are in minor units.
 """
 
 from __future__ import annotations
@@ -404,7 +404,7 @@ class Handler(Protocol):
         """Verify a webhook's raw bytes and parse them, or raise `ForgedEvent`."""
         ...
 
-    # The remaining members are optional. No default claims anything about the provider.
+    # The remaining attributes are optional. No default claims anything about the provider.
 
     # Whether `capture` honours a smaller amount. By default, a partial capture returns 400.
     supports_partial_capture: bool = False

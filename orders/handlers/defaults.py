@@ -1,6 +1,6 @@
-"""Apply the defaults of `Handler` to handlers that lack its optional members.
+"""Apply the defaults of `Handler` to handlers that lack its optional attributes.
 
-To extend the protocol, give the new member a default in `Handler` and list it here.
+To extend the protocol, give the new attribute a default in `Handler` and list it here.
 """
 
 from __future__ import annotations
@@ -57,8 +57,10 @@ DECLARATIONS = {
 
 def implements(handler: object, method: str) -> bool:
     """Whether a handler or its class has its own version of a protocol method."""
-    member = getattr(handler, method, None)
-    return callable(member) and getattr(member, "__func__", member) is not getattr(Handler, method)
+    function = getattr(handler, method, None)
+    return callable(function) and getattr(function, "__func__", function) is not getattr(
+        Handler, method
+    )
 
 
 def declaration(handler: object, name: str) -> Any:
@@ -81,7 +83,7 @@ def is_complete(handler_class: type) -> bool:
 
 
 class WithDefaults(LazyObject):  # type: ignore[type-arg]
-    """A transparent proxy that supplies the missing members without changing the handler."""
+    """A transparent proxy that supplies the missing attributes without changing the handler."""
 
     def __init__(self, handler: object) -> None:
         self._wrapped = handler

@@ -117,7 +117,7 @@ class PayoutProvider(Protocol):
     In a `LookUpRequest`, `details` has the payout's `destination` and `reference`.
     """
 
-    # The members below are class attributes.
+    # The following are class attributes.
 
     # The currencies and limits of payouts. `minimums` do not apply.
     amounts: AmountRules

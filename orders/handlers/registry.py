@@ -27,7 +27,7 @@ def known_handlers() -> list[str]:
 
 
 def handler_for(name: str, merchant: Merchant) -> Handler:
-    """Return the handler of that name for one merchant, with every member of `Handler`.
+    """Return the handler of that name for one merchant, with every attribute of `Handler`.
 
     Raises:
         KeyError: no handler has that name; callers check `known_handlers` first.

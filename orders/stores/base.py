@@ -35,7 +35,7 @@ class WriteUnconfirmed(StoreError):
 
 
 class WriteRejected(StoreError):
-    """The store refused a write and changed nothing. Retries fail until the cause is fixed."""
+    """The store rejected a write and changed nothing. Retries fail until the cause is fixed."""
 
 
 class UnknownProducts(Exception):

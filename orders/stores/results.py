@@ -100,7 +100,7 @@ def record_waiting(lease: Lease) -> None:
 
 @transaction.atomic(durable=True)
 def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> None:
-    """End a sync with a write that the store refused. It is retried, but rarely."""
+    """End a sync with a write that the store rejected. It is retried, but rarely."""
     order = locks.order(lease.row.order_id)
     is_own = lease.own_row.update(
         state=State.REJECTED,

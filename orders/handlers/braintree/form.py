@@ -134,7 +134,7 @@ class BraintreeForm(CardForm):
 
 
 def _field_words() -> dict[str, dict[str, str]]:
-    """Hosted Fields take no locale: all their words come from the page."""
+    """Hosted Fields take no locale: all their labels come from the page."""
     fields = {
         "number": (_("Card number"), "1234 1234 1234 1234", _("Check your card number.")),
         "expirationDate": (_("Expiry date"), _("MM / YY"), _("Check your expiry date.")),

@@ -144,5 +144,5 @@ def _reading() -> Iterator[None]:
     try:
         yield
     except PayPalError as error:
-        is_refused = error.status == HTTPStatus.FORBIDDEN
-        raise ProviderUnreadable(NO_FEATURE if is_refused else str(error)) from error
+        is_rejected = error.status == HTTPStatus.FORBIDDEN
+        raise ProviderUnreadable(NO_FEATURE if is_rejected else str(error)) from error

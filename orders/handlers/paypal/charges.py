@@ -75,9 +75,9 @@ def prepare_saved(client: Client, request: ChargeRequest) -> str | Outcome:
             outcome = _existing_outcome(order, request) or _update(client, order, request)
             return outcome or order.id
     except PayPalError as error:
-        is_refused = error.outcome.result is Result.DECLINED and error.status == UNPROCESSABLE
+        is_rejected = error.outcome.result is Result.DECLINED and error.status == UNPROCESSABLE
         # No request has named the wallet yet, so it cannot be the cause.
-        return replace(error.outcome, misconfigured=True) if is_refused else errors.not_sent(error)
+        return replace(error.outcome, misconfigured=True) if is_rejected else errors.not_sent(error)
 
 
 def charge(client: Client, request: ChargeRequest) -> Outcome:

@@ -69,7 +69,7 @@ class Buyer:
 
 @dataclass(slots=True, kw_only=True)
 class Purchase:
-    """A synthetic purchase. `fate` is its outcome, one of `FATES`."""
+    """A synthetic purchase. `outcome` is one of `FATES`."""
 
     merchant: str
     currency: str

@@ -96,8 +96,8 @@ def confirm_card(account: Account, order_id: str, body: Record) -> Record:
         raise reject(422, "PAYEE_NOT_ENABLED_FOR_CARD_PROCESSING")
     if order["source"]:
         raise reject(422, "PAYMENT_ALREADY_APPROVED")
-    is_refused = card.get("name", "").startswith("CCREJECT-")
-    approve(order, "decline_in_response" if is_refused else "succeed", "card")
+    is_rejected = card.get("name", "").startswith("CCREJECT-")
+    approve(order, "decline_in_response" if is_rejected else "succeed", "card")
     return order
 
 

@@ -48,7 +48,7 @@ async def _exchange(
 ) -> Exchange:
     """Authenticate and parse a request; find its endpoint and the faults that apply to it.
 
-    Raises: Refused.
+    Raises: ApiError.
     """
     headers = request.headers
     if request.method == "POST":

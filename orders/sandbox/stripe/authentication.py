@@ -54,7 +54,7 @@ def identify(accounts: Accounts, header: str | None) -> tuple[Account, Restricte
 
 
 def check_permission(account: Account, key: RestrictedKey, kind: str, access: str) -> None:
-    """Raise Refused 403 unless the key may `read` or `write` a kind. Writing includes reading."""
+    """Raise ApiError 403 unless the key may `read` or `write` a kind. Writing includes reading."""
     resource, name = PERMISSIONS[kind.removesuffix("[]")]
     if f"{resource}:{access}" in key.without or f"{resource}:read" in key.without:
         raise Refused(
@@ -68,7 +68,7 @@ def check_permission(account: Account, key: RestrictedKey, kind: str, access: st
 def secret_key(header: str | None) -> str:
     """Return the key of a Bearer or Basic header, without `_rolled` and what follows it.
 
-    Raises: Refused 401 without a usable key, 403 for a restricted one, 429 for a limited one.
+    Raises: ApiError 401 without a usable key, 403 for a restricted one, 429 for a limited one.
     """
     key = _key_in(header)
     if key is None:

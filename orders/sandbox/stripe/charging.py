@@ -24,7 +24,7 @@ def attempt(
 ) -> None:
     """Charge the method, or start a 3-D Secure challenge. The intent is saved in every case.
 
-    Raises: Refused 402 for a decline.
+    Raises: ApiError 402 for a decline.
     """
     card = _card_of(method, confirmation)
     if not (_uses_three_d_secure(intent, card) and card.authentication_flow):
@@ -72,7 +72,7 @@ def _challenge(
 def authenticate(call: Call, intent: PaymentIntent, *, succeed: bool) -> None:
     """End a challenge. After a failed one the client secret can still pay, until a cancel.
 
-    Raises: Refused 400 for an intent that was never challenged, is paid or is canceled.
+    Raises: ApiError 400 for an intent that was never challenged, is paid or is canceled.
     """
     is_open = intent.status in ("requires_action", "requires_payment_method")
     if intent.challenged_method is None or not is_open:
@@ -113,7 +113,7 @@ def _new_charge(call: Call, intent: PaymentIntent, method: PaymentMethod) -> Cha
 def charge_card(
     call: Call, intent: PaymentIntent, card: Card, method: PaymentMethod | None = None
 ) -> None:
-    """Capture or authorise, without a challenge. Raises: Refused 402 for a decline."""
+    """Capture or authorise, without a challenge. Raises: ApiError 402 for a decline."""
     method = method or PaymentMethod(card.name, call.now, card=card.name)
     charge = _new_charge(call, intent, method)
     charge.authenticated = _uses_three_d_secure(intent, card)

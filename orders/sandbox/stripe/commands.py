@@ -43,7 +43,7 @@ class Command(ControlRequest):
     def find(self, shelf: str, object_id: str) -> tuple[Account, Any]:
         """Return an object and its account. The body's `account` narrows the search.
 
-        Raises: Refused 404 if the object does not exist.
+        Raises: ApiError 404 if the object does not exist.
         """
         for account in self.accounts.named(self.body.get("account")):
             record = getattr(account, shelf).get(object_id)

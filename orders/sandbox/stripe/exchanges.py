@@ -42,13 +42,13 @@ class Exchange(Pipeline):
     origin: str = ""
     _digest: str = ""
     _call: Call = field(init=False)
-    _refused: Refused | None = None
+    _prepare_error: Refused | None = None
     _original: str | None = None
 
     async def answer(self) -> Reply:
         """Execute the endpoint or replay its stored result, and apply the faults.
 
-        Raises: Dropped; Refused if the key is in use or belongs to another request.
+        Raises: Dropped; ApiError if the key is in use or belongs to another request.
         """
         response = await self.respond()
         return Reply(
@@ -123,17 +123,17 @@ class Exchange(Pipeline):
         )
         try:
             await self.endpoint.prepare(self.world, self._call)
-        except Refused as refused:
-            self._refused = refused
+        except Refused as api_error:
+            self._prepare_error = api_error
 
     def execute(self) -> Reply:
         logged = self.arrival
-        if self._refused is not None:
-            return refusal(self._refused)
+        if self._prepare_error is not None:
+            return refusal(self._prepare_error)
         try:
             return Reply(200, encoded(self.endpoint(self._call)))
-        except Refused as refused:
-            return refusal(refused)
+        except Refused as api_error:
+            return refusal(api_error)
         except Exception:
             log.exception("the Stripe simulator failed on %s %s", logged.method, logged.path)
             return refusal(server_error())

@@ -47,7 +47,7 @@ EXPANDABLE: dict[str, dict[str, str]] = {
 def targets(root: str, path: str) -> list[str]:
     """Return the kinds of object that a path expands, starting from `root`.
 
-    Raises: Refused 400 for a path that cannot be expanded.
+    Raises: ApiError 400 for a path that cannot be expanded.
     """
     kinds = [root]
     for name in path.split("."):

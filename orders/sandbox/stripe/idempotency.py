@@ -33,7 +33,7 @@ class Keys:
     def begin(self, key: str, digest: str, *, now: int, keep_for: int = DAY) -> Kept | None:
         """Reserve the key for a request, or return its stored result.
 
-        Raises: Refused 400 if a different request used the key, or 409 if the key is in use.
+        Raises: ApiError 400 if a different request used the key, or 409 if the key is in use.
         """
         if len(key) > LONGEST:
             raise invalid(f"Idempotency keys have {LONGEST} characters at most")

@@ -35,7 +35,7 @@ LOST = ("failed", "canceled")  # the amount returns to the merchant's balance
 def create(call: Call) -> Document:
     """Create a refund.
 
-    Raises: Refused 400 if the charge is uncaptured, fully refunded (`charge_already_refunded`) or
+    Raises: ApiError 400 if the charge is uncaptured, fully refunded (`charge_already_refunded`) or
     disputed (`charge_disputed`), or if `amount` exceeds the refundable amount.
     """
     only(call.form, CREATE)
@@ -62,7 +62,7 @@ def refund_payment(
 ) -> Refund:
     """Refund a payment intent, by default for its whole refundable amount.
 
-    Raises: Refused as `create` does.
+    Raises: ApiError as `create` does.
     """
     account = call.account
     charge = account.charge_of(account.intent(intent_id, param="payment_intent"))

@@ -85,7 +85,7 @@ API: dict[tuple[str, str], Endpoint] = {
 def find(table: Mapping[tuple[str, str], T], method: str, path: str) -> tuple[T, str]:
     """Return the matching route, and the id that its `*` matched.
 
-    Raises: Refused 404 for an unknown route.
+    Raises: ApiError 404 for an unknown route.
     """
     if found := match(table, method, path):
         return found

@@ -22,7 +22,7 @@ RELEASE_REFUNDS_REMOVED_IN = "2025-03-31"
 def capture(call: Call) -> Document:
     """Capture an authorisation, by default in full, and release any remainder.
 
-    Raises: Refused 400 if the authorisation is missing or expired, or the amount is too large.
+    Raises: ApiError 400 if the authorisation is missing or expired, or the amount is too large.
     """
     only(call.form, ("amount_to_capture", "final_capture", "metadata"))
     if "final_capture" in call.form and not boolean(call.form, "final_capture"):

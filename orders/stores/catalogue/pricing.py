@@ -122,7 +122,7 @@ def _positions(taxes: list[Tax], stated: list[Tax]) -> list[list[int]]:
 
 
 def _missing_rate(products: Sequence[Product], rates: Mapping[str, TaxRate]) -> Message | None:
-    """Refuse a product that would go untaxed in a region where other products are taxed."""
+    """Reject a product that would go untaxed in a region where other products are taxed."""
     if rates and "" not in rates:
         for product in products:
             if product.taxable and product.tax_class not in rates:

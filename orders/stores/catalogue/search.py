@@ -149,10 +149,10 @@ class _Selection:
         found: dict[int, Position] = {}
         while part <= LAST_PART and len(found) < count:
             query = words if part == WHOLE else all_of([words, quoted(f"/{part}")])
-            most = FEW_MATCHES if part == WHOLE and not sku else None
+            cap = FEW_MATCHES if part == WHOLE and not sku else None
             with_hidden = rank == Rank.IDENTIFIER
-            rows = self.read(RANK_PAGE, query, with_hidden, most, spaces, sku, count - len(found))
-            if not any(matches == most for *_, matches in rows):
+            rows = self.read(RANK_PAGE, query, with_hidden, cap, spaces, sku, count - len(found))
+            if not any(matches == cap for *_, matches in rows):
                 found |= {pk: (int(rank), length, code, part) for pk, length, code, _ in rows}
                 if part == WHOLE:
                     break

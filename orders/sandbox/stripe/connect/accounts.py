@@ -100,7 +100,7 @@ def _set_status(connected: ConnectedAccount, *, complete: bool) -> None:
 
 
 def retrieve(call: Call) -> Document:
-    """Raises: Refused 403 `account_invalid` for an account that is not connected to this one."""
+    """Raises: ApiError 403 `account_invalid` for an account that is not connected to this one."""
     only(call.form, ())
     if call.id == call.account.id:
         return readings.retrieve_account(call)

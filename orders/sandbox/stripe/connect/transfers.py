@@ -17,7 +17,7 @@ CREATE = names("amount currency description destination metadata source_type tra
 def create(call: Call) -> Document:
     """Pay a connected account. The balance needs no funding unless `insufficient_balance` is set.
 
-    Raises: Refused 400 `resource_missing`, `insufficient_capabilities_for_transfer` or
+    Raises: ApiError 400 `resource_missing`, `insufficient_capabilities_for_transfer` or
     `balance_insufficient`.
     """
     account, form = call.account, call.form

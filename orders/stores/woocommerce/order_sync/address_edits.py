@@ -1,4 +1,4 @@
-"""Tell staff's edits of a shipping address from the store's own way of writing it."""
+"""Distinguish staff's edits of a shipping address from the store's own formatting."""
 
 from __future__ import annotations
 
