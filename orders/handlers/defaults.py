@@ -57,10 +57,8 @@ DECLARATIONS = {
 
 def implements(handler: object, method: str) -> bool:
     """Whether a handler or its class has its own version of a protocol method."""
-    function = getattr(handler, method, None)
-    return callable(function) and getattr(function, "__func__", function) is not getattr(
-        Handler, method
-    )
+    func = getattr(handler, method, None)
+    return callable(func) and getattr(func, "__func__", func) is not getattr(Handler, method)
 
 
 def declaration(handler: object, name: str) -> Any:
