@@ -1,4 +1,4 @@
-"""Queries for the audit log's attempts and their entries (`lines_of_*`)."""
+"""Queries for the audit log's attempts and their entries."""
 
 from __future__ import annotations
 

@@ -21,8 +21,8 @@ def new_mutation_id() -> str:
     return f"mut_{uuid6.uuid7().hex}"
 
 
-def line_at_once(mutation_type: str, *, now: datetime, **facts: Any) -> MutationAttempt:
-    """Build the entry of a single-phase attempt, `succeeded` unless `facts` override that."""
+def line_at_once(mutation_type: str, *, now: datetime, **fields: Any) -> MutationAttempt:
+    """Build the entry of a single-phase attempt, `succeeded` unless `fields` override that."""
     defaults: dict[str, Any] = {
         "mutation_id": new_mutation_id(),
         "phase": MutationAttempt.Phase.COMPLETED,
@@ -30,7 +30,7 @@ def line_at_once(mutation_type: str, *, now: datetime, **facts: Any) -> Mutation
         "completed_at": now,
         "local_status": "succeeded",
     }
-    return MutationAttempt(mutation_type=mutation_type, **{**defaults, **facts})
+    return MutationAttempt(mutation_type=mutation_type, **{**defaults, **fields})
 
 
 def record(lines: Iterable[MutationAttempt]) -> None:

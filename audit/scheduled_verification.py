@@ -30,16 +30,18 @@ def go_on_verifying(*, at_most: timedelta) -> None:
     broken = carry_over(pruned=pruned, at_most=at_most)
     if broken and pruned != pruned_through():
         return  # a concurrent prune deleted the entries
-    _continue_round(broken[1] if broken else "", at_most=at_most)
+    _continue_round(broken[1] if broken else "", time_limit=at_most)
 
 
 @transaction.atomic
-def _continue_round(legacy_problem: str, *, at_most: timedelta) -> None:
+def _continue_round(legacy_problem: str, *, time_limit: timedelta) -> None:
     Verification.objects.get_or_create(id=1)
     round_ = Verification.objects.select_for_update(skip_locked=True).filter(id=1).first()
     if round_ is None:
         return
-    round_.broken = _export_mismatch() or legacy_problem or _verify_next(round_, at_most=at_most)
+    round_.broken = (
+        _export_mismatch() or legacy_problem or _verify_next(round_, time_limit=time_limit)
+    )
     if round_.broken:
         log.error("trail_broken", reason=round_.broken)
     round_.save()
@@ -57,8 +59,8 @@ def _export_mismatch() -> str:
     return ""
 
 
-def _verify_next(round_: Verification, *, at_most: timedelta) -> str:
-    """Advance the round for up to `at_most`. Return why the next link is broken, or ""."""
+def _verify_next(round_: Verification, *, time_limit: timedelta) -> str:
+    """Advance the round for up to `time_limit`. Return why the next link is broken, or ""."""
     now, started = database_time(), time.monotonic()
     if round_.whole_at == round_.began_at:
         if now < round_.began_at + PAUSE:
@@ -73,7 +75,7 @@ def _verify_next(round_: Verification, *, at_most: timedelta) -> str:
         if problem := reason or _difference(link, since):
             return f"{link}: {problem}"
         round_.through, count = link.number, count + 1
-        if count == MOST_LINKS or time.monotonic() - started > at_most.total_seconds():
+        if count == MOST_LINKS or time.monotonic() - started > time_limit.total_seconds():
             return ""
     round_.whole_at = round_.began_at
     return ""

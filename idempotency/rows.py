@@ -112,7 +112,7 @@ def write(rows: Iterable[models.Model]) -> None:
         WrittenOutsideTransaction: no transaction is open, so a change could commit without its
             event.
         RowLost: a row's status has changed since it was read, or the row is gone.
-        NotRead: a row is neither new nor `remembered`.
+        NotRead: a row is neither new nor tracked by `track_changes`.
         IntegrityError: a row violates a constraint.
     """
     if not transaction.get_connection().in_atomic_block:

@@ -95,11 +95,11 @@ class DueWork:
         if "options" in self.options:  # a pooler takes none
             self.options["options"] += " -c statement_timeout=1000"
         self._session: psycopg.Connection[Any] | None = None
-        self._paused_until = 0.0
+        self._backoff_until = 0.0
 
     def find(self) -> set[str]:
         """Return the names that have work, or all of them if the primary did not respond."""
-        if time.monotonic() >= self._paused_until:
+        if time.monotonic() >= self._backoff_until:
             with suppress(psycopg.Error):
                 # Django's wrapper updates a metric, whose files `worker --beat` has closed.
                 self._session = self._session or connection.Database.connect(**self.options)  # type: ignore[attr-defined]
@@ -109,7 +109,7 @@ class DueWork:
                     return set(compress(self._names, has_work))
             log.warning("due_work_unknown")
             self.close()
-            self._paused_until = time.monotonic() + ERROR_PAUSE
+            self._backoff_until = time.monotonic() + ERROR_PAUSE
         return set(self._names)
 
     def close(self) -> None:

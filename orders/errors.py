@@ -1,7 +1,7 @@
 """Error codes, base exceptions and problem documents (RFC 9457).
 
-`ERROR_TYPES` is the only mapping from an error code to its HTTP status, title and retry advice. More
-specific exceptions are defined next to the functions that raise them.
+`ERROR_TYPES` is the only mapping from an error code to its HTTP status, title and retry advice.
+More specific exceptions are defined next to the functions that raise them.
 """
 
 from __future__ import annotations
@@ -162,10 +162,10 @@ class ServiceError(Exception):
 
     code: ClassVar[str] = "invalid_request"
 
-    def __init__(self, detail: str, **members: Any) -> None:
+    def __init__(self, detail: str, **fields: Any) -> None:
         super().__init__(detail)
         self.detail = detail
-        self.members = members
+        self.members = fields
 
     @property
     def kind(self) -> ErrorType:
@@ -180,10 +180,10 @@ class ServiceError(Exception):
         return problem(self.code, self.detail, request_id=request_id, **self.members)
 
 
-def problem(code: str, detail: str, *, request_id: str, **members: Any) -> bytes:
+def problem(code: str, detail: str, *, request_id: str, **fields: Any) -> bytes:
     """Return the problem document (RFC 9457) for a code in `ERROR_TYPES`, as JSON."""
     kind = ERROR_TYPES[code]
-    members.pop("retry_after", None)
+    fields.pop("retry_after", None)
     return orjson.dumps(
         ProblemDocument.of(
             kind,
@@ -191,7 +191,7 @@ def problem(code: str, detail: str, *, request_id: str, **members: Any) -> bytes
             detail=detail,
             code=code,
             request_id=request_id,
-            **members,
+            **fields,
         )
     )
 

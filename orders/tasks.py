@@ -104,8 +104,8 @@ def copy_revocations() -> None:
 def finish_restore() -> None:
     """Repeat the erasures that had to wait, and read the providers that were skipped."""
     _, waiting = apply_pending()
-    for line in [*waiting, *read_skipped()]:
-        log.warning("finishing_restore", detail=line)
+    for message in [*waiting, *read_skipped()]:
+        log.warning("finishing_restore", detail=message)
 
 
 @shared_task(name="orders.announce_holds", ignore_result=True)
