@@ -10,10 +10,10 @@ from django.http import HttpRequest
 from audit.models import MutationAttempt
 
 # Indexed columns to search by.
-NAMES = ("mutation_id", "order_id", "request_id")
+SEARCH_FIELDS = ("mutation_id", "order_id", "request_id")
 
 
-class TrailFilters(forms.Form):
+class AuditLogFilters(forms.Form):
     """Filters for the audit log."""
 
     merchant = forms.CharField(label="Merchant", required=False, max_length=64)

@@ -10,12 +10,12 @@ from datetime import timedelta
 
 import structlog
 
-from audit.chain import content_between, difference, digest_of
+from audit.chain import content_between, content_mismatch, digest_of
 from audit.legacy import Span, check_seals, covers, last_seal, merge
 from audit.models import CarryOver, LegacySeal, Link
-from audit.proofs import spelt
-from audit.signatures import Signature, is_genuine, is_present, known_key_ids, sign
-from audit.snapshot import one_moment
+from audit.proofs import canonical_json
+from audit.signatures import Signature, is_current_key, is_valid_signature, known_key_ids, sign
+from audit.snapshot import consistent_snapshot
 
 log = structlog.get_logger(__name__)
 
@@ -31,9 +31,9 @@ def carry_over(*, pruned: Link | None, at_most: timedelta | None = None) -> tupl
     pending = _pending(pruned_id, retry=at_most is None)
     carried = carried_spans() if pending else {}
     for done, (link, since) in enumerate(pending, start=1):
-        with one_moment():  # the link and the seals must be compared with the same entries
+        with consistent_snapshot():  # the link and the seals must be compared with the same entries
             check = check_seals(after=since, through=link.last_id, pruned_id=pruned_id)
-            mismatch = difference(link, content_between(since, link.last_id))
+            mismatch = content_mismatch(link, content_between(since, link.last_id))
         if check.broken:
             seal, reason = check.broken[0]
             return link, f"{seal}: {reason}"
@@ -59,13 +59,13 @@ def carried_spans(*, by_present_secret: bool = False) -> dict[int, list[Span]]:
     carried = {}
     for row in CarryOver.objects.all():
         statement = _statement(digests.get(row.number, ""), row.spans)
-        is_valid = is_genuine(statement, Signature(row.key_id, row.signature))
-        if is_valid and (is_present(row.key_id) or not by_present_secret):
+        is_valid = is_valid_signature(statement, Signature(row.key_id, row.signature))
+        if is_valid and (is_current_key(row.key_id) or not by_present_secret):
             carried[row.number] = [(after, through) for after, through in row.spans]
     return carried
 
 
-def depends_on_former_secret(*, pruned: Link | None) -> bool:
+def depends_on_fallback_key(*, pruned: Link | None) -> bool:
     """Whether retiring SECRET_KEY_FALLBACKS would leave entries of 0.1.0 unverifiable."""
     if last_seal() is None:
         return False
@@ -100,4 +100,4 @@ def _pending(since: int, *, retry: bool) -> list[tuple[Link, int]]:
 
 
 def _statement(digest: str, spans: list[Span]) -> bytes:
-    return spelt(["carried over", digest, spans])
+    return canonical_json(["carried over", digest, spans])

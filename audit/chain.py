@@ -22,21 +22,21 @@ from django.db.models import Max
 
 from audit import proofs
 from audit.models import Link, MutationAttempt
-from audit.signatures import Signature, is_genuine, known_key_ids, sign
+from audit.signatures import Signature, is_valid_signature, known_key_ids, sign
 
 log = structlog.get_logger(__name__)
 
-MOST_LINES = 10_000  # entries per link, so that a mismatch points to a small range
+MAX_ENTRIES = 10_000  # entries per link, so that a mismatch points to a small range
 GENESIS = "0" * 64
 # Entries are sealed every minute. One that stays unsealed longer than this may have been altered.
 GRACE = timedelta(minutes=15)
 # The lock blocks every writer of the audit log, so retry later rather than wait for it.
-LOCK_PATIENCE = "200ms"
-NOT_OURS = (
+LOCK_TIMEOUT = "200ms"
+NOT_AUTHENTIC = (
     "the newest link was changed, or signed with a key that is not configured"
     " (SECRET_KEY, SECRET_KEY_FALLBACKS)"
 )
-TRAIL = MutationAttempt._meta.db_table
+AUDIT_TABLE = MutationAttempt._meta.db_table
 FIELDS = [field.attname for field in MutationAttempt._meta.concrete_fields]
 
 
@@ -53,7 +53,7 @@ class Content:
     newest: datetime
 
 
-def seal_trail() -> list[Link]:
+def seal_audit_log() -> list[Link]:
     """Seal all committed entries that have no link yet. Return the new links, oldest first.
 
     Of concurrent callers, only one creates each link. The chain is never extended from a link with
@@ -71,12 +71,12 @@ def seal_trail() -> list[Link]:
     return links
 
 
-def seal_lines_of(order_id: str) -> None:
+def seal_order_entries(order_id: str) -> None:
     """Seal the audit log only if the order has unsealed entries, since sealing blocks writers."""
     entries = MutationAttempt.objects.filter(order_id=order_id).exclude(order_id="")
     newest = entries.order_by("-id").first()
     if newest and not Link.objects.filter(last_id__gte=newest.id).exists():
-        seal_trail()
+        seal_audit_log()
 
 
 def content_between(after: int, through: int, *, at_most: int | None = None) -> Content | None:
@@ -85,8 +85,8 @@ def content_between(after: int, through: int, *, at_most: int | None = None) -> 
     leaves: list[bytes] = []
     ids: list[int] = []
     times: list[datetime] = []
-    for entry in lines_between(after, through, at_most=at_most):
-        serialized = proofs.spelt_line(entry)
+    for entry in entries_between(after, through, at_most=at_most):
+        serialized = proofs.serialize_entry(entry)
         content.update(len(serialized).to_bytes(8) + serialized)
         leaves.append(proofs.leaf_of(serialized))
         ids.append(entry["id"])
@@ -104,7 +104,7 @@ def content_between(after: int, through: int, *, at_most: int | None = None) -> 
     )
 
 
-def lines_between(
+def entries_between(
     after: int, through: int, *, at_most: int | None = None
 ) -> Iterator[dict[str, Any]]:
     """Yield the field values of the entries with `after < id <= through`."""
@@ -112,7 +112,7 @@ def lines_between(
     yield from entries.values(*FIELDS)[:at_most].iterator(chunk_size=2000)
 
 
-def difference(link: Link, content: Content | None) -> str:
+def content_mismatch(link: Link, content: Content | None) -> str:
     """Describe how the entries differ from those that the link sealed; "" if they match."""
     count = content.line_count if content else 0
     if count != link.line_count:
@@ -127,9 +127,9 @@ def digest_of(link: Link) -> str:
     return proofs.digest_of(vars(link))
 
 
-def is_ours(link: Link) -> bool:
+def is_authentic(link: Link) -> bool:
     """Whether the link is unchanged and signed with a configured key."""
-    return link.digest == digest_of(link) and is_genuine(
+    return link.digest == digest_of(link) and is_valid_signature(
         link.digest, Signature(link.key_id, link.signature)
     )
 
@@ -157,7 +157,7 @@ def walk(
                 "its signing key is not configured: add the previous SECRET_KEY to"
                 " SECRET_KEY_FALLBACKS"
             )
-        elif not is_ours(link) and (
+        elif not is_authentic(link) and (
             link.key_id in known_key_ids() or link.digest != digest_of(link)
         ):
             reason = "it was changed, or not signed by this installation"
@@ -165,17 +165,17 @@ def walk(
         previous, number, last_id = link.digest, link.number, link.last_id
 
 
-def take_chain() -> bool:
+def try_lock_chain() -> bool:
     """Try to take the lock for sealing and pruning. It is held until the transaction ends."""
     with connection.cursor() as cursor:
         cursor.execute("SELECT pg_try_advisory_xact_lock(hashtext('sarvex audit seal'))")
         return bool(cursor.fetchone()[0])
 
 
-def numbers_given_out() -> int:
+def last_issued_id() -> int:
     """Return the highest entry id that the sequence may have issued."""
     with connection.cursor() as cursor:
-        cursor.execute(f"SELECT last_value FROM {TRAIL}_id_seq")  # noqa: S608
+        cursor.execute(f"SELECT last_value FROM {AUDIT_TABLE}_id_seq")  # noqa: S608
         newest: int = cursor.fetchone()[0]
         return newest
 
@@ -188,11 +188,11 @@ def _horizon() -> int | None:
     """
     try:
         with transaction.atomic(), connection.cursor() as cursor:
-            cursor.execute(f"SET LOCAL lock_timeout = '{LOCK_PATIENCE}'")
+            cursor.execute(f"SET LOCAL lock_timeout = '{LOCK_TIMEOUT}'")
             cursor.execute("SELECT wait_for_writers_of_the_trail()")
             cursor.execute(
-                f"SELECT max(id) FROM {TRAIL} WHERE id <= %s",  # noqa: S608
-                [numbers_given_out()],
+                f"SELECT max(id) FROM {AUDIT_TABLE} WHERE id <= %s",  # noqa: S608
+                [last_issued_id()],
             )
             newest: int | None = cursor.fetchone()[0]
             return newest
@@ -202,13 +202,13 @@ def _horizon() -> int | None:
 
 @transaction.atomic
 def _seal_next(horizon: int) -> Link | None:
-    if not take_chain():
+    if not try_lock_chain():
         return None
     previous = Link.objects.order_by("-number").first()
-    if previous and not is_ours(previous):
-        log.error("trail_not_sealed", link=previous.number, reason=NOT_OURS)
+    if previous and not is_authentic(previous):
+        log.error("trail_not_sealed", link=previous.number, reason=NOT_AUTHENTIC)
         return None
-    content = content_between(previous.last_id if previous else 0, horizon, at_most=MOST_LINES)
+    content = content_between(previous.last_id if previous else 0, horizon, at_most=MAX_ENTRIES)
     if content is None:
         return None
     link = Link(

@@ -16,39 +16,39 @@ from typing import Protocol
 import requests
 from django.db.models.functions import Now
 
-from audit.exported_digests import AT_ONCE, Witnessed, line_of, read_line
+from audit.exported_digests import BATCH_SIZE, ExportedDigest, format_line, read_line
 from audit.models import Handover, Link
 
 TIMEOUT = 15  # seconds
-LONGEST_LINE = 4096  # bytes; well above the length of any line in the file
+MAX_LINE_LENGTH = 4096  # bytes; well above the length of any line in the file
 
 
-class NotHandedOver(Exception):
+class DigestExportError(Exception):
     """The digests could not be exported this time. The message gives the reason."""
 
 
-class ChainMadeAnew(NotHandedOver):
+class ChainRewritten(DigestExportError):
     """The chain was rewritten: it no longer matches the exported digests."""
 
 
-class Place(Protocol):
+class ExportTarget(Protocol):
     """A destination for exported digests."""
 
-    def newest(self) -> Witnessed | None:
+    def newest(self) -> ExportedDigest | None:
         """Return the newest link that the destination is known to have."""
         ...
 
     def take(self, links: Sequence[Link]) -> None:
-        """Store the links' digests, or raise `NotHandedOver`."""
+        """Store the links' digests, or raise `DigestExportError`."""
         ...
 
 
-def hand_over(destination: str) -> int:
+def export_digests(destination: str) -> int:
     """Export every link that the destination does not have yet, and return the count.
 
     Raises:
-        NotHandedOver: the export failed, and the next run continues it.
-        ChainMadeAnew: the chain was rewritten, and an operator must investigate.
+        DigestExportError: the export failed, and the next run continues it.
+        ChainRewritten: the chain was rewritten, and an operator must investigate.
     """
     target = _target(destination)
     count = 0
@@ -59,23 +59,23 @@ def hand_over(destination: str) -> int:
 
 
 def compare_newest(destination: str) -> None:
-    """Raise `ChainMadeAnew` if the newest exported link is not in the chain."""
+    """Raise `ChainRewritten` if the newest exported link is not in the chain."""
     _require_in_chain(_target(destination).newest())
 
 
-def _target(destination: str) -> Place:
+def _target(destination: str) -> ExportTarget:
     return Endpoint(destination) if destination.startswith("http") else File(Path(destination))
 
 
-def _next_batch(newest: Witnessed | None) -> list[Link]:
+def _next_batch(newest: ExportedDigest | None) -> list[Link]:
     _require_in_chain(newest)
     after = newest.number if newest else 0
-    return list(Link.objects.filter(number__gt=after).order_by("number")[:AT_ONCE])
+    return list(Link.objects.filter(number__gt=after).order_by("number")[:BATCH_SIZE])
 
 
-def _require_in_chain(newest: Witnessed | None) -> None:
+def _require_in_chain(newest: ExportedDigest | None) -> None:
     if newest and not Link.objects.filter(number=newest.number, digest=newest.digest).exists():
-        raise ChainMadeAnew(f"link {newest.number} differs from its exported digest")
+        raise ChainRewritten(f"link {newest.number} differs from its exported digest")
 
 
 class File:
@@ -87,18 +87,20 @@ class File:
     def __init__(self, path: Path) -> None:
         self.path = path
 
-    def newest(self) -> Witnessed | None:
+    def newest(self) -> ExportedDigest | None:
         """Read the last complete line."""
         try:
             with self.path.open("rb") as file:
                 size = file.seek(0, os.SEEK_END)
-                file.seek(max(0, size - LONGEST_LINE))
+                file.seek(max(0, size - MAX_LINE_LENGTH))
                 lines = [*map(read_line, file.read().splitlines())]
         except OSError as error:
-            raise NotHandedOver(f"{self.path}: {error.strerror}; create an empty file") from error
+            raise DigestExportError(
+                f"{self.path}: {error.strerror}; create an empty file"
+            ) from error
         complete = [exported for exported in lines if exported is not None]
         if size and not complete:
-            raise NotHandedOver(f"{self.path} is not a digest file")
+            raise DigestExportError(f"{self.path} is not a digest file")
         return complete[-1] if complete else None
 
     def take(self, links: Sequence[Link]) -> None:
@@ -108,11 +110,11 @@ class File:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 file.seek(0, os.SEEK_END)
                 # Start a new line if an interrupted write left a partial one.
-                file.write(b"\n" * self._has_partial_line() + b"".join(map(line_of, links)))
+                file.write(b"\n" * self._has_partial_line() + b"".join(map(format_line, links)))
                 file.flush()
                 os.fsync(file.fileno())
         except OSError as error:
-            raise NotHandedOver(f"{self.path}: {error.strerror}") from error
+            raise DigestExportError(f"{self.path}: {error.strerror}") from error
 
     def _has_partial_line(self) -> bool:
         with self.path.open("rb") as file:
@@ -132,25 +134,27 @@ class Endpoint:
         self.url = url
         self.name = sha256(url.encode()).hexdigest()
 
-    def newest(self) -> Witnessed | None:
+    def newest(self) -> ExportedDigest | None:
         """Return the newest link that the endpoint has acknowledged."""
         handover = Handover.objects.filter(destination=self.name).first()
-        return Witnessed(handover.number, handover.digest) if handover else None
+        return ExportedDigest(handover.number, handover.digest) if handover else None
 
     def take(self, links: Sequence[Link]) -> None:
         """Post the links and record the last one."""
         try:
             response = requests.post(
                 self.url,
-                data=b"".join(map(line_of, links)),
+                data=b"".join(map(format_line, links)),
                 headers={"Content-Type": "application/x-ndjson"},
                 timeout=TIMEOUT,
                 allow_redirects=False,
             )
         except requests.RequestException as error:
-            raise NotHandedOver(f"the endpoint did not respond: {type(error).__name__}") from error
+            raise DigestExportError(
+                f"the endpoint did not respond: {type(error).__name__}"
+            ) from error
         if not 200 <= response.status_code < 300:
-            raise NotHandedOver(f"the endpoint returned {response.status_code}")
+            raise DigestExportError(f"the endpoint returned {response.status_code}")
         Handover.objects.update_or_create(
             destination=self.name,
             defaults={

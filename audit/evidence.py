@@ -7,16 +7,16 @@ from collections.abc import Iterable
 from typing import Any
 
 from audit.carry_over import carried_spans
-from audit.chain import FIELDS, lines_between
+from audit.chain import FIELDS, entries_between
 from audit.legacy import check_seals, last_seal
 from audit.models import Link, MutationAttempt
-from audit.proofs import leaf_of, path_of, spelt, spelt_line
+from audit.proofs import canonical_json, leaf_of, path_of, serialize_entry
 from audit.prune import pruned_through
 
 LINK_FIELDS = [field.attname for field in Link._meta.concrete_fields]
 
 
-def proven(lines: Iterable[MutationAttempt]) -> dict[str, Any]:
+def export_entries(lines: Iterable[MutationAttempt]) -> dict[str, Any]:
     """Return `{"links": […], "lines": [{"line", "link", "path"}]}`, ordered by entry id.
 
     `link` is null for an entry that is not sealed yet, was sealed before links had Merkle roots, or
@@ -54,10 +54,10 @@ def _export_with_proofs(link: Link, ids: set[int]) -> list[dict[str, Any]]:
     """Export the link's entries with these ids, each with its Merkle path."""
     leaves: list[bytes] = []
     selected: list[tuple[int, dict[str, Any]]] = []
-    for entry in lines_between(link.first_id - 1, link.last_id):
+    for entry in entries_between(link.first_id - 1, link.last_id):
         if entry["id"] in ids:
             selected.append((len(leaves), entry))
-        leaves.append(leaf_of(spelt_line(entry)))
+        leaves.append(leaf_of(serialize_entry(entry)))
     return [_export_entry(entry, link.number, path_of(leaves, index)) for index, entry in selected]
 
 
@@ -78,5 +78,5 @@ def _field_values(row: Link | MutationAttempt) -> dict[str, Any]:
 
 def _json_values(fields: dict[str, Any]) -> dict[str, Any]:
     """Convert values to JSON types, so that a verifier serialises them to the same bytes."""
-    values: dict[str, Any] = json.loads(spelt(fields))
+    values: dict[str, Any] = json.loads(canonical_json(fields))
     return values

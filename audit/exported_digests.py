@@ -16,38 +16,38 @@ from django.db.models.functions import Now
 from audit.chain import GRACE
 from audit.models import Link
 
-AT_ONCE = 1000  # links per batch
+BATCH_SIZE = 1000  # links per batch
 
 
-class NoWitness(Exception):
+class DigestFileError(Exception):
     """The digest file is unreadable or has no digests."""
 
 
 @dataclass(frozen=True, slots=True)
-class Witnessed:
+class ExportedDigest:
     """The exported digest of one link."""
 
     number: int
     digest: str
 
 
-def line_of(link: Link) -> bytes:
+def format_line(link: Link) -> bytes:
     """Return a link's line for the digest file."""
     fields = {"number": link.number, "digest": link.digest, "sealed_at": link.sealed_at}
     return orjson.dumps(fields) + b"\n"
 
 
-def read_line(line: bytes) -> Witnessed | None:
+def read_line(line: bytes) -> ExportedDigest | None:
     """Parse a line. Return None if it is malformed, as after an interrupted write."""
     try:
         fields = orjson.loads(line)
-        return Witnessed(int(fields["number"]), str(fields["digest"]))
+        return ExportedDigest(int(fields["number"]), str(fields["digest"]))
     except (ValueError, KeyError, TypeError):
         return None
 
 
-def read_witness(path: Path) -> Iterator[Witnessed]:
-    """Yield a file's digests in order. Raises `NoWitness`."""
+def read_digests(path: Path) -> Iterator[ExportedDigest]:
+    """Yield a file's digests in order. Raises `DigestFileError`."""
     is_empty = True
     try:
         with path.open("rb") as file:
@@ -56,24 +56,24 @@ def read_witness(path: Path) -> Iterator[Witnessed]:
                     is_empty = False
                     yield exported
     except OSError as error:
-        raise NoWitness(f"{path} cannot be read: {error.strerror}") from error
+        raise DigestFileError(f"{path} cannot be read: {error.strerror}") from error
     if is_empty:
-        raise NoWitness(f"{path} has no digests")
+        raise DigestFileError(f"{path} has no digests")
 
 
-def contradictions(witness: Iterable[Witnessed]) -> Iterator[str]:
+def digest_problems(witness: Iterable[ExportedDigest]) -> Iterator[str]:
     """Yield messages for links that differ from their exported digests or were never exported.
 
     An export that ends early proves nothing about the later links.
     """
     newest = 0
-    batch: list[Witnessed] = []
+    batch: list[ExportedDigest] = []
     for exported in witness:
         if exported.number > newest + 1 and newest:
             yield f"links {newest + 1} to {exported.number - 1} are missing from the export"
         newest = max(newest, exported.number)
         batch.append(exported)
-        if len(batch) == AT_ONCE:
+        if len(batch) == BATCH_SIZE:
             yield from _mismatches(batch)
             batch.clear()
     yield from _mismatches(batch)
@@ -82,7 +82,7 @@ def contradictions(witness: Iterable[Witnessed]) -> Iterator[str]:
         yield f"{count} links after link {newest} are overdue for export"
 
 
-def _mismatches(batch: list[Witnessed]) -> Iterator[str]:
+def _mismatches(batch: list[ExportedDigest]) -> Iterator[str]:
     numbers = [exported.number for exported in batch]
     links = dict(Link.objects.filter(number__in=numbers).values_list("number", "digest"))
     for exported in batch:

@@ -16,7 +16,7 @@ from django.db.models import Q
 
 from audit.chain import GENESIS, GRACE
 from audit.models import LegacySeal, MutationAttempt
-from audit.signatures import Signature, is_genuine, known_key_ids
+from audit.signatures import Signature, is_valid_signature, known_key_ids
 
 BATCH_SIZE = 5000  # seals per query
 # The columns that 0.1.0 hashed, in its order. Do not add new ones.
@@ -166,7 +166,7 @@ def _mismatch(seal: LegacySeal, span: Span) -> str:
     except orjson.JSONEncodeError:  # 0.1.0 could not have sealed this value
         return changed
     message = seal.previous.encode() + b"".join(len(part).to_bytes(8) + part for part in parts)
-    return "" if is_genuine(message, Signature(seal.key_id, seal.digest)) else changed
+    return "" if is_valid_signature(message, Signature(seal.key_id, seal.digest)) else changed
 
 
 def _last_pruned_seal(condition: Q) -> int:

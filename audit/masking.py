@@ -19,7 +19,7 @@ from django.core.exceptions import ValidationError
 from django.db import utils as django_errors
 
 MASKED = "[masked]"
-SHORTEST_CARD = 13  # digits
+MIN_CARD_DIGITS = 13  # digits
 _TOKEN = re.compile(
     r"(svx_[a-z]+_[0-9a-f]{8})_[A-Za-z0-9_-]+"
     r"|(svx_(?:access|refresh)_)[A-Za-z0-9_-]+"
@@ -77,7 +77,7 @@ def mask(text: str) -> str:
         text = _NAMED_SECRET.sub(_keep_prefix, text)
     if "@" in text or "%40" in text:
         text = mask_emails(text)
-    if len(text) < SHORTEST_CARD:
+    if len(text) < MIN_CARD_DIGITS:
         return text
     return _CARD.sub(lambda match: "[card]" if passes_luhn_check(match[0]) else match[0], text)
 

@@ -9,7 +9,7 @@ from django.db.models.lookups import Exact
 
 MANDATE_ID = KT("handler_response__mandate_id")
 # A mandate's changes and denials, without the entries of its operations.
-ABOUT_A_MANDATE = models.Q(operation_id="", handler_response__has_key="mandate_id")
+IS_MANDATE_ENTRY = models.Q(operation_id="", handler_response__has_key="mandate_id")
 
 
 class MutationAttempt(models.Model):
@@ -87,7 +87,7 @@ class MutationAttempt(models.Model):
                 "local_status",
                 "mutation_id",
                 name="trail_of_a_mandate",
-                condition=ABOUT_A_MANDATE,
+                condition=IS_MANDATE_ENTRY,
             ),
         ]
 
@@ -167,7 +167,7 @@ class Verification(models.Model):
     """The progress of background verification, which compares each link with its entries.
 
     The table has one row. `through` is the last valid link of the current round, and `broken` says
-    why the next one failed. `whole_at` is the start of the last complete round: every sealed entry
+    why the next one failed. `last_verified_at` is the start of the last complete round: every sealed entry
     was intact at that time or later.
     """
 

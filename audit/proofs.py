@@ -17,14 +17,14 @@ LEFT, RIGHT = "left", "right"
 Path = list[tuple[str, str]]  # the side and hash of each sibling, from leaf to root
 
 
-def spelt(facts: Any) -> bytes:
+def canonical_json(facts: Any) -> bytes:
     """Serialise a value to the canonical JSON that is hashed."""
     return json.dumps(facts, sort_keys=True, separators=(",", ":"), default=_utc_isoformat).encode()
 
 
-def spelt_line(line: Mapping[str, Any]) -> bytes:
+def serialize_entry(line: Mapping[str, Any]) -> bytes:
     """Serialise an entry without its empty fields, so that a new column changes no old hash."""
-    return spelt({name: value for name, value in line.items() if value})
+    return canonical_json({name: value for name, value in line.items() if value})
 
 
 def leaf_of(spelt_line: bytes) -> bytes:
@@ -52,7 +52,7 @@ def path_of(leaves: Sequence[bytes], index: int) -> Path:
     return path
 
 
-def root_through(leaf: bytes, path: Path) -> str:
+def root_from_path(leaf: bytes, path: Path) -> str:
     """Compute the Merkle root from a leaf and its inclusion proof."""
     node = leaf
     for side, sibling in path:
@@ -66,19 +66,19 @@ def digest_of(link: Mapping[str, Any]) -> str:
     names = ["number", "first_id", "last_id", "line_count", "content", "previous", "sealed_at"]
     # Older links have no Merkle root.
     values = [link[name] for name in names] + ([link["root"]] if link["root"] else [])
-    return sha256(spelt(values)).hexdigest()
+    return sha256(canonical_json(values)).hexdigest()
 
 
 def problems(trail: Mapping[str, Any]) -> Iterator[str]:
-    """Verify an export of `audit.evidence.proven`, and yield a message for each failure."""
+    """Verify an export of `audit.evidence.export_entries`, and yield a message for each failure."""
     links = {link["number"]: link for link in trail["links"]}
     for number, link in links.items():
         if digest_of(link) != link["digest"]:
             yield f"link {number} of the audit log was changed"
     for proof in trail["lines"]:
         if proof["link"] is not None:
-            leaf = leaf_of(spelt_line(proof["line"]))
-            if root_through(leaf, proof["path"]) != links[proof["link"]]["root"]:
+            leaf = leaf_of(serialize_entry(proof["line"]))
+            if root_from_path(leaf, proof["path"]) != links[proof["link"]]["root"]:
                 yield f"entry {proof['line']['id']} was changed after it was sealed"
 
 

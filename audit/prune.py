@@ -9,27 +9,27 @@ from django.db import connection, transaction
 
 from audit.carry_over import carry_over
 from audit.chain import (
-    MOST_LINES,
+    MAX_ENTRIES,
     content_between,
-    difference,
+    content_mismatch,
     digest_of,
-    seal_trail,
-    take_chain,
+    seal_audit_log,
+    try_lock_chain,
     walk,
 )
 from audit.legacy import last_seal
 from audit.models import Link, MutationAttempt
-from audit.record import line_at_once, record
+from audit.record import record, single_phase_entry
 from audit.retention import permitted_cutoff
-from audit.signatures import Signature, is_genuine, is_present, sign
+from audit.signatures import Signature, is_current_key, is_valid_signature, sign
 
 log = structlog.get_logger(__name__)
 
 PRUNED = "prune_audit"  # the type of the entry that records a legitimate prune
-MOST_LINKS = 1000  # per transaction; a batch also ends once it has MOST_LINES entries
+MAX_LINKS = 1000  # per transaction; a batch also ends once it has MAX_ENTRIES entries
 
 
-def prune_trail(*, before: datetime, actor: str, now: datetime) -> int:
+def prune_audit_log(*, before: datetime, actor: str, now: datetime) -> int:
     """Delete sealed entries older than `before`, audit the deletion, and return the count.
 
     A link's entries are deleted together, once the newest is old enough, so that the rest of the
@@ -58,11 +58,11 @@ def pruned_through() -> Link | None:
     return next((link for link in signed if digest_of(link) == link.digest), None)
 
 
-def renew_evidence(*, actor: str, now: datetime) -> None:
+def renew_signatures(*, actor: str, now: datetime) -> None:
     """Sign prunes and the carried-over 0.1.0 chain with the current key, where they need it."""
     newest = pruned_through()
     if last_seal():
-        seal_trail()
+        seal_audit_log()
         carry_over(pruned=newest)
     if newest and newest.digest not in signed_digests(by_present_secret=True):
         with transaction.atomic():
@@ -71,20 +71,20 @@ def renew_evidence(*, actor: str, now: datetime) -> None:
 
 @transaction.atomic
 def _prune_oldest_links(*, before: datetime, actor: str, now: datetime) -> int:
-    if not take_chain():
+    if not try_lock_chain():
         return 0
     pruned = pruned_through()
     since = pruned.last_id if pruned else 0
     last, count = pruned, 0
-    for link in Link.objects.filter(last_id__gt=since).order_by("number")[:MOST_LINKS]:
+    for link in Link.objects.filter(last_id__gt=since).order_by("number")[:MAX_LINKS]:
         content = content_between(last.last_id if last else 0, link.last_id)
         if content and content.newest >= before:
             break
-        if reason := difference(link, content):
+        if reason := content_mismatch(link, content):
             log.error("trail_not_pruned", link=link.number, reason=reason)
             break
         last, count = link, count + link.line_count
-        if count >= MOST_LINES:
+        if count >= MAX_ENTRIES:
             break
     if last is None or count == 0:
         return 0
@@ -105,15 +105,15 @@ def signed_digests(*, by_present_secret: bool = False) -> list[str]:
     for response in entries.values_list("handler_response", flat=True):
         match response:
             case {"digest": str(digest), "key_id": str(key_id), "signature": str(value)}:
-                is_valid = is_genuine(_statement(digest), Signature(key_id, value))
-                if is_valid and (is_present(key_id) or not by_present_secret):
+                is_valid = is_valid_signature(_statement(digest), Signature(key_id, value))
+                if is_valid and (is_current_key(key_id) or not by_present_secret):
                     digests.append(digest)
     return digests
 
 
 def _prune_entry(link: Link, count: int, *, actor: str, now: datetime) -> MutationAttempt:
     signature = sign(_statement(link.digest))
-    return line_at_once(
+    return single_phase_entry(
         PRUNED,
         now=now,
         merchant_id="",

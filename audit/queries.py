@@ -60,7 +60,7 @@ def _id_prefix(when: datetime) -> str:
     return f"mut_{max(int(when.timestamp() * 1000), 0):012x}"
 
 
-def lines_of_order(order_id: str, *, at_most: int) -> list[MutationAttempt]:
+def entries_for_order(order_id: str, *, at_most: int) -> list[MutationAttempt]:
     """Return an order's entries, for every phase of every attempt, oldest first."""
     return list(
         MutationAttempt.objects.filter(order_id=order_id)
@@ -69,7 +69,7 @@ def lines_of_order(order_id: str, *, at_most: int) -> list[MutationAttempt]:
     )
 
 
-def lines_of_checkout(
+def entries_for_checkout(
     merchant_id: str, checkout_id: str, *, begin: datetime, end: datetime, at_most: int
 ) -> list[MutationAttempt]:
     """Return a checkout's entries in a period. Keep it short: the checkout id has no index."""
@@ -82,7 +82,9 @@ def lines_of_checkout(
     )
 
 
-def lines_of_keys(merchant_id: str, keys: Iterable[str], *, at_most: int) -> list[MutationAttempt]:
+def entries_for_keys(
+    merchant_id: str, keys: Iterable[str], *, at_most: int
+) -> list[MutationAttempt]:
     """Return a merchant's entries for these idempotency keys, oldest first."""
     return list(
         MutationAttempt.objects.filter(merchant_id=merchant_id, idempotency_key__in=sorted(keys))
@@ -91,12 +93,14 @@ def lines_of_keys(merchant_id: str, keys: Iterable[str], *, at_most: int) -> lis
     )
 
 
-def lines_of_attempt(mutation_id: str, *, merchants: Sequence[str] | None) -> list[MutationAttempt]:
+def entries_for_attempt(
+    mutation_id: str, *, merchants: Sequence[str] | None
+) -> list[MutationAttempt]:
     """Return an attempt's entries at these merchants (None: all), oldest first."""
     return list(_entries_of(merchants).filter(mutation_id=mutation_id).order_by("id"))
 
 
-def lines_of_request(
+def entries_for_request(
     request_id: str, *, merchants: Sequence[str] | None, at_most: int
 ) -> list[MutationAttempt]:
     """Return a request's entries at these merchants (None: all), oldest first."""

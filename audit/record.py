@@ -21,7 +21,7 @@ def new_mutation_id() -> str:
     return f"mut_{uuid6.uuid7().hex}"
 
 
-def line_at_once(mutation_type: str, *, now: datetime, **fields: Any) -> MutationAttempt:
+def single_phase_entry(mutation_type: str, *, now: datetime, **fields: Any) -> MutationAttempt:
     """Build the entry of a single-phase attempt, `succeeded` unless `fields` override that."""
     defaults: dict[str, Any] = {
         "mutation_id": new_mutation_id(),

@@ -10,18 +10,18 @@ from django.conf import settings
 from django.db import transaction
 
 from audit.carry_over import carry_over
-from audit.chain import content_between, database_time, difference, walk
-from audit.digest_export import ChainMadeAnew, NotHandedOver, compare_newest
+from audit.chain import content_between, content_mismatch, database_time, walk
+from audit.digest_export import ChainRewritten, DigestExportError, compare_newest
 from audit.models import Link, Verification
 from audit.prune import pruned_through
 
 log = structlog.get_logger(__name__)
 
-PAUSE = timedelta(days=1)  # between the starts of two rounds
-MOST_LINKS = 5000  # per batch, because behind a pooler the whole result is loaded into memory
+ROUND_INTERVAL = timedelta(days=1)  # between the starts of two rounds
+MAX_LINKS = 5000  # per batch, because behind a pooler the whole result is loaded into memory
 
 
-def go_on_verifying(*, at_most: timedelta) -> None:
+def verify_next_batch(*, at_most: timedelta) -> None:
     """Compare the next links with their entries. A broken link is rechecked until it passes.
 
     Of concurrent callers, only one advances the round.
@@ -52,9 +52,9 @@ def _export_mismatch() -> str:
     try:
         if settings.SARVEX_DIGESTS_TO:
             compare_newest(settings.SARVEX_DIGESTS_TO)
-    except ChainMadeAnew as error:
+    except ChainRewritten as error:
         return str(error)
-    except NotHandedOver:
+    except DigestExportError:
         return ""
     return ""
 
@@ -63,7 +63,7 @@ def _verify_next(round_: Verification, *, time_limit: timedelta) -> str:
     """Advance the round for up to `time_limit`. Return why the next link is broken, or ""."""
     now, started = database_time(), time.monotonic()
     if round_.whole_at == round_.began_at:
-        if now < round_.began_at + PAUSE:
+        if now < round_.began_at + ROUND_INTERVAL:
             return ""
         round_.began_at, round_.through = now, 0
     last_verified = Link.objects.filter(number=round_.through).first()
@@ -71,18 +71,18 @@ def _verify_next(round_: Verification, *, time_limit: timedelta) -> str:
     if pruned and pruned.number > round_.through:
         last_verified = pruned
     count = 0
-    for link, since, reason in walk(after=last_verified, at_most=MOST_LINKS):
-        if problem := reason or _difference(link, since):
+    for link, since, reason in walk(after=last_verified, at_most=MAX_LINKS):
+        if problem := reason or _link_mismatch(link, since):
             return f"{link}: {problem}"
         round_.through, count = link.number, count + 1
-        if count == MOST_LINKS or time.monotonic() - started > time_limit.total_seconds():
+        if count == MAX_LINKS or time.monotonic() - started > time_limit.total_seconds():
             return ""
     round_.whole_at = round_.began_at
     return ""
 
 
-def _difference(link: Link, since: int) -> str:
-    problem = difference(link, content_between(since, link.last_id))
+def _link_mismatch(link: Link, since: int) -> str:
+    problem = content_mismatch(link, content_between(since, link.last_id))
     if problem and (pruned := pruned_through()) and link.number <= pruned.number:
         return ""  # a concurrent prune deleted the entries
     return problem

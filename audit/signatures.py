@@ -27,7 +27,7 @@ def sign(text: str | bytes) -> Signature:
     return Signature(key_id, hmac.digest(secret, force_bytes(text), "sha256").hex())
 
 
-def is_genuine(text: str | bytes, signature: Signature) -> bool:
+def is_valid_signature(text: str | bytes, signature: Signature) -> bool:
     """Whether the signature is valid under the current key or a fallback."""
     secret = _secrets().get(signature.key_id)
     if secret is None:
@@ -41,7 +41,7 @@ def known_key_ids() -> list[str]:
     return list(_secrets())
 
 
-def is_present(key_id: str) -> bool:
+def is_current_key(key_id: str) -> bool:
     """Whether this is the id of the current signing key."""
     return key_id == next(iter(_secrets()))
 

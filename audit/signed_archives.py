@@ -24,19 +24,19 @@ _SIGNATURE_LENGTH = 128  # characters
 _ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)
 
 
-class NotSealed(Exception):
+class InvalidArchive(Exception):
     """The file is unsigned, or was changed after it was signed."""
 
 
 @dataclass(frozen=True, slots=True)
-class SealedFile:
+class SignedArchive:
     """The files in a verified archive, and the signer's public key."""
 
     members: dict[str, bytes]
     key: str
 
 
-def seal(members: dict[str, bytes]) -> bytes:
+def sign_archive(members: dict[str, bytes]) -> bytes:
     """Return a ZIP archive of the files, signed with the current key."""
     private_key = _private_keys()[0]
     buffer = BytesIO()
@@ -50,21 +50,21 @@ def seal(members: dict[str, bytes]) -> bytes:
     return signed + private_key.sign(signed).hex().encode()
 
 
-def open_sealed(content: bytes) -> SealedFile:
-    """Verify and unpack an archive. Raises `NotSealed` if any byte was changed."""
+def open_signed_archive(content: bytes) -> SignedArchive:
+    """Verify and unpack an archive. Raises `InvalidArchive` if any byte was changed."""
     match = _COMMENT.search(content)
     if match is None:
-        raise NotSealed("it does not end with a signature of Sarvex")
+        raise InvalidArchive("it does not end with a signature of Sarvex")
     key, signature = (bytes.fromhex(part.decode()) for part in match.groups())
     try:
         Ed25519PublicKey.from_public_bytes(key).verify(signature, content[:-_SIGNATURE_LENGTH])
     except InvalidSignature:
-        raise NotSealed("it was changed after it was signed") from None
+        raise InvalidArchive("it was changed after it was signed") from None
     with ZipFile(BytesIO(content)) as archive:
-        return SealedFile({name: archive.read(name) for name in archive.namelist()}, key.hex())
+        return SignedArchive({name: archive.read(name) for name in archive.namelist()}, key.hex())
 
 
-def own_keys() -> list[str]:
+def own_public_keys() -> list[str]:
     """Return this installation's public keys, the current one first."""
     return [_public_key(private_key) for private_key in _private_keys()]
 

@@ -9,7 +9,7 @@ from django.db import connection, transaction
 
 
 @contextmanager
-def one_moment() -> Iterator[None]:
+def consistent_snapshot() -> Iterator[None]:
     """Run the block in a read-only transaction, on the snapshot that its first query takes.
 
     Otherwise two consecutive queries could both miss data that moves between their tables. Inside

@@ -10,19 +10,19 @@ from datetime import datetime
 from django.db.models import Count, Max, Min, Q, QuerySet
 
 from audit import legacy
-from audit.carry_over import carried_spans, depends_on_former_secret
+from audit.carry_over import carried_spans, depends_on_fallback_key
 from audit.chain import (
     GRACE,
     content_between,
+    content_mismatch,
     database_time,
-    difference,
-    is_ours,
-    numbers_given_out,
+    is_authentic,
+    last_issued_id,
     walk,
 )
 from audit.models import LegacySeal, Link, MutationAttempt, Verification
 from audit.prune import pruned_through, signed_digests
-from audit.signatures import is_present
+from audit.signatures import is_current_key
 
 TAIL = "0.1.0 stopped before sealing them, so a change during the upgrade would not show"
 NO_SEAL = "no usable 0.1.0 seal covers them, so a change before their link was made would not show"
@@ -39,7 +39,7 @@ class Finding:
 
 
 @dataclass(frozen=True, slots=True)
-class Broken:
+class BrokenSeal:
     """A link or seal that fails verification, in the form that 0.1.0 returned."""
 
     seal: Link | LegacySeal
@@ -60,11 +60,11 @@ def findings(*, late_through: int = 0) -> Iterator[Finding]:
     return (finding for finding in report(late_through=late_through) if finding.is_broken)
 
 
-def broken_seals() -> Iterator[Broken]:
+def broken_seals() -> Iterator[BrokenSeal]:
     """Yield the broken links and seals. As in 0.1.0, late sealing does not count."""
     for finding in findings(late_through=sys.maxsize):
         if finding.seal:
-            yield Broken(finding.seal, finding.reason)
+            yield BrokenSeal(finding.seal, finding.reason)
 
 
 def report(*, late_through: int = 0) -> Iterator[Finding]:
@@ -83,7 +83,7 @@ def report(*, late_through: int = 0) -> Iterator[Finding]:
             yield Finding(str(link), reason, seal=link)
         elif link.number > (pruned.number if pruned else 0):
             content = content_between(since, link.last_id)
-            if problem := difference(link, content):
+            if problem := content_mismatch(link, content):
                 yield Finding(str(link), problem, seal=link)
             elif content and not (
                 link.sealed_at - GRACE <= content.oldest <= content.newest <= link.sealed_at + GRACE
@@ -93,24 +93,24 @@ def report(*, late_through: int = 0) -> Iterator[Finding]:
     yield from _entries_outside_chain(pruned_id, sealed_through, old, now=now)
 
 
-def unsealed_lines() -> int:
+def count_unsealed() -> int:
     """Return the number of entries that no link or 0.1.0 seal covers yet."""
     seal = legacy.last_seal()
     last = max(_last_linked_id(), seal.last_id if seal else 0)
     return MutationAttempt.objects.filter(id__gt=last).count()
 
 
-def is_whole() -> bool:
+def is_chain_intact() -> bool:
     """Whether the newest link is authentic, and background verification last found no problem.
 
     Sealing stops if the newest link is not authentic.
     """
     newest = Link.objects.order_by("-number").first()
     is_broken = Verification.objects.exclude(broken="").exists()
-    return not is_broken and (newest is None or is_ours(newest))
+    return not is_broken and (newest is None or is_authentic(newest))
 
 
-def whole_at() -> datetime | None:
+def last_verified_at() -> datetime | None:
     """Return when the last complete verification round started."""
     return Verification.objects.values_list("whole_at", flat=True).first()
 
@@ -122,13 +122,13 @@ def unsealed_since() -> datetime | None:
     return entries.values_list("recorded_at", flat=True).first()
 
 
-def needs_former_secret() -> bool:
+def chain_needs_fallback_key() -> bool:
     """Whether the current key alone cannot verify the chain and its prunes."""
     newest, pruned = Link.objects.order_by("-number").first(), pruned_through()
     return bool(
-        (newest and not (is_present(newest.key_id) and is_ours(newest)))
+        (newest and not (is_current_key(newest.key_id) and is_authentic(newest)))
         or (pruned and pruned.digest not in signed_digests(by_present_secret=True))
-        or depends_on_former_secret(pruned=pruned)
+        or depends_on_fallback_key(pruned=pruned)
     )
 
 
@@ -190,7 +190,7 @@ def _entries_outside_chain(
     overdue = overdue.exclude(_within(*old.checked))
     misplaced = {
         "their ids are below the first valid id": entries.filter(id__lte=pruned_through),
-        "their ids were never issued": unsealed.filter(id__gt=numbers_given_out()),
+        "their ids were never issued": unsealed.filter(id__gt=last_issued_id()),
         f"they have been unsealed for more than {GRACE}": overdue.exclude(_within(old.tail)),
     }
     for reason, rows in misplaced.items():

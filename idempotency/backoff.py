@@ -5,13 +5,13 @@ from __future__ import annotations
 from datetime import timedelta
 from random import Random
 
-FIRST = timedelta(seconds=5)
-LONGEST = timedelta(hours=6)
+INITIAL_DELAY = timedelta(seconds=5)
+MAX_DELAY = timedelta(hours=6)
 # An event that is still undelivered at this age is dead-lettered until an operator retries it.
 GIVE_UP_AFTER = timedelta(days=3)
 
 
-def next_pause(*, attempts: int, age: timedelta, random: Random) -> timedelta | None:
+def next_delay(*, attempts: int, age: timedelta, random: Random) -> timedelta | None:
     """Return the delay after `attempts` failed deliveries, or None to dead-letter the event.
 
     The delay doubles from 5 s to 6 h. Half of it is jitter, so that events that failed together are
@@ -20,7 +20,7 @@ def next_pause(*, attempts: int, age: timedelta, random: Random) -> timedelta | 
     remaining = GIVE_UP_AFTER - age
     if remaining <= timedelta(0):
         return None
-    delay = min(FIRST * 2 ** min(attempts - 1, 30), LONGEST)
+    delay = min(INITIAL_DELAY * 2 ** min(attempts - 1, 30), MAX_DELAY)
     return min(delay * (0.5 + random.random() / 2), remaining)
 
 

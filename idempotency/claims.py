@@ -11,7 +11,7 @@ from django.db import connection
 
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import ActionResponse, Claim
-from idempotency.rows import later, track_changes
+from idempotency.rows import track_changes, write_time
 from idempotency.statements import ClaimedId
 
 State = IdempotencyRecord.State
@@ -21,7 +21,7 @@ State = IdempotencyRecord.State
 class ClaimedKey:
     """A snapshot of a key's record.
 
-    `fresh` means that this request created the record. `told_at` is the database time of the
+    `fresh` means that this request created the record. `snapshot_at` is the database time of the
     snapshot, and `answer` is the stored response.
     """
 
@@ -32,7 +32,7 @@ class ClaimedKey:
     operation_id: str
     result_id: str
     first_seen_at: datetime
-    told_at: datetime
+    snapshot_at: datetime
     fresh: bool = False
     answer: ActionResponse | None = None
 
@@ -40,7 +40,7 @@ class ClaimedKey:
     def is_past_window(self) -> bool:
         """Whether the stored response has expired, and is no longer replayed byte for byte."""
         expires_at = self.answer.expires_at if self.answer else None
-        return expires_at is not None and expires_at <= self.told_at
+        return expires_at is not None and expires_at <= self.snapshot_at
 
 
 class ClaimVanished(Exception):
@@ -119,7 +119,7 @@ def _claimed_key(row: tuple[Any, ...]) -> ClaimedKey:
         operation_id=operation_id,
         result_id=result_id,
         first_seen_at=first_seen_at,
-        told_at=read_at,
+        snapshot_at=read_at,
         fresh=fresh,
         answer=response,
     )
@@ -179,7 +179,7 @@ def unused_key(claim: Claim, *, operation_id: str, now: datetime) -> ClaimedKey:
         operation_id=operation_id,
         result_id="",
         first_seen_at=now,
-        told_at=now,
+        snapshot_at=now,
         fresh=True,
     )
 
@@ -217,7 +217,7 @@ def read_key(*, merchant: str, key: str, fingerprint: str = "") -> ClaimedKey | 
     return None if row is None else _claimed_key(row)
 
 
-def take_again(record_id: int, *, operation_id: str, after: str) -> bool:
+def reopen_key(record_id: int, *, operation_id: str, after: str) -> bool:
     """Reopen a released key for a retry. Of concurrent callers, exactly one gets True.
 
     `after` is the id of the unsent operation, as the caller read it. If another retry has replaced
@@ -229,26 +229,29 @@ def take_again(record_id: int, *, operation_id: str, after: str) -> bool:
     return released_record.update(state=State.OPEN, operation_id=operation_id) == 1
 
 
-def unresolved(key: IdempotencyRecord) -> IdempotencyRecord:
+def mark_unresolved(key: IdempotencyRecord) -> IdempotencyRecord:
     """Mark a locked, open key as unresolved: no request is running and the outcome is unknown."""
     if key.state == State.OPEN:
         key.state = State.UNRESOLVED
     return key
 
 
-def released(key: IdempotencyRecord) -> IdempotencyRecord:
+def mark_released(key: IdempotencyRecord) -> IdempotencyRecord:
     """Release a locked key whose request had no effect, so that a retry can run it again."""
     if key.state in (State.OPEN, State.UNRESOLVED):
         key.state = State.RELEASED
     return key
 
 
-def answered(
+def set_response(
     key: IdempotencyRecord, answer: ActionResponse, result_id: str, window: timedelta
 ) -> IdempotencyRecord:
     """Set a locked key's final response. Write it together with the change that it reports."""
     key.state, key.result_id = State.ANSWERED, result_id
-    key.answered_at, key.expires_at = later(), later(max(window, key.min_window or window))
+    key.answered_at, key.expires_at = (
+        write_time(),
+        write_time(max(window, key.min_window or window)),
+    )
     key.answer_status, key.answer_headers, key.answer_body = (
         answer.status,
         answer.headers,
@@ -257,7 +260,7 @@ def answered(
     return key
 
 
-def key_to_answer(record_id: int, *, min_window: timedelta | None = None) -> IdempotencyRecord:
+def claimed_record(record_id: int, *, min_window: timedelta | None = None) -> IdempotencyRecord:
     """Return an updatable row for a key that this transaction has claimed, without a query."""
     key = IdempotencyRecord(id=record_id, min_window=min_window)
     key._state.adding = False

@@ -20,8 +20,8 @@ from django.utils.module_loading import import_string
 from opentelemetry.trace import SpanKind
 
 from audit.masking import error_line
-from idempotency.backoff import next_pause
-from idempotency.fair_share import Turns
+from idempotency.backoff import next_delay
+from idempotency.fair_share import FairShare
 from idempotency.models import URGENT, OutboxEvent
 from idempotency.relay import for_subscribers, has_relayed_topics
 from idempotency.traces import span
@@ -30,7 +30,7 @@ log = structlog.get_logger(__name__)
 
 Subscriber = Callable[[OutboxEvent], None]
 _random = SystemRandom()
-_turns = Turns(slow=1.0)
+_fair_share = FairShare(slow=1.0)
 
 # Not `*`, because a worker's prepared statements must survive a migration that adds a column.
 COLUMNS = ", ".join(str(field.column) for field in OutboxEvent._meta.concrete_fields)
@@ -61,7 +61,7 @@ _WHERE_LEASED = (
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Delivered:
+class DeliveryCounts:
     """The event counts of one `deliver_due` call."""
 
     delivered: int
@@ -70,7 +70,7 @@ class Delivered:
 
 def deliver_due(
     *, at_most: timedelta, only_one: bool = False, apart: bool | None = None, one: bool = False
-) -> Delivered:
+) -> DeliveryCounts:
     """Deliver due events, most overdue first, until none is left or `at_most` has passed.
 
     `apart=True` selects only the topics in `OUTBOX_APART`, and `apart=False` only the others.
@@ -87,13 +87,13 @@ def deliver_due(
         if is_sweeping:
             swept = import_string(settings.OUTBOX_SWEEP)()
             delivered, is_sweeping = delivered + swept, swept > 0
-        slow_merchants = _turns.last()
+        slow_merchants = _fair_share.last()
         event = claim_one(excluded=slow_merchants, apart=apart)
         if event is None and slow_merchants:
             event = claim_one(apart=apart)
         if event is None:
             break
-        with _turns.of(event.merchant):
+        with _fair_share.of(event.merchant):
             is_delivered = deliver_leased(event)
         if is_delivered:
             delivered += 1
@@ -101,7 +101,7 @@ def deliver_due(
             failed += 1
         if only_one or one:
             break
-    return Delivered(delivered=delivered, failed=failed)
+    return DeliveryCounts(delivered=delivered, failed=failed)
 
 
 def claim_one(*, excluded: Sequence[str] = (), apart: bool | None = None) -> OutboxEvent | None:
@@ -165,7 +165,7 @@ def deliver_leased(event: OutboxEvent) -> bool:
 def record_failure(event: OutboxEvent, error: Exception) -> None:
     """End the lease, and schedule a retry or dead-letter the event."""
     claimed_at = event.due_at - settings.SARVEX_OUTBOX_LEASE
-    delay = next_pause(attempts=event.attempts, age=claimed_at - event.created_at, random=_random)
+    delay = next_delay(attempts=event.attempts, age=claimed_at - event.created_at, random=_random)
     if delay is None:
         log.error("delivery_parked", topic=event.topic, event_id=event.event_id)
     _update_event(

@@ -6,10 +6,10 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-FOR = 60.0  # seconds for which a slow merchant is served last
+PENALTY_SECONDS = 60.0  # seconds for which a slow merchant is served last
 
 
-class Turns:
+class FairShare:
     """Tracks which merchants' jobs were recently slow in this process.
 
     A slow provider slows all jobs of one merchant. In strict queue order, another merchant's single
@@ -30,7 +30,7 @@ class Turns:
         finally:
             now = time.monotonic()
             if now - started > self._slow:
-                self._slow_until[merchant] = now + FOR
+                self._slow_until[merchant] = now + PENALTY_SECONDS
 
     def last(self) -> list[str]:
         """Return the merchants that are currently served last."""

@@ -9,11 +9,11 @@ from typing import Any
 import orjson
 import rfc8785
 
-MOST_EXACT = 2**53 - 1  # the largest integer that all JSON parsers read exactly
+MAX_SAFE_INTEGER = 2**53 - 1  # the largest integer that all JSON parsers read exactly
 _SCALARS = frozenset({str, int, bool, type(None)})
 
 
-class Uncanonical(ValueError):
+class FingerprintError(ValueError):
     """The body has no canonical form under RFC 8785, or is nested too deeply."""
 
 
@@ -30,7 +30,7 @@ def fingerprint(*, method: str, route: str, path: Mapping[str, str], actor: str,
     try:
         return sha256(_canonical([method, route, dict(path), actor, body])).hexdigest()
     except (rfc8785.CanonicalizationError, UnicodeEncodeError, RecursionError) as error:
-        raise Uncanonical(str(error)) from error
+        raise FingerprintError(str(error)) from error
 
 
 def _canonical(value: Any) -> bytes:

@@ -15,7 +15,7 @@ from django.db.transaction import TransactionManagementError
 from psycopg.errors import DeadlockDetected, SerializationFailure
 
 from idempotency.models import IdempotencyRecord
-from idempotency.rows import RowLost, Rows, WrittenOutsideTransaction, run_write, version_of
+from idempotency.rows import Rows, StaleRow, WrittenOutsideTransaction, run_write, version_of
 from idempotency.statements import GuardShape, call
 
 KEY_CONSTRAINT = "one_record_per_key_and_generation"
@@ -127,7 +127,7 @@ def write_guarded(rows: Rows, guard: Guard, *, new_key: IdempotencyRecord | None
     )
     try:
         run_write([new_key, *rows] if new_key else rows, shape, values)
-    except (RowLost, IntegrityError) as error:
+    except (StaleRow, IntegrityError) as error:
         raise NeedsLocks from error
     except OperationalError as error:
         if isinstance(error.__cause__, SerializationFailure | DeadlockDetected):

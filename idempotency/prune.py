@@ -11,11 +11,11 @@ from django.db.models.functions import Now
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
 from idempotency.relay import relays
 
-BATCH = 5000  # rows per statement, to keep statements short and locks few
+BATCH_SIZE = 5000  # rows per statement, to keep statements short and locks few
 
 
 @dataclass(slots=True)
-class Reaped:
+class ReapCounts:
     """Counts of deleted logged requests (`arrivals`), events, keys and bodies (`answers`)."""
 
     arrivals: int = 0
@@ -24,14 +24,14 @@ class Reaped:
     answers: int = 0
 
 
-def reap(*, before: datetime, needed: Q) -> Reaped:
+def reap(*, before: datetime, needed: Q) -> ReapCounts:
     """Delete rows that finished before the cutoff. Unfinished rows are kept at any age.
 
     `needed` selects the records that other rows refer to. These are kept, and lose only the body of
     a successful response, which can be rebuilt. An error's body cannot be rebuilt, so it is kept.
     """
     expired = IdempotencyRecord.objects.filter(state="answered", expires_at__lt=before)
-    counts = Reaped()
+    counts = ReapCounts()
     counts.arrivals = _delete(Arrival.objects.filter(arrived_at__lt=before))
     is_awaited = Exists(relays().filter(subject=OuterRef("event_id"), delivered_at=None))
     counts.events = _delete(OutboxEvent.objects.filter(~is_awaited, delivered_at__lt=before))
@@ -44,13 +44,13 @@ def reap(*, before: datetime, needed: Q) -> Reaped:
 
 def _delete(rows: QuerySet[Arrival] | QuerySet[OutboxEvent] | QuerySet[IdempotencyRecord]) -> int:
     deleted = 0
-    while ids := list(rows.order_by("id").values_list("id", flat=True)[:BATCH]):
+    while ids := list(rows.order_by("id").values_list("id", flat=True)[:BATCH_SIZE]):
         deleted += rows.filter(id__in=ids).delete()[0]
     return deleted
 
 
 def _clear_bodies(records: QuerySet[IdempotencyRecord]) -> int:
     cleared = 0
-    while ids := list(records.order_by("id").values_list("id", flat=True)[:BATCH]):
+    while ids := list(records.order_by("id").values_list("id", flat=True)[:BATCH_SIZE]):
         cleared += IdempotencyRecord.objects.filter(id__in=ids).update(answer_body=None)
     return cleared

@@ -14,24 +14,24 @@ log = structlog.get_logger(__name__)
 
 Result = TypeVar("Result")
 
-_resting_until = 0.0  # on the monotonic clock
+_backoff_until = 0.0  # on the monotonic clock
 
 
 def attempt(call: Callable[[], Result]) -> Result | None:
     """Return the call's result, or None if Redis is down, hung or has failed recently."""
-    global _resting_until
-    if time.monotonic() < _resting_until:
+    global _backoff_until
+    if time.monotonic() < _backoff_until:
         return None
     try:
         return call()
     except redis.RedisError as error:
         backoff = settings.SARVEX_REDIS_REST.total_seconds()
-        _resting_until = time.monotonic() + backoff
+        _backoff_until = time.monotonic() + backoff
         log.warning("replay_cache_unavailable", error=type(error).__name__, rest_seconds=backoff)
         return None
 
 
-def wake_up() -> None:
+def reset() -> None:
     """End the backoff, so that the next call goes to Redis."""
-    global _resting_until
-    _resting_until = 0.0
+    global _backoff_until
+    _backoff_until = 0.0

@@ -22,7 +22,7 @@ from django.conf import settings
 from idempotency import redis_backoff, redis_commands
 from idempotency.redis_client import redis_client
 from idempotency.responses import ActionResponse
-from idempotency.timeline import known_before, timeline
+from idempotency.timeline import cached_timeline, timeline
 
 log = structlog.get_logger(__name__)
 
@@ -95,9 +95,9 @@ def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> ActionR
     )
 
 
-def wake_up() -> None:
+def reset_backoff() -> None:
     """End the backoff, so that the next call goes to Redis."""
-    redis_backoff.wake_up()
+    redis_backoff.reset()
 
 
 def is_up() -> bool:
@@ -105,7 +105,7 @@ def is_up() -> bool:
     return bool(_try_command(b"PING") == b"PONG")
 
 
-def forget(*, merchant: str, keys: Iterable[str]) -> bool:
+def evict(*, merchant: str, keys: Iterable[str]) -> bool:
     """Delete these keys' cached responses, including those from before a failover.
 
     A tombstone replaces each entry, so that a request that has read the old response cannot cache
@@ -129,7 +129,7 @@ def forget(*, merchant: str, keys: Iterable[str]) -> bool:
     return True
 
 
-def forget_all() -> bool:
+def evict_all() -> bool:
     """Delete the cached responses of all databases on this Redis. Return whether that succeeded.
 
     Needed after a database restore, when cached responses may describe lost rows.
@@ -143,13 +143,13 @@ def forget_all() -> bool:
     return True
 
 
-def keep(
+def put(
     *, merchant: str, key: str, fingerprint: str, answer: ActionResponse, now: datetime
 ) -> None:
     """Cache a final response until its replay window ends. A Redis failure is not an error."""
     if not answer.final or answer.expires_at is None:
         return
-    remaining, timeline_id = answer.expires_at - now, known_before()
+    remaining, timeline_id = answer.expires_at - now, cached_timeline()
     if remaining <= timedelta(0) or not timeline_id:
         return
     head = orjson.dumps(

@@ -14,7 +14,7 @@ import orjson
 from django.db import connection
 
 from idempotency.responses import Claim
-from idempotency.write_buffer import MOMENT, LaterWriter
+from idempotency.write_buffer import BATCH_WINDOW, WriteBuffer
 
 Row = dict[str, str | datetime]
 
@@ -34,15 +34,15 @@ def _insert(rows: Sequence[Row]) -> None:
         cursor.execute(_INSERT, [orjson.dumps(rows).decode()])
 
 
-_writer: LaterWriter[Row] = LaterWriter("arrivals", _insert)
+_writer: WriteBuffer[Row] = WriteBuffer("arrivals", _insert)
 
 
-def remember(claim: Claim, outcome: str, *, now: datetime) -> None:
+def log_request(claim: Claim, outcome: str, *, now: datetime) -> None:
     """Log a request and its outcome, without I/O.
 
     `outcome` is `replayed`, `waited`, `mismatch`, `in_progress`, `indeterminate`, `refused:CODE`,
     `changed_nothing` (the key stayed unused), `sent_again` (the previous attempt had no effect) or
-    `taken_up` (the previous attempt had an effect after all, and was recovered).
+    `link_recovered_orphan` (the previous attempt had an effect after all, and was recovered).
     """
     _writer.add(
         {
@@ -64,5 +64,5 @@ def remember(claim: Claim, outcome: str, *, now: datetime) -> None:
 
 def flush_and_wait() -> None:
     """Flush this process's logged requests, and give other processes time to flush theirs."""
-    _writer.write_out()
-    time.sleep(2 * MOMENT)
+    _writer.flush()
+    time.sleep(2 * BATCH_WINDOW)

@@ -16,8 +16,16 @@ from django.db import models, transaction
 from django.db.models.base import ModelState
 
 from idempotency.models import OutboxEvent
-from idempotency.statements import GuardShape, Later, Part, fetch_row, identity, layout, statement
-from idempotency.wake_ups import is_for_workers, nudge_later, wake_senders
+from idempotency.statements import (
+    GuardShape,
+    Part,
+    WriteTime,
+    fetch_row,
+    identity,
+    layout,
+    statement,
+)
+from idempotency.wake_ups import is_for_workers, wake_senders, wake_workers
 
 Row = TypeVar("Row", bound=models.Model)
 # The rows that one phase has created or changed.
@@ -35,11 +43,11 @@ class WrittenOutsideTransaction(Exception):
     """Rows were written outside the transaction of the change that they record."""
 
 
-class RowLost(Exception):
+class StaleRow(Exception):
     """A row has changed since it was read, so nothing is committed."""
 
 
-class NotRead(Exception):
+class UntrackedRow(Exception):
     """An update was attempted on a row that was not read and locked first."""
 
 
@@ -47,12 +55,12 @@ class ChangedInPlace(Exception):
     """A JSON field was changed without assigning a new value, so the change would be lost."""
 
 
-def later(after: timedelta = timedelta(0)) -> Any:
+def write_time(after: timedelta = timedelta(0)) -> Any:
     """Return a column placeholder for the database time of the write, plus `after`.
 
     Writing the row replaces the placeholder with the actual time.
     """
-    return Later(after)
+    return WriteTime(after)
 
 
 class _Deferred(NamedTuple):
@@ -111,8 +119,8 @@ def write(rows: Iterable[models.Model]) -> None:
     Raises:
         WrittenOutsideTransaction: no transaction is open, so a change could commit without its
             event.
-        RowLost: a row's status has changed since it was read, or the row is gone.
-        NotRead: a row is neither new nor tracked by `track_changes`.
+        StaleRow: a row's status has changed since it was read, or the row is gone.
+        UntrackedRow: a row is neither new nor tracked by `track_changes`.
         IntegrityError: a row violates a constraint.
     """
     if not transaction.get_connection().in_atomic_block:
@@ -133,7 +141,7 @@ def run_write(
         if isinstance(row, OutboxEvent):
             if isinstance(row.payload, _Deferred):
                 row.payload = row.payload.build()
-            if row.due_at == later():
+            if row.due_at == write_time():
                 due_topics.append(row.topic)
         names, values = _to_write(row)
         if names:
@@ -147,7 +155,7 @@ def run_write(
         sql, [*parameters, *guard_values], is_guarded=guard is not None
     )
     if count != len(written):
-        raise RowLost(f"{len(written) - count} of {len(written)} rows were not written")
+        raise StaleRow(f"{len(written) - count} of {len(written)} rows were not written")
     if guard and guard.key_constraint:
         written[0][0].pk = results.pop()
     returned = iter(results)
@@ -160,7 +168,7 @@ def run_write(
 
 def _wake(topics: list[str]) -> None:
     if any(map(is_for_workers, topics)):
-        transaction.on_commit(nudge_later)
+        transaction.on_commit(wake_workers)
     if not all(map(is_for_workers, topics)):
         wake_senders()
 
@@ -185,7 +193,7 @@ def _as_read(row: models.Model) -> dict[str, Any]:
     try:
         saved: dict[str, Any] = row.__dict__[_AS_READ]
     except KeyError as error:
-        raise NotRead(f"{row!r} was not locked for update") from error
+        raise UntrackedRow(f"{row!r} was not locked for update") from error
     return saved
 
 

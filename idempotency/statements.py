@@ -22,13 +22,13 @@ from django_fsm import FSMField
 Model = type[models.Model]
 
 
-class Later(NamedTuple):
+class WriteTime(NamedTuple):
     """The database's time of the write, plus an interval."""
 
     after: timedelta
 
 
-class Called(NamedTuple):
+class FunctionCall(NamedTuple):
     """The result of a database function with one text argument. Each subclass sets `function`."""
 
     argument: str
@@ -87,16 +87,20 @@ def layout(model: Model, is_new: bool, names: tuple[str, ...], types: tuple[type
     }
     kinds = {name: kind for name, kind in zip(names, types, strict=False) if name not in omitted}
     called = {
-        name: vars(kind)["function"] for name, kind in kinds.items() if issubclass(kind, Called)
+        name: vars(kind)["function"]
+        for name, kind in kinds.items()
+        if issubclass(kind, FunctionCall)
     }
     part = Part(
         model=model,
         is_new=is_new,
         columns=tuple(kinds),
-        later=frozenset(name for name, kind in kinds.items() if kind is Later),
+        later=frozenset(name for name, kind in kinds.items() if kind is WriteTime),
         called=tuple(called.items()),
         returned=tuple(
-            name for name, kind in kinds.items() if issubclass(kind, (Later, Called, ClaimedId))
+            name
+            for name, kind in kinds.items()
+            if issubclass(kind, (WriteTime, FunctionCall, ClaimedId))
         ),
     )
     passed = [
@@ -245,9 +249,9 @@ def _encoder(field: models.Field[Any, Any], kind: type) -> Callable[[Any], str] 
     """Return a function that encodes a value as PostgreSQL input text, or None if not needed."""
     if kind is type(None):
         return None
-    if kind is Later:
+    if kind is WriteTime:
         return lambda value: f"{value.after.total_seconds()} seconds"
-    if issubclass(kind, Called):
+    if issubclass(kind, FunctionCall):
         return lambda value: value.argument
     if isinstance(field, models.JSONField):
         return lambda value: orjson.dumps(value).decode()

@@ -9,18 +9,18 @@ from celery import shared_task
 from idempotency.delivery import deliver_due as deliver
 
 # The time budget of one run. It is shorter than a worker's shutdown timeout.
-A_WHILE = timedelta(seconds=10)
+TIME_LIMIT = timedelta(seconds=10)
 # A wake-up that has been queued this long is redundant. A worker whose clock is ahead drops all
 # wake-ups, which only adds latency: the tasks that beat schedules do not expire.
-NUDGE_EXPIRES = 10  # seconds
+WAKE_UP_EXPIRES = 10  # seconds
 
 
 @shared_task(name="idempotency.deliver_due", ignore_result=True)
 def deliver_due() -> None:
     """Deliver due events. Safe to run concurrently on any number of workers."""
-    deliver(at_most=A_WHILE, apart=False)
+    deliver(at_most=TIME_LIMIT, apart=False)
 
 
-def nudge() -> None:
+def wake_worker() -> None:
     """Wake a worker to deliver events now. A broker outage only adds latency."""
-    deliver_due.apply_async(retry=False, expires=NUDGE_EXPIRES, ignore_result=True)
+    deliver_due.apply_async(retry=False, expires=WAKE_UP_EXPIRES, ignore_result=True)

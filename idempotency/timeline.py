@@ -12,7 +12,7 @@ from idempotency.refresh_lock import refreshing
 
 log = structlog.get_logger(__name__)
 
-KNOWN_FOR = 3.0  # seconds to cache the timeline; a failover takes longer
+CACHE_TTL = 3.0  # seconds to cache the timeline; a failover takes longer
 # A standby returns no row: it may lack the latest commits, and be promoted at any time.
 _TIMELINE = """
 SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) WHERE NOT pg_is_in_recovery()
@@ -31,7 +31,7 @@ def timeline() -> str:
     if time.monotonic() >= _cached[1]:
         with refreshing(_lock):
             if (now := time.monotonic()) >= _cached[1]:
-                _cached = (_read(), now + KNOWN_FOR)
+                _cached = (_read(), now + CACHE_TTL)
     return _cached[0]
 
 
@@ -46,7 +46,7 @@ def _read() -> str:
     return row[0] if row else ""
 
 
-def known_before() -> str:
+def cached_timeline() -> str:
     """Return the last timeline id that was read, without refreshing it.
 
     Use it to label a commit made since that read. A fresh id could belong to a newly promoted
@@ -55,7 +55,7 @@ def known_before() -> str:
     return _cached[0]
 
 
-def forget() -> None:
+def expire_cache() -> None:
     """Expire the cached timeline id, so that the next `timeline` call queries the database."""
     global _cached
     _cached = (_cached[0], 0.0)

@@ -12,9 +12,9 @@ from idempotency import replay_cache
 from idempotency.claims import ClaimedKey, State, read_key
 from idempotency.responses import ActionResponse, Claim
 
-FIRST_PAUSE = 0.010  # seconds; a fast provider's response is noticed almost immediately
-LONGEST_PAUSE = 0.200  # at this interval, fifty waiters make at most 250 queries a second
-GROWTH = 1.4
+INITIAL_INTERVAL = 0.010  # seconds; a fast provider's response is noticed almost immediately
+MAX_INTERVAL = 0.200  # at this interval, fifty waiters make at most 250 queries a second
+BACKOFF_FACTOR = 1.4
 
 
 def wait_for_owner(claim: Claim, *, at_most: timedelta) -> ClaimedKey | ActionResponse | None:
@@ -24,14 +24,14 @@ def wait_for_owner(claim: Claim, *, at_most: timedelta) -> ClaimedKey | ActionRe
     every second poll reads the database, so an empty or unreachable cache only costs time.
     """
     deadline = time.monotonic() + at_most.total_seconds()
-    interval, polls = FIRST_PAUSE, 0
+    interval, polls = INITIAL_INTERVAL, 0
     while True:
         connection.close()  # return it to the pool, so that waiting blocks no other request
         remaining = deadline - time.monotonic()
         if remaining <= 0:
             return None
         time.sleep(min(interval, remaining))
-        interval, polls = min(interval * GROWTH, LONGEST_PAUSE), polls + 1
+        interval, polls = min(interval * BACKOFF_FACTOR, MAX_INTERVAL), polls + 1
         cached_response = replay_cache.find(
             merchant=claim.merchant,
             key=claim.key,

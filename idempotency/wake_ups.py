@@ -17,7 +17,7 @@ from django.db import transaction
 from django.utils.module_loading import import_string
 
 from idempotency.redis_client import redis_client
-from idempotency.write_buffer import LaterWriter
+from idempotency.write_buffer import WriteBuffer
 
 log = structlog.get_logger(__name__)
 
@@ -44,8 +44,8 @@ def _publish(batch: Sequence[None]) -> None:
 
 
 # Send the first immediately and throttle the rest: each is work for the broker and a worker.
-_wake_ups: LaterWriter[None] = LaterWriter("nudges", _send, gather=0, rest=0.25)
-_sender_wake_ups: LaterWriter[None] = LaterWriter("wake-ups", _publish, gather=0, rest=0.25)
+_wake_ups: WriteBuffer[None] = WriteBuffer("nudges", _send, gather=0, rest=0.25)
+_sender_wake_ups: WriteBuffer[None] = WriteBuffer("wake-ups", _publish, gather=0, rest=0.25)
 
 
 def is_for_workers(topic: str) -> bool:
@@ -53,7 +53,7 @@ def is_for_workers(topic: str) -> bool:
     return not topic.startswith("sync.") and topic not in settings.OUTBOX_APART
 
 
-def nudge_later() -> None:
+def wake_workers() -> None:
     """Schedule a wake-up for the outbox workers, without I/O."""
     if settings.OUTBOX_NUDGE:
         _wake_ups.add(None)

@@ -20,24 +20,24 @@ from django.db import DatabaseError, DataError, InterfaceError, connection
 log = structlog.get_logger(__name__)
 
 # Short enough that readers see items promptly, long enough to batch a burst into one statement.
-MOMENT = 0.05  # seconds
-BATCH = 500
+BATCH_WINDOW = 0.05  # seconds
+BATCH_SIZE = 500
 RETRY_AFTER = 1.0  # seconds, after a failed write
 # About 20 MB. Only a long PostgreSQL outage fills the buffer; the oldest items are then dropped.
-MOST_KEPT = 50_000
+MAX_BUFFERED = 50_000
 
-Note = TypeVar("Note")
+Item = TypeVar("Item")
 
 
-class LaterWriter(Generic[Note]):
+class WriteBuffer(Generic[Item]):
     """A buffer for one kind of item, with one writer thread in each process that uses it."""
 
     def __init__(
         self,
         name: str,
-        write: Callable[[Sequence[Note]], object],
+        write: Callable[[Sequence[Item]], object],
         *,
-        gather: float = MOMENT,
+        gather: float = BATCH_WINDOW,
         rest: float = 0.0,
     ) -> None:
         """Collect items for `gather` seconds before a write, and sleep `rest` seconds after it."""
@@ -48,27 +48,27 @@ class LaterWriter(Generic[Note]):
 
     def _reset(self) -> None:
         """Start with no items and no thread. After a fork, the parent writes the older items."""
-        self._items: deque[Note] = deque()
+        self._items: deque[Item] = deque()
         self._has_items = threading.Event()
         self._writing = threading.Lock()
         self._starting = threading.Lock()
         self._writer_pid: int | None = None  # the process that has started the writer thread
 
-    def add(self, note: Note) -> None:
+    def add(self, note: Item) -> None:
         """Buffer an item, without I/O."""
-        if len(self._items) >= MOST_KEPT:
+        if len(self._items) >= MAX_BUFFERED:
             self._items.popleft()
-            log.error("note_let_go", writer=self.name, kept=MOST_KEPT)
+            log.error("note_let_go", writer=self.name, kept=MAX_BUFFERED)
         self._items.append(note)
         self._ensure_thread()
         if not self._has_items.is_set():  # the thread clears it before it takes the items
             self._has_items.set()
 
-    def write_out(self) -> None:
+    def flush(self) -> None:
         """Flush the buffer. If the database is unavailable, keep the items for the next flush."""
         with self._writing:
             while self._items:
-                batch = [self._items.popleft() for _ in range(min(BATCH, len(self._items)))]
+                batch = [self._items.popleft() for _ in range(min(BATCH_SIZE, len(self._items)))]
                 try:
                     self._write(batch)
                 except DataError:
@@ -100,7 +100,7 @@ class LaterWriter(Generic[Note]):
             time.sleep(self._batch_window)
             self._has_items.clear()
             try:
-                self.write_out()
+                self.flush()
             except Exception:
                 # This is the only writer thread, so it must survive any error.
                 log.exception("later_writer_failed", writer=self.name)
@@ -109,5 +109,5 @@ class LaterWriter(Generic[Note]):
             time.sleep(self._cooldown)
 
     def _finish(self) -> None:
-        self.write_out()
+        self.flush()
         connection.close()

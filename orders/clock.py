@@ -15,12 +15,12 @@ from datetime import datetime, timedelta
 from django.db import connection
 
 # A monotonic clock. `CLOCK_BOOTTIME`, where available, also counts time spent suspended.
-RUNNING = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
+MONOTONIC_CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 # If the monotonic and wall clocks differ by more than this over an interval, assume that one of
 # them was reset or paused.
-DRIFT = timedelta(seconds=5)
+MAX_DRIFT = timedelta(seconds=5)
 # The backoff after a failed request for a provider's time.
-SILENCE = timedelta(seconds=10)
+FAILURE_BACKOFF = timedelta(seconds=10)
 
 
 def database_now() -> datetime:
@@ -40,16 +40,16 @@ class Stopwatch:
 
     @classmethod
     def now(cls) -> Stopwatch:
-        return cls(time.clock_gettime(RUNNING), time.time())
+        return cls(time.clock_gettime(MONOTONIC_CLOCK), time.time())
 
     def ago(self) -> timedelta:
         """Return the longer of the two clocks' elapsed times, since either may have paused."""
         return max(self._elapsed())
 
-    def surely_ago(self) -> timedelta | None:
-        """Return the elapsed time, or None if the clocks differ by more than `DRIFT`."""
+    def reliable_elapsed(self) -> timedelta | None:
+        """Return the elapsed time, or None if the clocks differ by more than `MAX_DRIFT`."""
         monotonic, wall = self._elapsed()
-        return monotonic if abs(monotonic - wall) <= DRIFT else None
+        return monotonic if abs(monotonic - wall) <= MAX_DRIFT else None
 
     def _elapsed(self) -> tuple[timedelta, timedelta]:
         now = Stopwatch.now()
@@ -66,13 +66,13 @@ class RemoteClock:
     """
 
     def __init__(self) -> None:
-        self._last_answer: tuple[datetime, Stopwatch] | None = None
+        self._last_response: tuple[datetime, Stopwatch] | None = None
         self._failed_at: Stopwatch | None = None
         self._is_reachable = True
 
     def hear(self, provider_time: datetime, *, asked_at: Stopwatch) -> None:
         """Record the time in a provider's response. `asked_at` is when the request started."""
-        self._last_answer, self._failed_at = (provider_time, asked_at), None
+        self._last_response, self._failed_at = (provider_time, asked_at), None
 
     def miss(self, *, is_reachable: bool) -> None:
         """Record that the provider did not report its time or could not be reached."""
@@ -80,10 +80,10 @@ class RemoteClock:
 
     def now(self) -> datetime | None:
         """Return the provider's estimated time, or None if it is unknown."""
-        if self._last_answer is None:
+        if self._last_response is None:
             return None
-        provider_time, requested_at = self._last_answer
-        elapsed = requested_at.surely_ago()
+        provider_time, requested_at = self._last_response
+        elapsed = requested_at.reliable_elapsed()
         return None if elapsed is None else provider_time + elapsed
 
     @property
@@ -98,4 +98,4 @@ class RemoteClock:
 
     @property
     def _failed_recently(self) -> bool:
-        return self._failed_at is not None and self._failed_at.ago() <= SILENCE
+        return self._failed_at is not None and self._failed_at.ago() <= FAILURE_BACKOFF

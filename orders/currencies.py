@@ -17,20 +17,20 @@ from iso4217 import Currency as Iso
 from orders.base.locales import active_formats
 
 # The default maximum, in minor units: Stripe accepts it for every payment method.
-MOST = 99_999_999
+DEFAULT_MAXIMUM = 99_999_999
 # The upper bound of any amount field, whatever the currency.
 MAX_AMOUNT = 999_999_999_999
 # Currencies for which Stripe documents a higher maximum.
 MAXIMUMS = {"idr": MAX_AMOUNT, "cop": 9_999_999_999, "inr": 999_999_999}
 # The smallest charges that Stripe documents, in minor units. Refunds can be smaller.
-LEAST = {
+MINIMUMS = {
     "usd": 50, "aed": 200, "ars": 50, "aud": 50, "brl": 50, "cad": 50, "chf": 50, "cop": 50,
     "czk": 1500, "dkk": 250, "eur": 50, "gbp": 30, "hkd": 400, "huf": 17500, "idr": 50, "ils": 50,
     "inr": 50, "jpy": 50, "krw": 50, "mxn": 1000, "myr": 200, "nok": 300, "nzd": 50, "php": 50,
     "pln": 200, "ron": 200, "rub": 50, "sek": 300, "sgd": 50, "thb": 1000, "zar": 50,
 }  # fmt: skip
 # Currencies whose unit at Stripe is not ISO's: code → decimals of the unit.
-UNIT_AT_STRIPE = {"isk": 2, "ugx": 2, "mga": 0}
+STRIPE_EXPONENTS = {"isk": 2, "ugx": 2, "mga": 0}
 
 # Currency symbols. Any other name is read as an ISO code.
 _DOLLARS = ("usd", "aud", "cad", "hkd", "mxn", "nzd", "sgd", "twd")
@@ -69,7 +69,7 @@ class Currency:
     decimals: int
     step: int
     least: int
-    most: int = MOST
+    most: int = DEFAULT_MAXIMUM
 
     def refusal(self, amount: int, *, charge: bool) -> str | None:
         """Return why an amount is outside these limits, or None. Only a charge has a minimum."""
@@ -84,17 +84,17 @@ class Currency:
         return f"Must be a multiple of {step} for card payments, not {amount_text}."
 
 
-class AmountUnreadable(ValueError):
+class InvalidAmount(ValueError):
     """The input is not a valid amount in the currency. The message can be shown to the user."""
 
 
 def _row(code: str, iso_decimals: int) -> Currency:
-    exponent = UNIT_AT_STRIPE.get(code, iso_decimals)
+    exponent = STRIPE_EXPONENTS.get(code, iso_decimals)
     decimals = min(exponent, iso_decimals)
     step = 10 if exponent == 3 else 10 ** (exponent - decimals)
     # Nothing smaller than one step can be charged anywhere.
-    minimum = max(LEAST.get(code, 1), step)
-    return Currency(code, exponent, decimals, step, minimum, MAXIMUMS.get(code, MOST))
+    minimum = max(MINIMUMS.get(code, 1), step)
+    return Currency(code, exponent, decimals, step, minimum, MAXIMUMS.get(code, DEFAULT_MAXIMUM))
 
 
 # Funds, metals, bond units and test codes have no minor units, and are not used for prices.
@@ -105,7 +105,7 @@ TABLE: dict[str, Currency] = {code: _row(code, digits) for code, digits in _ISO_
 EXPONENTS = {code: row.exponent for code, row in TABLE.items()}
 
 
-def row_of(code: str) -> Currency:
+def get_currency(code: str) -> Currency:
     """Return a currency. Withdrawn currencies still occur in old orders, and use two decimals."""
     return TABLE.get(code) or _row(code, 2)
 
@@ -120,9 +120,9 @@ def is_currency(code: str) -> bool:
     return code in TABLE
 
 
-def refusal_for(amount: int, currency: str, *, charge: bool = False) -> str | None:
+def amount_limit_error(amount: int, currency: str, *, charge: bool = False) -> str | None:
     """Return why an amount is outside the default limits, or None. Handlers can declare others."""
-    return row_of(currency).refusal(amount, charge=charge)
+    return get_currency(currency).refusal(amount, charge=charge)
 
 
 def decimal_text(amount: int, currency: str) -> str:
@@ -150,7 +150,7 @@ def local_amount(amount: int, currency: str) -> str:
 
 
 def _decimals(amount: int, currency: str, *, grouping: str) -> str:
-    row = row_of(currency)
+    row = get_currency(currency)
     whole, fraction = divmod(abs(amount), 10**row.exponent)
     sign = "-" if amount < 0 else ""
     digits = f"{fraction:0{row.exponent}}" if row.exponent else ""
@@ -167,23 +167,23 @@ def read_amount(text: str, currency: str) -> int:
     (`1,234.50`, `1.234,50`, `2,500`). A currency code or symbol is optional.
 
     Raises:
-        AmountUnreadable: the text is not a number, names another currency or has too many decimals.
+        InvalidAmount: the text is not a number, names another currency or has too many decimals.
     """
-    row = row_of(currency)
+    row = get_currency(currency)
     match = _AMOUNT.fullmatch(_SPACES.sub(" ", text.strip()).translate(_TO_ASCII))
     number = _number(match["number"], row.decimals) if match else None
     if match is None or number is None or (match["before"] and match["after"]):
-        raise AmountUnreadable(
+        raise InvalidAmount(
             f"Write the amount in {row.code.upper()} in digits,"
             f" such as {decimal_text(1234 * 10**row.exponent, currency)}."
         )
     name = (match["before"] or match["after"] or "").strip().lower()
     if name and row.code not in _SYMBOLS.get(name, (name,)):
-        raise AmountUnreadable(f"Write the amount in {row.code.upper()}, not in {name.upper()}.")
+        raise InvalidAmount(f"Write the amount in {row.code.upper()}, not in {name.upper()}.")
     whole, digits = number
     if len(digits) > row.decimals:
         allowed = f"at most {row.decimals}" if row.decimals else "no"
-        raise AmountUnreadable(f"Amounts in {row.code.upper()} have {allowed} decimals.")
+        raise InvalidAmount(f"Amounts in {row.code.upper()} have {allowed} decimals.")
     return int(whole + digits.ljust(row.exponent, "0"))
 
 
@@ -195,7 +195,7 @@ def amounts_in(text: str) -> dict[int, list[str]]:
     for code in TABLE:
         try:
             amounts.setdefault(read_amount(text, code), []).append(code)
-        except AmountUnreadable:
+        except InvalidAmount:
             continue
     return amounts
 

@@ -26,7 +26,7 @@ log = structlog.get_logger(__name__)
 # All in seconds.
 POLL_INTERVAL = 2.0
 MAX_IDLE = 120.0  # then a task or sender runs without work, which renews heartbeats and connections
-ERROR_PAUSE = 30.0  # without queries, so that a hung database does not hold up every poll
+ERROR_BACKOFF = 30.0  # without queries, so that a hung database does not hold up every poll
 STOP_INTERVAL = 0.5  # between a sleeping sender's checks for a shutdown
 
 _HAS_ROWS = "(SELECT true FROM {} LIMIT 1)"
@@ -109,7 +109,7 @@ class DueWork:
                     return set(compress(self._names, has_work))
             log.warning("due_work_unknown")
             self.close()
-            self._backoff_until = time.monotonic() + ERROR_PAUSE
+            self._backoff_until = time.monotonic() + ERROR_BACKOFF
         return set(self._names)
 
     def close(self) -> None:

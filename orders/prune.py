@@ -9,12 +9,12 @@ from django.conf import settings
 from django.contrib.sessions.models import Session
 from django.db.models import Exists, OuterRef, Q
 
-from audit.chain import seal_trail
-from audit.prune import prune_trail
-from idempotency.prune import BATCH, Reaped, reap
+from audit.chain import seal_audit_log
+from audit.prune import prune_audit_log
+from idempotency.prune import BATCH_SIZE, ReapCounts, reap
 from orders.buyers.oauth_tokens import prune_oauth
 from orders.buyers.sign_in import prune_codes
-from orders.core.checkouts import COMPLETING
+from orders.core.checkouts import COMPLETE_ROUTE
 from orders.erasure.abandoned_carts import prune_guest_carts
 from orders.erasure.unsent_charges import prune_unsent_charges
 from orders.models import (
@@ -33,21 +33,21 @@ from orders.platforms.profiles import MAX_STALENESS
 from orders.webhooks.prune import prune_events
 
 # Operations and free orders are never deleted, so their idempotency keys are kept too.
-NEEDED = Q(operations__isnull=False) | Q(route=COMPLETING)
+NEEDED = Q(operations__isnull=False) | Q(route=COMPLETE_ROUTE)
 # An import that is finished, or was only previewed.
 NOT_RUNNING = Q(finished_at__isnull=False) | Q(done=0)
 
 
 @dataclass(frozen=True, slots=True)
-class Pruned:
+class PruneCounts:
     lines: int
     merchant_events: int
-    rest: Reaped
+    rest: ReapCounts
     guest_carts: int = 0
     sessions: int = 0
 
 
-def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> Pruned:
+def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> PruneCounts:
     """Delete expired records. Unfinished work is kept regardless of its age.
 
     `SARVEX_AUDIT_RETENTION` applies to the audit log, request log, outbox events, idempotency keys,
@@ -61,7 +61,7 @@ def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> Pru
     earlier releases only with `legacy_guest_carts`.
     """
     before = now - settings.SARVEX_AUDIT_RETENTION
-    seal_trail()
+    seal_audit_log()
     Finding.objects.filter(ended_at__lt=before).delete()
     Mail.objects.filter(ended_at__lt=before, created_at__lt=before).delete()
     Invitation.objects.filter(expires_at__lt=before).delete()
@@ -79,11 +79,11 @@ def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> Pru
     prune_oauth(now=now)
     prune_codes(now=now)
     sessions = _prune_sessions(now=now)
-    audit_entries = prune_trail(before=before, actor=actor, now=now)
+    audit_entries = prune_audit_log(before=before, actor=actor, now=now)
     merchant_events = prune_events()
     reaped = reap(before=before, needed=NEEDED)
     carts = prune_guest_carts(include_legacy=legacy_guest_carts, now=now)
-    return Pruned(
+    return PruneCounts(
         lines=audit_entries,
         merchant_events=merchant_events,
         rest=reaped,
@@ -95,6 +95,6 @@ def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> Pru
 def _prune_sessions(*, now: datetime) -> int:
     """`clearsessions` uses one statement, which could time out on the first run."""
     expired, deleted = Session.objects.filter(expire_date__lt=now), 0
-    while count := expired.filter(pk__in=expired.values("pk")[:BATCH]).delete()[0]:
+    while count := expired.filter(pk__in=expired.values("pk")[:BATCH_SIZE]).delete()[0]:
         deleted += count
     return deleted

@@ -28,10 +28,10 @@ from orders.checkouts.offers import QUOTE_TIMEOUT
 from orders.checkouts.pricing import changed_cart
 from orders.checkouts.terms import default_mandate
 from orders.core.purchase_status.flags import StatusFlag
-from orders.fulfilment.overrides import refuse_if_held
+from orders.fulfilment.overrides import reject_if_held
 from orders.models import CheckoutSession, Merchant, Order
 from orders.models.compiled import fetch
-from orders.payments.retries.keys import cached_answer
+from orders.payments.retries.keys import get_cached_response
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import Cart
 from orders.stores.registry import storefront_for
@@ -77,7 +77,9 @@ def complete_once(
     if not claim.key:
         return complete(claim)
     request: Any = SimpleNamespace(pay=complete, now=now)
-    return cached_answer(claim, now=now) or retry_or_start(request, claim, read_attempts(claim))
+    return get_cached_response(claim, now=now) or retry_or_start(
+        request, claim, read_attempts(claim)
+    )
 
 
 def complete_free_checkout(claim: Claim, **fields: Any) -> ActionResponse:
@@ -112,17 +114,17 @@ def estimate_options(
 
 def refuse_while_refunded(order: Order, *, despite_refund: bool) -> None:
     if order.is_being_refunded and not despite_refund:
-        refuse_if_held(order, [HOLDS[Code.REFUND_PENDING]], despite=())
+        reject_if_held(order, [HOLDS[Code.REFUND_PENDING]], despite=())
 
 
 def refuse_if_charged_back(order: Order) -> None:
     if order.amount_disputed and not order.amount_undisputed:
-        refuse_if_held(order, [HOLDS[Code.DISPUTED]], despite=())
+        reject_if_held(order, [HOLDS[Code.DISPUTED]], despite=())
 
 
 def refuse_if_capture_failed(order: Order) -> None:
     if order.capture_failed:
-        refuse_if_held(order, [HOLDS[Code.CAPTURE_FAILED]], despite=())
+        reject_if_held(order, [HOLDS[Code.CAPTURE_FAILED]], despite=())
 
 
 def difference(order: Order) -> str:

@@ -11,11 +11,11 @@ import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 
-LONGEST = 60  # maximum length of an indexed word
-ENDING = 16  # length of an id's indexed suffix
-SHORTEST_ENDING = 4  # minimum length of an id suffix in a query
-SHORTEST_BEGINNING = 2  # minimum length of a prefix in a query
-MOST_WORDS = 600  # per purchase, because a basket may have hundreds of lines
+MAX_WORD_LENGTH = 60  # maximum length of an indexed word
+SUFFIX_LENGTH = 16  # length of an id's indexed suffix
+MIN_SUFFIX_LENGTH = 4  # minimum length of an id suffix in a query
+MIN_PREFIX_LENGTH = 2  # minimum length of a prefix in a query
+MAX_INDEXED_WORDS = 600  # per purchase, because a basket may have hundreds of lines
 
 # Word separators. Characters of other scripts always count as part of a word.
 _SEPARATORS = re.compile(
@@ -53,9 +53,9 @@ def vector(
     `merchant` lets a query filter by merchant. `marks` are indexed without normalisation. Vectors
     can be concatenated with a space.
     """
-    words = {f"={merchant}", *(mark[:LONGEST] for mark in marks)}
+    words = {f"={merchant}", *(mark[:MAX_WORD_LENGTH] for mark in marks)}
     for text in texts:
-        if text and len(words) < MOST_WORDS:
+        if text and len(words) < MAX_INDEXED_WORDS:
             words.update(_index_terms(text))
     words.update([f"<{suffix}" for text in ids if text and (suffix := _reversed_suffix(text))])
     # PostgreSQL rejects the whole statement for one empty or badly quoted term.
@@ -87,7 +87,7 @@ def query(
         return ""
     expression = " & ".join(terms)
     suffix = _reversed_suffix(text)
-    if len(pieces) > 1 and len(suffix) >= 2 * SHORTEST_ENDING and _has_digit(suffix):
+    if len(pieces) > 1 and len(suffix) >= 2 * MIN_SUFFIX_LENGTH and _has_digit(suffix):
         expression = f"({expression}) | {id_term(text)}"  # an id that is written with spaces
     if also:
         expression = f"({expression}) & ({also})" if expression else also
@@ -105,7 +105,7 @@ def id_term(text: str, *, whole: bool = False) -> str:
 def names_in(text: str) -> set[str]:
     """Return the words of a name that are long enough to be misspelt, without accents."""
     words = {_plain(word) for word in _words(_folded(text)) if not _CJK_RUN.search(word)}
-    return {word for word in words if 4 <= len(word) <= LONGEST and word.isalpha()}
+    return {word for word in words if 4 <= len(word) <= MAX_WORD_LENGTH and word.isalpha()}
 
 
 def plain_words(text: str) -> list[str]:
@@ -152,7 +152,7 @@ def _index_terms(text: str) -> frozenset[str]:
             words.append("".join(joined))
         for word in words:
             terms.update(_spellings(word) if word.isascii() else _parts(word))
-    return frozenset([word[:LONGEST] for word in terms])
+    return frozenset([word[:MAX_WORD_LENGTH] for word in terms])
 
 
 def _parts(word: str) -> Iterator[str]:
@@ -188,7 +188,7 @@ def _term(piece: str, is_alone: bool, whole: bool) -> str:
     joined = "".join(words)
     if len(words) > 1:
         alternatives.append(_exact_query(joined) if whole else _prefix_query(joined))
-    if len(joined) >= SHORTEST_ENDING and joined.isascii() and (is_alone or _has_digit(joined)):
+    if len(joined) >= MIN_SUFFIX_LENGTH and joined.isascii() and (is_alone or _has_digit(joined)):
         alternatives.append(id_term(joined))
     return _any(alternatives)
 
@@ -196,7 +196,7 @@ def _term(piece: str, is_alone: bool, whole: bool) -> str:
 def _exact_query(word: str) -> str:
     if _CJK_RUN.search(word):
         return _prefix_query(word)
-    return _any([f"'{spelling[:LONGEST]}'" for spelling in sorted(_spellings(word))])
+    return _any([f"'{spelling[:MAX_WORD_LENGTH]}'" for spelling in sorted(_spellings(word))])
 
 
 def _prefix_query(word: str) -> str:
@@ -206,9 +206,9 @@ def _prefix_query(word: str) -> str:
         return " & ".join(
             [_cjk_query(run) if _CJK_RUN.fullmatch(run) else _exact_query(run) for run in runs]
         )
-    if len(word) < SHORTEST_BEGINNING:
+    if len(word) < MIN_PREFIX_LENGTH:
         return _exact_query(word)
-    prefixes = {_plain(word)[:LONGEST], _transliterate(word)[:LONGEST]}
+    prefixes = {_plain(word)[:MAX_WORD_LENGTH], _transliterate(word)[:MAX_WORD_LENGTH]}
     spellings = [f"'{spelling}':*" for spelling in sorted(prefixes)]
     return _any(spellings + [f"'{other}'" for other in sorted(_spellings(word) - prefixes)])
 
@@ -262,7 +262,7 @@ def _pairs(text: str) -> list[str]:
 
 def _reversed_suffix(text: str) -> str:
     """Return the last characters of an id in reverse order, without separators."""
-    return _SEPARATORS.sub("", _folded(text))[: -ENDING - 1 : -1]
+    return _SEPARATORS.sub("", _folded(text))[: -SUFFIX_LENGTH - 1 : -1]
 
 
 def _has_digit(text: str) -> bool:

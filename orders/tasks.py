@@ -15,13 +15,13 @@ from orders.cards.sync import sync_due
 from orders.core.revocation_log import copy_entries
 from orders.fulfilment.announce_holds import announce_holds
 from orders.merchants.go_live import update_modes
-from orders.order_requests.close_requests import close_overtaken
+from orders.order_requests.close_requests import close_obsolete
 from orders.payments import look_up
 from orders.payments.stalled import release_stalled_operations
-from orders.prune import Pruned, prune
-from orders.reconciliation.compare_providers import compare_what_is_due
-from orders.reconciliation.read_balances import read_what_is_due
-from orders.reconciliation.receive_event import take_up_due_events
+from orders.prune import PruneCounts, prune
+from orders.reconciliation.compare_providers import reconcile_due_providers
+from orders.reconciliation.read_balances import read_due_balances
+from orders.reconciliation.receive_event import recover_due_events
 from orders.reconciliation.store_schedule import reconcile_due_stores
 from orders.reconciliation.unread_periods import read_skipped
 from orders.reports.attempt_rollups import roll_up_due
@@ -34,9 +34,9 @@ log = structlog.get_logger(__name__)
 
 ACTOR = "system:reconcile"
 # The time limit per run, which frees the worker for other tasks. Beat soon schedules the next run.
-A_WHILE = timedelta(seconds=10)
+TIME_LIMIT = timedelta(seconds=10)
 # On the urgent queue, where payments wait behind the task.
-A_MOMENT = timedelta(seconds=1)
+URGENT_TIME_LIMIT = timedelta(seconds=1)
 
 
 @shared_task(name="orders.reconcile_operations", ignore_result=True)
@@ -46,51 +46,51 @@ def reconcile_operations() -> None:
     Concurrent runs do not repeat each other's look-ups.
     """
     release_stalled_operations()
-    for _ in look_up.look_up_what_is_due(actor=ACTOR, at_most=A_WHILE):
+    for _ in look_up.look_up_due(actor=ACTOR, at_most=TIME_LIMIT):
         pass
-    take_up_due_events(at_most=A_WHILE)
+    recover_due_events(at_most=TIME_LIMIT)
 
 
 @shared_task(name="orders.sync_cards", ignore_result=True)
 def sync_cards() -> None:
     """Read the cards and card authorisations that are due, and retry unsent freezes."""
-    sync_due(at_most=A_WHILE)
+    sync_due(at_most=TIME_LIMIT)
 
 
 @shared_task(name="orders.sync_saved_methods", ignore_result=True)
 def sync_saved_methods() -> None:
     """Find the methods that buyers have saved, and remove those of ended consents."""
-    saved_methods.sync_due(at_most=A_WHILE)
+    saved_methods.sync_due(at_most=TIME_LIMIT)
 
 
 @shared_task(name="orders.reconcile_providers", ignore_result=True)
 def reconcile_providers() -> None:
     """Reconcile the batches that are due; `orders.reconciliation.schedule` decides when."""
-    compare_what_is_due(actor=ACTOR, now=timezone.now(), at_most=A_WHILE)
+    reconcile_due_providers(actor=ACTOR, now=timezone.now(), at_most=TIME_LIMIT)
 
 
 @shared_task(name="orders.reconcile_stores", ignore_result=True)
 def reconcile_stores() -> None:
     """Reconcile the stores that are due; `orders.reconciliation.store_schedule` decides when."""
-    reconcile_due_stores(at_most=A_WHILE)
+    reconcile_due_stores(at_most=TIME_LIMIT)
 
 
 @shared_task(name="orders.read_balances", ignore_result=True)
 def read_balances() -> None:
     """Import the due batches of balance transactions, and update the daily rollups."""
-    for merchant in read_what_is_due(at_most=A_WHILE):
+    for merchant in read_due_balances(at_most=TIME_LIMIT):
         roll_up(merchant, now=timezone.now())
 
 
 @shared_task(name="orders.roll_up_attempts", ignore_result=True)
 def roll_up_attempts() -> None:
     """Count the payment attempts and retries of past days for the dashboard."""
-    roll_up_due(now=timezone.now(), at_most=A_WHILE)
+    roll_up_due(now=timezone.now(), at_most=TIME_LIMIT)
 
 
 @shared_task(name="orders.close_requests", ignore_result=True)
 def close_requests() -> None:
-    close_overtaken(now=timezone.now())
+    close_obsolete(now=timezone.now())
 
 
 @shared_task(name="orders.copy_revocations", ignore_result=True)
@@ -111,11 +111,11 @@ def finish_restore() -> None:
 @shared_task(name="orders.announce_holds", ignore_result=True)
 def announce_changed_holds() -> None:
     """Send an event for each order whose shipping holds have changed unannounced."""
-    announce_holds(at_most=A_WHILE)
+    announce_holds(at_most=TIME_LIMIT)
 
 
 @shared_task(name="orders.watch_anomalies", ignore_result=True)
-def write_down_anomalies() -> None:
+def record_anomalies() -> None:
     """Bring the merchants' modes up to date, then record current and ended anomalies.
 
     If any check fails, the task does not count as successful. An alert fires if that persists.
@@ -126,21 +126,21 @@ def write_down_anomalies() -> None:
 
 
 @shared_task(name="orders.index_orders", ignore_result=True)
-def index_what_has_no_words() -> None:
+def index_new_orders() -> None:
     """Write the search terms of new orders and unpaid checkouts."""
-    if count := index_orders(at_most=A_WHILE):
+    if count := index_orders(at_most=TIME_LIMIT):
         log.info("orders_indexed", count=count)
 
 
 @shared_task(name="orders.catch_up_index", ignore_result=True)
 def catch_up_index() -> None:
     """Index from the urgent queue if searches are incomplete, as when the long one is busy."""
-    if is_index_behind(None) and (count := index_orders(at_most=A_MOMENT)):
+    if is_index_behind(None) and (count := index_orders(at_most=URGENT_TIME_LIMIT)):
         log.info("orders_indexed", count=count)
 
 
 @shared_task(name="orders.prune", ignore_result=True)
-def prune_what_is_old(*, legacy_guest_carts: bool = False) -> Pruned:
+def prune_expired(*, legacy_guest_carts: bool = False) -> PruneCounts:
     """Delete records past their retention period. Log and return the counts."""
     pruned = prune(actor="system:prune", now=timezone.now(), legacy_guest_carts=legacy_guest_carts)
     log.info(

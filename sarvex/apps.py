@@ -12,7 +12,7 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 
 from sarvex.home import existing_development_secret
-from sarvex.metrics.processes import tidy_up
+from sarvex.metrics.processes import compact_files
 
 # These store nothing that depends on the key, and run in build and release jobs that lack it.
 KEYLESS_COMMANDS = {"check", "collectstatic", "help", "migrate", "showmigrations"}
@@ -29,7 +29,7 @@ class SarvexConfig(AppConfig):
         _require_secret_key()
         import_module("sarvex.checks")
         import_module("sarvex.celery")
-        tidy_up()
+        compact_files()
         if settings.SENDS_TRACES:
             import_module("sarvex.tracing").send_traces()
 

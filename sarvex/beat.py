@@ -86,4 +86,4 @@ class Scheduler(PersistentScheduler):
         self._due = self._work.find()
         for entry in list(self._held.values()):
             self.apply_entry(entry, self.producer)
-        heartbeats.note(heartbeats.BEAT)
+        heartbeats.record(heartbeats.BEAT)

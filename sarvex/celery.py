@@ -43,4 +43,4 @@ def _release_connections(task: Task[..., object], **_: object) -> None:
 @task_success.connect
 def _record_success(sender: Task[..., object], **_: object) -> None:
     """Record a heartbeat, so that `/metrics` shows that the task's queue has a worker."""
-    heartbeats.note(sender.name)
+    heartbeats.record(sender.name)

@@ -22,7 +22,7 @@ from orders.handlers.transport import api_base
 from orders.merchants.unreadable_secrets import has_wrong_keys, unreadable_secrets
 from sarvex import health
 from sarvex.config.env_file import KEY_HELP
-from sarvex.config.misspellings import misspelt_variables
+from sarvex.config.misspellings import misspelled_variables
 from sarvex.database import privileges
 
 FERNET_HINT = "Generate a key with `openssl rand -base64 32 | tr '+/' '-_'`."
@@ -31,7 +31,7 @@ AppConfigs = Sequence[AppConfig] | None
 
 
 @register("settings")
-def dotted_paths_can_be_imported(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
+def check_dotted_paths(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find handlers and subscribers in the settings that cannot be imported."""
     paths = [("PAYMENT_HANDLERS", path) for path in settings.PAYMENT_HANDLERS.values()]
     for subscribers in settings.OUTBOX_SUBSCRIBERS.values():
@@ -46,25 +46,25 @@ def dotted_paths_can_be_imported(app_configs: AppConfigs, **_: Any) -> list[Chec
 
 
 @register("settings", ENVIRONMENT)
-def variables_are_spelt_correctly(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
+def check_variable_names(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     return [
         Caution(
             f"{name} is not a setting, and is ignored", f"Did you mean {setting}?", id="sarvex.W012"
         )
-        for name, setting in misspelt_variables().items()
+        for name, setting in misspelled_variables().items()
         if not settings.is_overridden(name)  # type: ignore[misc]  # custom settings may read it
     ]
 
 
 @register("settings", ENVIRONMENT)
-def encryption_keys_are_keys(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
+def check_encryption_keys(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find entries of SARVEX_ENCRYPTION_KEYS that are not valid Fernet keys."""
     hint = "Copy the key again: it has 44 characters and ends with =."
     return [Error(problem, hint=hint, id="sarvex.E002") for problem in health.malformed_keys()]
 
 
 @register("settings", ENVIRONMENT)
-def providers_are_reached_by_http(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
+def check_provider_proxy(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find a SOCKS proxy, which provider requests cannot use."""
     # NO_PROXY can exempt any host, so Stripe's stands for the providers without a simulator.
     base_urls = {api_base(name) or "https://api.stripe.com" for name in settings.API_BASE_SETTINGS}
@@ -75,7 +75,7 @@ def providers_are_reached_by_http(app_configs: AppConfigs, **_: Any) -> list[Che
 
 
 @register(Tags.security, deploy=True)
-def production_has_its_secrets(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
+def check_production_secrets(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find development settings that are unsafe in production."""
     errors: list[CheckMessage] = []
     if settings.SECRET_KEY_IS_OURS:
@@ -116,7 +116,7 @@ def production_has_its_secrets(app_configs: AppConfigs, **_: Any) -> list[CheckM
 
 
 @register(Tags.security, deploy=True)
-def allowed_hosts_are_host_names(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
+def check_allowed_hosts(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find entries that no request can match."""
     return [
         Error(
@@ -131,7 +131,7 @@ def allowed_hosts_are_host_names(app_configs: AppConfigs, **_: Any) -> list[Chec
 
 
 @register(Tags.security, deploy=True)
-def public_url_is_usable(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
+def check_public_url(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Find a SARVEX_URL whose links would not work."""
     url, hint = settings.SARVEX_URL, "Set it to the public URL, such as https://pay.example.com."
     if not url:
@@ -163,7 +163,7 @@ def host_of(base_url: str) -> str:
 
 
 @register(Tags.security, ENVIRONMENT)
-def misread_keys_are_retired(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
+def check_misread_keys(app_configs: AppConfigs, **_: Any) -> list[CheckMessage]:
     """Warn before an operator tidies a line whose earlier reading still protects data."""
     return [
         Caution(
@@ -176,7 +176,7 @@ def misread_keys_are_retired(app_configs: AppConfigs, **_: Any) -> list[CheckMes
 
 
 @register(Tags.database)
-def statements_end_in_time(
+def check_database_timeouts(
     app_configs: AppConfigs, *, databases: Sequence[str] | None = None, **_: Any
 ) -> list[CheckMessage]:
     """Find a database without timeouts. A pooler drops those in the connection options."""
@@ -199,7 +199,7 @@ def statements_end_in_time(
 
 
 @register(Tags.database)
-def locks_show_what_was_committed(
+def check_isolation_level(
     app_configs: AppConfigs, *, databases: Sequence[str] | None = None, **_: Any
 ) -> list[CheckMessage]:
     """At a stricter level, a sum after a lock would miss the previous holder's purchase."""
@@ -215,7 +215,7 @@ def locks_show_what_was_committed(
     return [Error(message, hint, id="sarvex.E016")]
 
 
-def keys_match_the_data(
+def check_keys_match_data(
     app_configs: AppConfigs, *, databases: Sequence[str] | None = None, **_: Any
 ) -> list[CheckMessage]:
     """Find stored secrets and audit signatures whose key is not configured."""
@@ -224,7 +224,7 @@ def keys_match_the_data(
     if not health.is_migrated():
         message = "the keys were not checked, because migrations are missing"
         return [Caution(message, "Run `sarvex migrate`.", id="sarvex.W010")]
-    if malformed := encryption_keys_are_keys(None):
+    if malformed := check_encryption_keys(None):
         return malformed
     errors: list[CheckMessage] = []
     if unreadable := unreadable_secrets():
@@ -248,7 +248,7 @@ def keys_match_the_data(
     return errors
 
 
-def role_has_the_right_privileges(
+def check_role_privileges(
     app_configs: AppConfigs,
     *,
     databases: Sequence[str] | None = None,

@@ -41,7 +41,7 @@ from orders.ui.purchases import shipment_forms
 from sarvex.logging import log_request
 from sarvex.metrics.requests import count_request
 
-PEOPLE = ("/admin/", "/orders/")
+UI_PREFIXES = ("/admin/", "/orders/")
 SHIPMENT_PATHS = ("/orders/ship", "/admin/purchases/ship/")
 REQUEST_ID = re.compile(r"[\x21-\x7e]{1,128}")
 TRACEPARENT = re.compile(
@@ -102,7 +102,7 @@ class RequestContext:
         self, request: HttpRequest, exception: Exception
     ) -> HttpResponseBase | None:
         """Return a problem document for an API view's exception, even with DEBUG on."""
-        if request.path_info.startswith(PEOPLE):
+        if request.path_info.startswith(UI_PREFIXES):
             return None
         return response_for(exception, request)
 
@@ -136,7 +136,7 @@ class _UiOnly:
         )
 
     def __call__(self, request: HttpRequest) -> Any:
-        if request.path_info.startswith(PEOPLE):
+        if request.path_info.startswith(UI_PREFIXES):
             return super().__call__(request)  # type: ignore[misc]
         return self.after_ui(request)
 
@@ -232,7 +232,7 @@ def _is_upload(request: HttpRequest) -> bool:
 class WebCsrf(_UiOnly, CsrfViewMiddleware):
     def process_view(self, request, callback, args, kwargs):  # type: ignore[no-untyped-def]
         """Check only UI paths. The API uses no cookies, so CSRF does not apply to it."""
-        if request.path_info.startswith(PEOPLE):
+        if request.path_info.startswith(UI_PREFIXES):
             return super().process_view(request, callback, args, kwargs)
         return None
 
@@ -253,7 +253,7 @@ class WebPresence(_UiOnly, MiddlewareMixin):
     The last activity is saved at most once a minute, to avoid a session write on every request.
     """
 
-    SEEN, EVERY = "seen_at", 60
+    SEEN, SAVE_INTERVAL = "seen_at", 60
 
     def process_request(self, request: HttpRequest) -> None:
         if request.user.is_authenticated:
@@ -263,7 +263,7 @@ class WebPresence(_UiOnly, MiddlewareMixin):
                 and now - last_seen > settings.SARVEX_SESSION_IDLE.total_seconds()
             ):
                 logout(request)
-            elif last_seen is None or now - last_seen >= self.EVERY:
+            elif last_seen is None or now - last_seen >= self.SAVE_INTERVAL:
                 request.session[self.SEEN] = now
 
 

@@ -40,9 +40,9 @@ def web(arguments: list[str]) -> None:
     if options.port is not None and not 1 <= options.port <= 65535:
         parser.error("--port must be from 1 to 65535")
     load_settings("DATABASE_URL")
-    from sarvex.checks import variables_are_spelt_correctly
+    from sarvex.checks import check_variable_names
 
-    for warning in variables_are_spelt_correctly(None):  # the web server runs no system checks
+    for warning in check_variable_names(None):  # the web server runs no system checks
         if not warning.is_silenced():
             sys.stderr.write(f"settings: {warning.msg}. {warning.hint}\n")
     port = options.port or settings.PORT

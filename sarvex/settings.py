@@ -25,7 +25,7 @@ from sarvex.config.renamed_entries import DottedPaths, Schedule
 from sarvex.config.variables import variables
 from sarvex.home import metrics_folder, read_env, sandbox_url
 from sarvex.installation import IMPORT_ROOT, RESOURCES
-from sarvex.metrics.files import count_in
+from sarvex.metrics.files import store_metrics_in
 
 BASE_DIR = IMPORT_ROOT
 
@@ -270,7 +270,7 @@ SARVEX_DEFAULT_MERCHANT = env.str("SARVEX_DEFAULT_MERCHANT", default="").strip()
 # --- Outbox -------------------------------------------------------------------------------------
 
 OUTBOX_SUBSCRIBERS = {
-    "serving.checkout.order_intent": ["orders.subscribers.recovery.guard_intention"],
+    "serving.checkout.order_intent": ["orders.subscribers.recovery.recover_operation"],
     "budget.declined": ["orders.buyers.automatic_pauses.pause_after_decline"],
     "budget.disputed": ["orders.buyers.automatic_pauses.pause_after_dispute"],
     "payment.wrong_mode": ["orders.anomalies.wrong_mode.report_wrong_mode"],
@@ -284,7 +284,7 @@ OUTBOX_PUBLISH = "orders.webhooks.publish.publish_events"
 # Topics that the webhook process delivers, so that a hung mail server blocks no Celery worker.
 OUTBOX_APART = ["mail.due", "mail.queued"] if SENDS_MAIL else []
 # The function that wakes the workers when an event is due. Empty disables wake-ups.
-OUTBOX_NUDGE = "idempotency.tasks.nudge"
+OUTBOX_NUDGE = "idempotency.tasks.wake_worker"
 # The store sync that `deliver_outbox --once` also runs. In production, `deliver_webhooks` runs it.
 OUTBOX_STORE_SYNC = "orders.stores.sender.sync_due"
 
@@ -297,7 +297,7 @@ SARVEX_WEBHOOK_ALLOW_PRIVATE = switch(
     default=bool(sandbox_url(SARVEX_HOME, database_url=DATABASE_URL)),
 )
 # The function that the webhook sender calls every few seconds while it runs.
-WEBHOOK_HEARTBEAT = "sarvex.heartbeats.note_webhooks"
+WEBHOOK_HEARTBEAT = "sarvex.heartbeats.record_webhooks"
 # How orders are sent to agents' platforms: see `orders.webhooks.platform_formats`.
 WEBHOOK_FORMATS = {
     "acp": "orders.api.acp.webhooks.OrderWebhooks",
@@ -366,7 +366,7 @@ TEMPLATES = [
 
 # --- Users: sign-in, sessions, cookies, transport -------------------------------------------------
 
-PASSWORD_HASHERS = ["orders.ui.sign_in.hashing.OneAtATime"]
+PASSWORD_HASHERS = ["orders.ui.sign_in.hashing.QueuedPasswordHasher"]
 AUTH_PASSWORD_VALIDATORS = [
     {"NAME": "django.contrib.auth.password_validation.UserAttributeSimilarityValidator"},
     {"NAME": "django.contrib.auth.password_validation.MinimumLengthValidator"},
@@ -394,7 +394,7 @@ AXES_VERBOSE = False
 # The number of reverse proxies that append to X-Forwarded-For. With 0 the header is ignored.
 SARVEX_PROXIES = whole("SARVEX_PROXIES", 0, least=0, most=10)
 SARVEX_PROXIES_IS_GIVEN = bool(env.str("SARVEX_PROXIES", default=""))
-AXES_CLIENT_IP_CALLABLE = "orders.base.client_address.counted_address"
+AXES_CLIENT_IP_CALLABLE = "orders.base.client_address.rate_limit_ip"
 
 # Any user can set up two-factor authentication. `staff` makes it mandatory for staff.
 SARVEX_SECOND_FACTOR = env.str("SARVEX_SECOND_FACTOR", default="optional").strip().lower()
@@ -579,7 +579,7 @@ SPECTACULAR_SETTINGS = {
 
 # The bearer token for /metrics. Without one, the endpoint is open only in development.
 SARVEX_METRICS_TOKEN = env.str("SARVEX_METRICS_TOKEN", default="").strip()
-count_in(metrics_folder(SARVEX_HOME))
+store_metrics_in(metrics_folder(SARVEX_HOME))
 
 # --- Traces -------------------------------------------------------------------------------------
 

@@ -11,7 +11,7 @@ from orders.admin.registry import back_office
 from orders.api import urls as api_urls
 from orders.api.buyer.payment.hand_offs import hand_off
 from orders.api.mcp import urls as mcp_urls
-from orders.api.problems import refusal_response
+from orders.api.problems import response_for_code
 from orders.pages import errors as pages
 from sarvex import health
 from sarvex.doctor import probe
@@ -70,29 +70,29 @@ def _catch_all(request: HttpRequest) -> HttpResponse:
 
 
 def _bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
-    if pages.is_for_people(request):
+    if pages.is_web_request(request):
         return pages.bad_request(request)
-    return refusal_response("invalid_request", "The request is malformed.", request)
+    return response_for_code("invalid_request", "The request is malformed.", request)
 
 
 def _not_found(request: HttpRequest, exception: Exception) -> HttpResponse:
-    if pages.is_for_people(request):
+    if pages.is_web_request(request):
         return pages.not_found(request)
-    return refusal_response("not_found", "The requested resource does not exist.", request)
+    return response_for_code("not_found", "The requested resource does not exist.", request)
 
 
 def _forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
-    if pages.is_for_people(request):
+    if pages.is_web_request(request):
         return pages.forbidden(request, exception)
-    return refusal_response(
+    return response_for_code(
         "forbidden", "You do not have permission to make this request.", request
     )
 
 
 def _server_error(request: HttpRequest) -> HttpResponse:
-    if pages.is_for_people(request):
-        return pages.failed(request)
-    return refusal_response("internal_error", "An internal error occurred.", request)
+    if pages.is_web_request(request):
+        return pages.server_error(request)
+    return response_for_code("internal_error", "An internal error occurred.", request)
 
 
 # Without a catch-all, Django's 404 page would list every route when DEBUG is on.

@@ -152,7 +152,7 @@ def stripe(stripe_url: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Sandbox
     control = SandboxControl(stripe_url)
     yield control
     control.clear_faults()
-    control.right_clock()
+    control.reset_clock()
 
 
 @pytest.fixture
@@ -193,17 +193,17 @@ def web(database: str, stripe_url: str, tmp_path_factory: pytest.TempPathFactory
 @pytest.fixture
 def no_cache_expiry(monkeypatch):
     """Keep the API key and the timeline id cached, so that no periodic refresh adds a query."""
-    monkeypatch.setattr(authentication, "REMEMBERED_FOR", math.inf)
+    monkeypatch.setattr(authentication, "CACHE_TTL", math.inf)
     monkeypatch.setattr(timeline, "_cached", (timeline.timeline(), math.inf))
-    authentication.forget()
+    authentication.clear_cache()
 
 
 @pytest.fixture(autouse=True)
 def clear_caches() -> Iterator[None]:
     """Clear in-process caches before each test, and check for leaked connections after it."""
-    authentication.forget()
-    caches.forget()
-    replay_cache.wake_up()
+    authentication.clear_cache()
+    caches.clear_all()
+    replay_cache.reset_backoff()
     # UUIDs continue from the latest timestamp seen, which time travel may have put in the future.
     uuid6._last_v7_timestamp = None
     yield

@@ -12,8 +12,8 @@ import pytest
 from django.conf import settings
 from django.core.management import get_commands, load_command_class
 
-from orders.admin.anomalies import PARAGRAPHS
-from orders.admin.documents import RUNBOOK, Paragraph, anchor_of
+from orders.admin.anomalies import RUNBOOK_SECTIONS
+from orders.admin.documents import RUNBOOK, Runbook, anchor_of
 from orders.anomalies.anomaly_kinds import KINDS
 from sarvex.config.misspellings import OTHER_VARIABLES
 from sarvex.dev.doclint.checks import anchors
@@ -100,7 +100,7 @@ class TestRunbook:
         }
 
     def test_has_each_paragraph_that_the_back_office_links_to(self) -> None:
-        assert set(Paragraph) <= anchors(DOCS / RUNBOOK)
+        assert set(Runbook) <= anchors(DOCS / RUNBOOK)
 
     def test_alerts_and_anomalies_link_to_the_same_section(self) -> None:
         paragraphs = {
@@ -111,7 +111,7 @@ class TestRunbook:
             [heading] = re.findall(r"runbook_url: docs/runbook.md#(\S+)", line)
             assert f"`{line.split()[0]}`" in paragraphs[heading]
             for kinds in re.findall(r'\{kind=~?"([\w|]+)"', line):
-                assert {PARAGRAPHS[kind] for kind in kinds.split("|")} == {heading}
+                assert {RUNBOOK_SECTIONS[kind] for kind in kinds.split("|")} == {heading}
 
     def test_uses_valid_command_arguments(self) -> None:
         apps, called = get_commands(), set()

@@ -87,7 +87,7 @@ def test_a_pdf_declares_its_colour_profile():
 def test_a_metrics_file_is_allocated_before_it_grows(tmp_path, monkeypatch):
     counts, sizes = files.CountsFile(tmp_path / "counts"), []
     monkeypatch.setattr(files, "_allocate", lambda _, size: sizes.append(size))
-    counts.write_value("k" * files.SMALLEST, 1, 0)
+    counts.write_value("k" * files.MIN_FILE_SIZE, 1, 0)
     counts.close()
 
     assert sizes == [(tmp_path / "counts").stat().st_size]

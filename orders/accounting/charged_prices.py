@@ -63,7 +63,7 @@ def _captured(
     on_top = not prices.includes_tax
     ordered = [part.total - part.tax * on_top for part in account.ordered]
     uncaptured = [part.amount - part.tax * on_top for part in parts]
-    step = currencies.row_of(order.currency).step
+    step = currencies.get_currency(order.currency).step
     lines: list[PriceLine] = []
     discount_released, is_itemised = 0, True
     for index, line in enumerate(prices.lines):

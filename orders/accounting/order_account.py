@@ -210,7 +210,7 @@ def _unassigned(
 
 def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterator[SplitRefund]:
     """Split each refund into parts. Unassigned money is prorated over the remaining amounts."""
-    step, size = currencies.row_of(order.currency).step, len(left)
+    step, size = currencies.get_currency(order.currency).step, len(left)
     units = [item["quantity"] for item in order.line_items]
     units += [0] * (size - len(units))
     shares = _shares(

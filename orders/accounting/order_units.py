@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from orders.base.order_items import BOUNCED, PENDING, RELEASED, SUCCEEDED, Parcel
 from orders.models import Order
-from orders.models.orders import all_money_is_back, is_captured
+from orders.models.orders import is_captured, is_refunded_in_full
 
 
 @dataclass(slots=True)
@@ -88,7 +88,7 @@ def units_of(order: Order) -> list[Units]:
         if order.status == Order.Status.CANCELLED:
             line.released = line.ordered
         line.paid = (line.ordered - line.released) * is_captured(order)
-        if all_money_is_back(order):
+        if is_refunded_in_full(order):
             line.refunded, line.pending, line.bounced = line.paid, 0, 0
     return lines
 

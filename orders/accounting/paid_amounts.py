@@ -36,7 +36,7 @@ def paid_amounts(checkout: CheckoutSession) -> PaidAmounts:
     if not (checkout.tax_amount or checkout.discount_amount):
         lines = [Paid(subtotal, 0) for subtotal in subtotals]
         return PaidAmounts(lines, Paid(checkout.shipping_amount, 0))
-    step = currencies.row_of(checkout.currency).step
+    step = currencies.get_currency(checkout.currency).step
     nets = _nets(checkout, subtotals, step)
     taxes = _taxes(checkout, nets, step)
     totals = [net + tax for net, tax in zip(nets, taxes, strict=True)]
@@ -55,7 +55,7 @@ def shipping_parts(checkout: CheckoutSession) -> list[Paid]:
     if "line_taxes" not in quote_reference(checkout):
         return []
     fees, whole = fees_of(checkout), paid_amounts(checkout).shipping
-    step = currencies.row_of(checkout.currency).step
+    step = currencies.get_currency(checkout.currency).step
     nets = [*(max(fee.amount, 0) for fee in fees), checkout.shipping_amount - charged(fees)]
     taxes = [*(max(fee.tax, 0) for fee in fees), option_tax(checkout)]
     taxes = spread(whole.tax, taxes if any(taxes) else nets, step)

@@ -140,7 +140,7 @@ def price_rows(checkout: CheckoutSession) -> PriceRows:
 
 def price_line(item: dict[str, Any], amount: int, currency: str) -> PriceLine:
     """A unit price that does not divide the total is rounded up, and reads "about"."""
-    quantity, step = item["quantity"], currencies.row_of(currency).step
+    quantity, step = item["quantity"], currencies.get_currency(currency).step
     is_exact = not amount % quantity
     unit = amount // quantity if is_exact else -(-amount // (quantity * step)) * step
     price = local_amount(unit, currency)

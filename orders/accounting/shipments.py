@@ -46,7 +46,7 @@ def is_pickup(order: Order, parcel: Parcel | None = None) -> bool:
     )
 
 
-def shipped_word(order: Order) -> str:
+def shipped_label(order: Order) -> str:
     return "collected" if is_pickup(order) else "shipped"
 
 

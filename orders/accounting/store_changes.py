@@ -10,7 +10,7 @@ from typing import Any
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from orders.currencies import local_amount, row_of
+from orders.currencies import get_currency, local_amount
 from orders.models import Order
 
 CANCELLED = gettext_noop("The shop has cancelled this order.")
@@ -110,7 +110,7 @@ def on_line(parts: Mapping[str, int], index: int) -> int:
 
 def rounding_of(currency: str, lines: int) -> int:
     """Return how far a store's sum of that many lines, with shipping, can be from Sarvex's."""
-    return row_of(currency).step * (lines + 2)
+    return get_currency(currency).step * (lines + 2)
 
 
 def amount_charged(order: Order) -> int:

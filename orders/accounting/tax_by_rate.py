@@ -111,7 +111,7 @@ class _Sale:
         self._lines = reference.get("_added", {}).get("tax_lines", ())  # see `Quote.dump`
         self._line_rates: list[list[int]] | None = reference.get("line_rates")
         self._part_rates: list[list[int]] = reference.get("part_rates") or []
-        self._step = currencies.row_of(checkout.currency).step
+        self._step = currencies.get_currency(checkout.currency).step
         self._parts = [_taxed([part]) for part in ordered]
         self._whole = _taxed(ordered)
         self.stated = stated_rates(self._lines, self._whole)

@@ -12,7 +12,7 @@ from orders.admin.site import BackOffice
 from orders.ui.sign_in import second_factor
 
 # Permission labels, in display order.
-RIGHTS = [
+PERMISSION_LABELS = [
     ("orders.refund_order", "Refund orders, up to each merchant's limit for support"),
     ("orders.refund_order_without_limit", "Refund orders without a limit"),
     ("orders.decide_refundrequest", "Approve and reject refund requests"),
@@ -49,7 +49,7 @@ def account_page(site: BackOffice) -> Any:
             "title": "Your account",
             "crumbs": [("Your account", "")],
             "groups": list(user.groups.order_by("name").values_list("name", flat=True)),
-            "rights": [label for name, label in RIGHTS if user.has_perm(name)],
+            "rights": [label for name, label in PERMISSION_LABELS if user.has_perm(name)],
             "second_factor": second_factor.is_set_up(user),
         }
         return admin_page(site, request, "admin/account.html", context)

@@ -9,11 +9,11 @@ from typing import Any, ClassVar
 from django.http import HttpRequest, HttpResponse
 from django.urls import URLPattern, path, reverse
 
-from orders.admin.formatting import page_of
+from orders.admin.formatting import detail_url
 from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.staff import viewer_of
 from orders.ui.forms.actions import Action, Row, serve
-from orders.ui.forms.available_actions import Offer
+from orders.ui.forms.available_actions import ActionLink
 
 Actions = Mapping[str, type[Action[Any]]]
 
@@ -25,7 +25,7 @@ class RowAction(Action[Row]):
 
     @property
     def back(self) -> str:
-        return page_of(self.row)
+        return detail_url(self.row)
 
 
 @dataclass(frozen=True)
@@ -46,16 +46,16 @@ class RowActionView:
         return serve(request, self.step(viewer, row))
 
 
-class ListWithActions(ReadOnlyModelAdmin):
+class ActionModelAdmin(ReadOnlyModelAdmin):
     """A list whose detail pages offer action forms."""
 
-    row_steps: ClassVar[Actions]
+    row_actions: ClassVar[Actions]
 
     def steps(self, name: str) -> list[URLPattern]:
-        return action_paths(self, self.row_steps)
+        return action_paths(self, self.row_actions)
 
-    def context_of(self, request: HttpRequest, row: Any) -> dict[str, Any]:
-        return {"offers": offers(request, row, self.row_steps)}
+    def detail_context(self, request: HttpRequest, row: Any) -> dict[str, Any]:
+        return {"offers": offers(request, row, self.row_actions)}
 
 
 def action_paths(admin: ReadOnlyModelAdmin, steps: Actions) -> list[URLPattern]:
@@ -70,7 +70,7 @@ def action_paths(admin: ReadOnlyModelAdmin, steps: Actions) -> list[URLPattern]:
     ]
 
 
-def offers(request: HttpRequest, row: Any, steps: Actions) -> list[Offer]:
+def offers(request: HttpRequest, row: Any, steps: Actions) -> list[ActionLink]:
     """Return the actions available to the user. The first is the primary action."""
     viewer, name = viewer_of(request), f"{row._meta.app_label}_{row._meta.model_name}"
     available = [
@@ -79,7 +79,7 @@ def offers(request: HttpRequest, row: Any, steps: Actions) -> list[Offer]:
         if (action := action_class(viewer, row)).is_offered()
     ]
     return [
-        Offer(
+        ActionLink(
             words=action.title,
             address=reverse(f"admin:{name}_{slug}", args=[row.pk]),
             is_main=index == 0,

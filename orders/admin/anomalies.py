@@ -11,8 +11,8 @@ from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
-from orders.admin.documents import Paragraph
-from orders.admin.formatting import by_id, merchant_link, moment
+from orders.admin.documents import Runbook
+from orders.admin.formatting import link_by_id, merchant_link, utc_time
 from orders.admin.lists import PER_PAGE, admin_page
 from orders.admin.site import BackOffice
 from orders.anomalies import anomaly_kinds as kinds
@@ -22,65 +22,65 @@ from orders.errors import Invalid
 
 # Each kind's label and runbook section. Alerts link to the same sections.
 _DESCRIPTIONS = {
-    kinds.TWO_ORDERS: ("Two orders under one key within 24 hours", Paragraph.CHARGED_TWICE),
-    kinds.TWO_CHARGES: ("Two charges for one checkout", Paragraph.CHARGED_TWICE),
-    kinds.CHARGE_WITHOUT_ORDER: ("A charge without an order", Paragraph.CHARGE_WITHOUT_ORDER),
-    kinds.ORPHAN_CHARGE: ("A charge whose purchase was lost", Paragraph.DIFFERENCE),
-    kinds.TWO_PAYMENTS: ("Several payments for one store order", Paragraph.CHARGED_TWICE),
-    kinds.LIKELY_DUPLICATE: ("Likely duplicates under different keys", Paragraph.CHARGED_TWICE),
-    kinds.INDETERMINATE: ("Unknown for more than an hour", Paragraph.OUTCOME_UNKNOWN),
-    kinds.STUCK_SUBMITTING: ("An operation stuck while being sent", Paragraph.STUCK_SUBMITTING),
-    kinds.WAITING_TOO_LONG: ("An operation pending for too long", Paragraph.WAITING_TOO_LONG),
+    kinds.TWO_ORDERS: ("Two orders under one key within 24 hours", Runbook.CHARGED_TWICE),
+    kinds.TWO_CHARGES: ("Two charges for one checkout", Runbook.CHARGED_TWICE),
+    kinds.CHARGE_WITHOUT_ORDER: ("A charge without an order", Runbook.CHARGE_WITHOUT_ORDER),
+    kinds.ORPHAN_CHARGE: ("A charge whose purchase was lost", Runbook.DISCREPANCY),
+    kinds.TWO_PAYMENTS: ("Several payments for one store order", Runbook.CHARGED_TWICE),
+    kinds.LIKELY_DUPLICATE: ("Likely duplicates under different keys", Runbook.CHARGED_TWICE),
+    kinds.INDETERMINATE: ("Unknown for more than an hour", Runbook.OUTCOME_UNKNOWN),
+    kinds.STUCK_SUBMITTING: ("An operation stuck while being sent", Runbook.STUCK_SUBMITTING),
+    kinds.WAITING_TOO_LONG: ("An operation pending for too long", Runbook.WAITING_TOO_LONG),
     kinds.EVENT_NOT_CONFIRMED: (
         "An event that the provider has not confirmed",
-        Paragraph.EVENT_NOT_CONFIRMED,
+        Runbook.EVENT_NOT_CONFIRMED,
     ),
     kinds.REFUND_NEEDS_FUNDS: (
         "A refund waiting for the merchant's balance",
-        Paragraph.REFUND_NEEDS_FUNDS,
+        Runbook.REFUND_NEEDS_FUNDS,
     ),
-    kinds.OVERLAPPING_REFUND: ("Refunded in Sarvex and at the provider", Paragraph.DIFFERENCE),
-    kinds.PROVIDER_DIFFERS: ("The provider reports a different outcome", Paragraph.DIFFERENCE),
-    kinds.CAPTURED_MORE: ("More was captured than agreed", Paragraph.DIFFERENCE),
-    kinds.ORDER_DIFFERED: ("The provider's payment differs from the order", Paragraph.DIFFERENCE),
-    kinds.NOT_COMPARED: ("A payment that could not be reconciled", Paragraph.DIFFERENCE),
-    kinds.NOT_AT_THE_PROVIDER: ("A payment that is not at the provider", Paragraph.DIFFERENCE),
-    kinds.MANDATE_OVER_LIMIT: ("A mandate over its limit", Paragraph.OVER_LIMIT),
+    kinds.OVERLAPPING_REFUND: ("Refunded in Sarvex and at the provider", Runbook.DISCREPANCY),
+    kinds.PROVIDER_DIFFERS: ("The provider reports a different outcome", Runbook.DISCREPANCY),
+    kinds.CAPTURED_MORE: ("More was captured than agreed", Runbook.DISCREPANCY),
+    kinds.ORDER_DIFFERED: ("The provider's payment differs from the order", Runbook.DISCREPANCY),
+    kinds.NOT_COMPARED: ("A payment that could not be reconciled", Runbook.DISCREPANCY),
+    kinds.NOT_AT_THE_PROVIDER: ("A payment that is not at the provider", Runbook.DISCREPANCY),
+    kinds.MANDATE_OVER_LIMIT: ("A mandate over its limit", Runbook.OVER_LIMIT),
     kinds.UNAPPROVED_CARD_SPENDING: (
         "Unapproved card spending",
-        Paragraph.UNAPPROVED_CARD_SPENDING,
+        Runbook.UNAPPROVED_CARD_SPENDING,
     ),
-    kinds.LATE_SPENDING: ("Late spending under a mandate", Paragraph.LATE_SPENDING),
-    kinds.LATE_PAYOUT: ("A payout made after it had failed", Paragraph.LATE_SPENDING),
-    kinds.LIKELY_DUPLICATE_PAYOUT: ("A likely duplicate payout", Paragraph.DUPLICATE_PAYOUT),
-    kinds.ORPHAN_PAYOUT: ("A payout that the database has lost", Paragraph.DIFFERENCE),
-    kinds.CARD_WRITE_FAILING: ("A card change that keeps failing", Paragraph.CARD_WRITE_FAILING),
-    kinds.LATE_WRITE: ("A card or account changed after a failure", Paragraph.LATE_SPENDING),
-    kinds.SPENDING_DIFFERS: ("A card or payout differs at the provider", Paragraph.DIFFERENCE),
-    kinds.WRONG_MODE: ("A test payment at a live provider, or the reverse", Paragraph.DIFFERENCE),
+    kinds.LATE_SPENDING: ("Late spending under a mandate", Runbook.LATE_SPENDING),
+    kinds.LATE_PAYOUT: ("A payout made after it had failed", Runbook.LATE_SPENDING),
+    kinds.LIKELY_DUPLICATE_PAYOUT: ("A likely duplicate payout", Runbook.DUPLICATE_PAYOUT),
+    kinds.ORPHAN_PAYOUT: ("A payout that the database has lost", Runbook.DISCREPANCY),
+    kinds.CARD_WRITE_FAILING: ("A card change that keeps failing", Runbook.CARD_WRITE_FAILING),
+    kinds.LATE_WRITE: ("A card or account changed after a failure", Runbook.LATE_SPENDING),
+    kinds.SPENDING_DIFFERS: ("A card or payout differs at the provider", Runbook.DISCREPANCY),
+    kinds.WRONG_MODE: ("A test payment at a live provider, or the reverse", Runbook.DISCREPANCY),
     kinds.MANDATE_SUMS_DIFFER: (
         "A mandate's sums differ from its reservations",
-        Paragraph.DIFFERENCE,
+        Runbook.DISCREPANCY,
     ),
-    kinds.STORE_ORDER_DIFFERS: ("An order differs in the store", Paragraph.STORE_DISCREPANCY),
-    kinds.STORE_ORDER_MISSING: ("An order is missing from the store", Paragraph.STORE_DISCREPANCY),
-    kinds.STORE_ORDER_DOUBLED: ("An order is in the store twice", Paragraph.STORE_DISCREPANCY),
+    kinds.STORE_ORDER_DIFFERS: ("An order differs in the store", Runbook.STORE_DISCREPANCY),
+    kinds.STORE_ORDER_MISSING: ("An order is missing from the store", Runbook.STORE_DISCREPANCY),
+    kinds.STORE_ORDER_DOUBLED: ("An order is in the store twice", Runbook.STORE_DISCREPANCY),
     kinds.STORE_ORDER_UNKNOWN: (
         "A store order that Sarvex does not know",
-        Paragraph.STORE_DISCREPANCY,
+        Runbook.STORE_DISCREPANCY,
     ),
-    kinds.STORE_ORDER_REJECTED: ("The store rejected an order", Paragraph.STORE_NOT_SYNCING),
-    kinds.STORE_ORDER_DELAYED: ("An order is late for its store", Paragraph.STORE_NOT_SYNCING),
-    kinds.STORE_NOT_SYNCING: ("A store is not syncing", Paragraph.STORE_NOT_SYNCING),
-    kinds.NEGATIVE_STOCK: ("An oversold product", Paragraph.OVERSOLD),
+    kinds.STORE_ORDER_REJECTED: ("The store rejected an order", Runbook.STORE_NOT_SYNCING),
+    kinds.STORE_ORDER_DELAYED: ("An order is late for its store", Runbook.STORE_NOT_SYNCING),
+    kinds.STORE_NOT_SYNCING: ("A store is not syncing", Runbook.STORE_NOT_SYNCING),
+    kinds.NEGATIVE_STOCK: ("An oversold product", Runbook.OVERSOLD),
 }
-WORDS = {kind: label for kind, (label, _) in _DESCRIPTIONS.items()}
-PARAGRAPHS = {kind: section for kind, (_, section) in _DESCRIPTIONS.items()}
+KIND_LABELS = {kind: label for kind, (label, _) in _DESCRIPTIONS.items()}
+RUNBOOK_SECTIONS = {kind: section for kind, (_, section) in _DESCRIPTIONS.items()}
 
 
-def kind_in_words(kind: str) -> str:
+def finding_label(kind: str) -> str:
     """Return the label of a finding's kind. Some reconciliation findings are not anomalies."""
-    return WORDS.get(kind) or kind.replace("_", " ").capitalize()
+    return KIND_LABELS.get(kind) or kind.replace("_", " ").capitalize()
 
 
 def anomalies_page(site: BackOffice) -> Any:
@@ -90,7 +90,7 @@ def anomalies_page(site: BackOffice) -> Any:
         if not request.user.has_perm("orders.view_order"):
             raise PermissionDenied
         kind, after = request.GET.get("kind", ""), request.GET.get("after", "")
-        selected = (kind,) if kind in WORDS else KINDS
+        selected = (kind,) if kind in KIND_LABELS else KINDS
         try:
             anomalies, next_cursor = anomalies_after(
                 after, merchant_id=None, kinds=selected, size=PER_PAGE, now=timezone.now()
@@ -101,7 +101,7 @@ def anomalies_page(site: BackOffice) -> Any:
             "title": "Anomalies",
             "crumbs": [("Anomalies", "")],
             "kind": kind,
-            "kinds": WORDS.items(),
+            "kinds": KIND_LABELS.items(),
             "rows": [_row(anomaly) for anomaly in anomalies],
             "may_confirm": request.user.has_perm("orders.add_intendedrepeat"),
             "older": urlencode({"kind": kind, "after": next_cursor}) if next_cursor else "",
@@ -115,20 +115,20 @@ def anomalies_page(site: BackOffice) -> Any:
 
 def _row(anomaly: Anomaly) -> dict[str, Any]:
     return {
-        "at": moment(anomaly.at),
-        "kind": WORDS[anomaly.kind],
+        "at": utc_time(anomaly.at),
+        "kind": KIND_LABELS[anomaly.kind],
         "merchant": merchant_link(anomaly.merchant_id),
         "detail": anomaly.detail,
-        "orders": [by_id("orders_order", pk) for pk in anomaly.order_ids],
-        "operations": [by_id("orders_operation", pk) for pk in anomaly.operation_ids],
-        "orphans": [by_id("orders_orphancharge", anomaly.subject.lstrip("0"))]
+        "orders": [link_by_id("orders_order", pk) for pk in anomaly.order_ids],
+        "operations": [link_by_id("orders_operation", pk) for pk in anomaly.operation_ids],
+        "orphans": [link_by_id("orders_orphancharge", anomaly.subject.lstrip("0"))]
         if anomaly.kind == kinds.ORPHAN_CHARGE
         else [],
-        "checkouts": [by_id("orders_checkoutsession", pk) for pk in anomaly.checkout_ids],
-        "mandate": anomaly.mandate_id and by_id("orders_mandate", anomaly.mandate_id),
+        "checkouts": [link_by_id("orders_checkoutsession", pk) for pk in anomaly.checkout_ids],
+        "mandate": anomaly.mandate_id and link_by_id("orders_mandate", anomaly.mandate_id),
         "finding": _finding_url(anomaly),
         "repeat": _confirm_repeat_url(anomaly),
-        "runbook": PARAGRAPHS[anomaly.kind].address,
+        "runbook": RUNBOOK_SECTIONS[anomaly.kind].address,
     }
 
 
@@ -142,7 +142,7 @@ def _confirm_repeat_url(anomaly: Anomaly) -> str:
 
 def _finding_url(anomaly: Anomaly) -> str:
     """Return the URL of the anomaly's finding, where staff see its age and can close it."""
-    if anomaly.kind in kinds.COMPARED:
+    if anomaly.kind in kinds.RECONCILIATION_KINDS:
         return reverse("admin:orders_finding_change", args=[int(anomaly.subject)])
     query = urlencode(
         {"merchant": anomaly.merchant_id, "kind": anomaly.kind, "subject": anomaly.subject}

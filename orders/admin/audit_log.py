@@ -7,7 +7,7 @@ from typing import Any
 from django.db.models import Q, QuerySet
 from django.http import HttpRequest
 
-from audit.admin import TrailFilters as AuditFilters
+from audit.admin import AuditLogFilters as AuditFilters
 from audit.models import MutationAttempt
 from audit.queries import attempts
 from idempotency.models import IdempotencyRecord
@@ -15,14 +15,14 @@ from orders.admin.formatting import (
     actor_of,
     as_json,
     brief_link,
-    by_id,
     code,
     lines,
+    link_by_id,
     link_to_key,
     link_to_subject,
     merchant_link,
-    moment,
-    outcome_of,
+    outcome_badge,
+    utc_time,
 )
 from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin
 from orders.core.sent_keys import uses_of
@@ -37,7 +37,7 @@ ACTIONS = {
 }
 
 
-class TrailFilters(AuditFilters, Filters):
+class AuditLogFilters(AuditFilters, Filters):
     """The audit app's filters on a back-office list. The key may be the key as sent."""
 
     def with_key(self, key: str) -> Q:
@@ -79,7 +79,7 @@ def _subject_of(entry: MutationAttempt) -> str:
     return brief_link(entry.order_id or next(iter(_spending_ids(entry)), ""))
 
 
-class Trail(ReadOnlyModelAdmin):
+class MutationAttemptAdmin(ReadOnlyModelAdmin):
     """All mutation attempts, each represented by its latest entry."""
 
     columns = (
@@ -92,7 +92,7 @@ class Trail(ReadOnlyModelAdmin):
         "subject_link",
     )
     keyset = ("-mutation_id",)
-    filters = TrailFilters
+    filters = AuditLogFilters
     export = "admin:export_mutations"
     row_template = "admin/attempt.html"
     called = ("attempt in the audit log", "audit log")
@@ -132,19 +132,19 @@ class Trail(ReadOnlyModelAdmin):
     details = column("Details", lambda row: as_json(row.handler_response))
     earlier_attempts = column("Earlier attempts", lambda row: row.retry_count or None)
     trace = column("Trace", lambda row: code(row.traceparent))
-    attempted = column("Attempted", lambda row: moment(row.attempted_at))
+    attempted = column("Attempted", lambda row: utc_time(row.attempted_at))
     merchant = column("Merchant", lambda row: merchant_link(row.merchant_id))
-    completed = column("Completed", lambda row: moment(row.completed_at))
-    recorded = column("Recorded", lambda row: moment(row.recorded_at))
-    outcome = column("Outcome", outcome_of)
-    order_link = column("Order", lambda row: by_id("orders_order", row.order_id))
+    completed = column("Completed", lambda row: utc_time(row.completed_at))
+    recorded = column("Recorded", lambda row: utc_time(row.recorded_at))
+    outcome = column("Outcome", outcome_badge)
+    order_link = column("Order", lambda row: link_by_id("orders_order", row.order_id))
     subject_link = column("Subject", _subject_of)
     spending_links = column(
         "Spending", lambda row: lines([link_to_subject(pk) for pk in _spending_ids(row)])
     )
-    operation = column("Operation", lambda row: by_id("orders_operation", row.operation_id))
+    operation = column("Operation", lambda row: link_by_id("orders_operation", row.operation_id))
     checkout_link = column(
-        "Checkout", lambda row: by_id("orders_checkoutsession", row.checkout_session_id)
+        "Checkout", lambda row: link_by_id("orders_checkoutsession", row.checkout_session_id)
     )
     key_link = column("Idempotency key", lambda row: link_to_key(_key_of(row)))
     request_code = column("Request", lambda row: code(row.request_id))
@@ -156,12 +156,17 @@ class Trail(ReadOnlyModelAdmin):
     def name_of(self, row: MutationAttempt) -> str:
         return action_name(row.mutation_type)
 
-    def context_of(self, request: HttpRequest, row: MutationAttempt) -> dict[str, Any]:
+    def detail_context(self, request: HttpRequest, row: MutationAttempt) -> dict[str, Any]:
         """Return the attempt's earlier entries."""
         earlier = MutationAttempt.objects.filter(mutation_id=row.mutation_id).exclude(pk=row.pk)
         return {
             "lines": [
-                (entry.phase, outcome_of(entry), moment(entry.recorded_at), entry.error_message)
+                (
+                    entry.phase,
+                    outcome_badge(entry),
+                    utc_time(entry.recorded_at),
+                    entry.error_message,
+                )
                 for entry in earlier.order_by("id")
             ]
         }

@@ -26,10 +26,10 @@ RUNBOOK = "runbook.md"
 DECISIONS = "decisions/README.md"
 MARKDOWN = MarkdownIt("commonmark", {"html": False}).enable("table")
 # Wide tables scroll on small screens. `tabindex` lets keyboard users scroll them too.
-SCROLLED = '<div class="scroll" tabindex="0" role="region" aria-label="Table {}">'
+TABLE_WRAPPER = '<div class="scroll" tabindex="0" role="region" aria-label="Table {}">'
 
 
-class Paragraph(StrEnum):
+class Runbook(StrEnum):
     """The runbook sections that the back office links to."""
 
     CHARGE_WITHOUT_ORDER = "charge-without-order"
@@ -38,7 +38,7 @@ class Paragraph(StrEnum):
     OUTBOX_STUCK = "outbox-stuck"
     WEBHOOK_ENDPOINT_DEAD = "webhook-endpoint-dead"
     NOT_COMPARED = "comparison-failed"
-    DIFFERENCE = "comparison-found-a-difference"
+    DISCREPANCY = "comparison-found-a-difference"
     STUCK_SUBMITTING = "operation-stuck-in-submitting"
     WAITING_TOO_LONG = "operation-pending-for-too-long"
     EVENT_NOT_CONFIRMED = "event-not-confirmed"
@@ -120,7 +120,7 @@ def _wrap_tables(tokens: list[Token]) -> list[Token]:
     number = count(1)
     for token in tokens:
         if token.type == "table_open":
-            wrapped.append(Token("html_block", "", 0, content=SCROLLED.format(next(number))))
+            wrapped.append(Token("html_block", "", 0, content=TABLE_WRAPPER.format(next(number))))
         wrapped.append(token)
         if token.type == "table_close":
             wrapped.append(Token("html_block", "", 0, content="</div>"))

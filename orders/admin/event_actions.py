@@ -9,7 +9,7 @@ from django.utils import timezone
 from idempotency.models import OutboxEvent
 from idempotency.responses import ActionResponse, Claim
 from orders.admin.actions import RowAction
-from orders.admin.formatting import moment
+from orders.admin.formatting import utc_time
 from orders.core.messages import wording
 from orders.webhooks.redeliver_event import redeliver_event
 
@@ -27,7 +27,7 @@ class Redeliver(RowAction[OutboxEvent]):
             ("Event", self.row.event_id),
             ("Topic", self.row.topic),
             ("Merchant", self.row.merchant),
-            ("Created", moment(self.row.created_at)),
+            ("Created", utc_time(self.row.created_at)),
             ("Delivery", wording.delivery(self.row)),
         ]
 

@@ -8,10 +8,10 @@ from django import forms
 from django.db.models import Q
 
 from idempotency.models import OutboxEvent
-from orders.admin.actions import ListWithActions
+from orders.admin.actions import ActionModelAdmin
 from orders.admin.event_actions import EVENT_ACTIONS
-from orders.admin.formatting import link_to_subject, merchant_link, moment
-from orders.admin.lists import Column, Filters, one_of
+from orders.admin.formatting import link_to_subject, merchant_link, utc_time
+from orders.admin.lists import Column, Filters, choice_field
 from orders.core.messages import wording
 
 # The column filters for each delivery status.
@@ -26,15 +26,15 @@ class EventFilters(Filters):
     merchant = forms.CharField(label="Merchant", required=False, max_length=64)
     subject = forms.CharField(label="Subject", required=False, max_length=64)
     topic = forms.CharField(label="Topic", required=False, max_length=64)
-    delivery = one_of("Delivery", list(DELIVERY))
+    delivery = choice_field("Delivery", list(DELIVERY))
 
     conditions = {"delivery": {name: Q(**columns) for name, columns in DELIVERY.items()}}
 
 
-class Events(ListWithActions):
+class OutboxEventAdmin(ActionModelAdmin):
     columns = ("event_id", "created", "merchant_page", "topic", "subject_link", "delivery")
     filters = EventFilters
-    row_steps = EVENT_ACTIONS
+    row_actions = EVENT_ACTIONS
     row_template = "admin/event.html"
     called = ("notification", "notifications")
     facts = (
@@ -51,8 +51,8 @@ class Events(ListWithActions):
     )
 
     column = Column[OutboxEvent]
-    created = column("Created", lambda row: moment(row.created_at))
+    created = column("Created", lambda row: utc_time(row.created_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
-    due = column("Due", lambda row: moment(row.due_at))
+    due = column("Due", lambda row: utc_time(row.due_at))
     subject_link = column("Subject", lambda row: link_to_subject(row.subject))
     delivery = column("Delivery", wording.delivery)

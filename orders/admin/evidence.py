@@ -11,12 +11,12 @@ from django.views.decorators.http import require_POST
 
 from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.staff import viewer_of
-from orders.reports.export_evidence import give_evidence
-from orders.reports.export_list import note_export
+from orders.reports.export_evidence import export_evidence
+from orders.reports.export_list import record_export
 from orders.ui.forms.claims import claim_of
 
 
-def evidence_of(admin: ReadOnlyModelAdmin) -> Callable[..., HttpResponse]:
+def evidence_view(admin: ReadOnlyModelAdmin) -> Callable[..., HttpResponse]:
     """Return the download view. It requires POST because it writes an audit entry."""
 
     @require_POST
@@ -31,8 +31,8 @@ def evidence_of(admin: ReadOnlyModelAdmin) -> Callable[..., HttpResponse]:
             route="export_list",
             subject="evidence",
         )
-        note_export(name="evidence", filters={"order_id": order.id}, claim=claim, now=now)
-        file = give_evidence(order, now=now, as_pdf=request.POST.get("format") == "pdf")
+        record_export(name="evidence", filters={"order_id": order.id}, claim=claim, now=now)
+        file = export_evidence(order, now=now, as_pdf=request.POST.get("format") == "pdf")
         return HttpResponse(file.content, content_type=file.content_type, headers=file.headers)
 
     return evidence

@@ -23,7 +23,9 @@ from orders.ui.exports import INCOMPLETE_SEARCH, send_file
 Rows = Callable[..., Iterator[list[str]]]
 
 
-def export_of(admin: ReadOnlyModelAdmin, rows: Rows, *, name: str) -> Callable[[HttpRequest], Any]:
+def export_view(
+    admin: ReadOnlyModelAdmin, rows: Rows, *, name: str
+) -> Callable[[HttpRequest], Any]:
     """Return the view that exports a list. It requires POST because it writes an audit entry.
 
     The query string holds the list's filters. Invalid filters redirect to the list.

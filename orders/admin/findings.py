@@ -9,10 +9,10 @@ from django.db.models import Q
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
-from orders.admin.actions import ListWithActions, RowAction
-from orders.admin.anomalies import kind_in_words
-from orders.admin.formatting import by_id, lines, moment, state
-from orders.admin.lists import Column, Filters, merchant_field, one_of
+from orders.admin.actions import ActionModelAdmin, RowAction
+from orders.admin.anomalies import finding_label
+from orders.admin.formatting import lines, link_by_id, state, utc_time
+from orders.admin.lists import Column, Filters, choice_field, merchant_field
 from orders.anomalies.anomaly_kinds import KINDS, LIKELY_DUPLICATE
 from orders.anomalies.close_finding import close_finding
 from orders.models import Finding
@@ -36,7 +36,7 @@ class Close(RowAction[Finding]):
 
     @property
     def about(self) -> str:
-        return kind_in_words(self.row.kind)
+        return finding_label(self.row.kind)
 
     def obstacles(self) -> list[str]:
         return [] if self.row.is_open else ["The finding is already resolved or closed."]
@@ -45,8 +45,8 @@ class Close(RowAction[Finding]):
         return [
             ("Merchant", self.row.merchant_id),
             ("Found", self.row.detail),
-            ("First seen", moment(self.row.first_seen_at)),
-            ("Last seen", moment(self.row.last_seen_at)),
+            ("First seen", utc_time(self.row.first_seen_at)),
+            ("Last seen", utc_time(self.row.last_seen_at)),
         ]
 
     def sentences(self) -> list[str]:
@@ -70,8 +70,8 @@ FINDING_ACTIONS = {"close": Close}
 
 class FindingFilters(Filters):
     merchant = merchant_field()
-    kind = one_of("Kind", list(KINDS))
-    state = one_of("State", [OPEN, CLOSED, ENDED])
+    kind = choice_field("Kind", list(KINDS))
+    state = choice_field("State", [OPEN, CLOSED, ENDED])
     subject = forms.CharField(label="Subject", required=False, max_length=255)
 
     conditions = {
@@ -91,21 +91,21 @@ def _state(finding: Finding) -> str:
 
 def _links(finding: Finding, kind: str) -> Any:
     """Return links to the orders or the operations of a finding."""
-    return lines([by_id(f"orders_{kind}", pk) for pk in finding.evidence[f"{kind}_ids"]])
+    return lines([link_by_id(f"orders_{kind}", pk) for pk in finding.evidence[f"{kind}_ids"]])
 
 
-class Findings(ListWithActions):
-    columns = ("kind_words", "first_seen", "merchant", "detail", "state_word")
+class FindingAdmin(ActionModelAdmin):
+    columns = ("kind_label", "first_seen", "merchant", "detail", "state_display")
     filters = FindingFilters
-    row_steps = FINDING_ACTIONS
+    row_actions = FINDING_ACTIONS
     joined = ("merchant",)
     explanation = "The history of anomalies and reconciliation discrepancies."
     facts = (
-        "kind_words",
+        "kind_label",
         "merchant",
         "subject",
         "detail",
-        "state_word",
+        "state_display",
         "occurred",
         "first_seen",
         "last_seen",
@@ -120,17 +120,19 @@ class Findings(ListWithActions):
     )
 
     column = Column[Finding]
-    kind_words = column("Kind", lambda row: kind_in_words(row.kind))
-    occurred = column("Occurred", lambda row: moment(row.occurred_at))
-    first_seen = column("First seen", lambda row: moment(row.first_seen_at))
-    last_seen = column("Last seen", lambda row: moment(row.last_seen_at))
-    ended = column("Ended", lambda row: moment(row.ended_at))
+    kind_label = column("Kind", lambda row: finding_label(row.kind))
+    occurred = column("Occurred", lambda row: utc_time(row.occurred_at))
+    first_seen = column("First seen", lambda row: utc_time(row.first_seen_at))
+    last_seen = column("Last seen", lambda row: utc_time(row.last_seen_at))
+    ended = column("Ended", lambda row: utc_time(row.ended_at))
     closed_reason = column("Reason for closing", lambda row: row.closed_because)
-    closed = column("Closed", lambda row: moment(row.closed_at))
-    state_word = column("State", lambda row: state(_state(row)))
+    closed = column("Closed", lambda row: utc_time(row.closed_at))
+    state_display = column("State", lambda row: state(_state(row)))
     orders = column("Orders", lambda row: _links(row, "order"))
     operations = column("Operations", lambda row: _links(row, "operation"))
-    mandate = column("Mandate", lambda row: by_id("orders_mandate", row.evidence.get("mandate_id")))
+    mandate = column(
+        "Mandate", lambda row: link_by_id("orders_mandate", row.evidence.get("mandate_id"))
+    )
 
     def name_of(self, row: Finding) -> str:
-        return kind_in_words(row.kind)
+        return finding_label(row.kind)

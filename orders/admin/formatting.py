@@ -20,7 +20,7 @@ from orders.models import Operation, Order
 from orders.purchases.actors import buyer_side_name
 from orders.ui.spending.links import PAGES
 
-NOTHING = "–"
+EMPTY_VALUE = "–"
 # Models whose detail page is the purchase page.
 PURCHASES = {"orders_order", "orders_checkoutsession"}
 # The model for each id prefix. Order ids have no prefix.
@@ -49,7 +49,7 @@ BAD |= {"disabled", "failing", DIFFERS}
 def money(amount: int | None, currency: str) -> SafeString | str:
     """Return an amount in minor units as decimals with its currency."""
     if amount is None:
-        return NOTHING
+        return EMPTY_VALUE
     return format_html('<span class="number">{}</span>', format_amount(amount, currency))
 
 
@@ -68,7 +68,7 @@ def mark_test(html: SafeString, *, is_test: bool) -> SafeString:
     return format_html('{} <span class="state test">Test</span>', html) if is_test else html
 
 
-def status_of(order: Order) -> SafeString | str:
+def order_badge(order: Order) -> SafeString | str:
     """Return an order's status and its most severe shipping hold."""
     status, holds = state(order.status), holds_of(order)
     if not holds:
@@ -77,7 +77,7 @@ def status_of(order: Order) -> SafeString | str:
     return lines([status, warning])
 
 
-def end_of(operation: Operation) -> SafeString:
+def operation_badge(operation: Operation) -> SafeString:
     """Return an operation's status badge. It never shows "failed" if money moved."""
     if operation.is_waiting:
         status = f"waiting_for_{operation.waiting_for}"
@@ -86,24 +86,24 @@ def end_of(operation: Operation) -> SafeString:
     return mark_test(state(status), is_test=operation.livemode is False)
 
 
-def outcome_of(entry: MutationAttempt) -> SafeString:
+def outcome_badge(entry: MutationAttempt) -> SafeString:
     """Return the status of an audit log entry; a pending operation reads as waiting."""
     waiting_for = entry.handler_response.get("waiting_for")
     is_waiting = waiting_for and entry.local_status == Operation.Status.INDETERMINATE
     return state(f"waiting_for_{waiting_for}" if is_waiting else entry.local_status)
 
 
-def payment_of(order: Order) -> SafeString:
+def payment_badge(order: Order) -> SafeString:
     """Return an order's payment status badge, including disputes."""
     if order.amount_disputed:
         return state("disputed")
     return state(DIFFERS if order.provider_differs else order.payment_status)
 
 
-def moment(at: datetime | None) -> SafeString | str:
+def utc_time(at: datetime | None) -> SafeString | str:
     """Return a time in UTC, to the second."""
     if at is None:
-        return NOTHING
+        return EMPTY_VALUE
     return format_html(
         '<time class="number" datetime="{}">{}</time>',
         at.isoformat(),
@@ -123,7 +123,7 @@ def age(since: timedelta) -> str:
 
 
 def code(text: str) -> SafeString | str:
-    return format_html("<code>{}</code>", text) if text else NOTHING
+    return format_html("<code>{}</code>", text) if text else EMPTY_VALUE
 
 
 def actor_of(actor: str) -> SafeString | str:
@@ -132,10 +132,10 @@ def actor_of(actor: str) -> SafeString | str:
     return format_html("{} {}", name, code(actor)) if name else actor
 
 
-def long(text: str | None) -> SafeString | str:
+def wrappable(text: str | None) -> SafeString | str:
     """Format a name or email address so that it can wrap after the @."""
     if not text:
-        return NOTHING
+        return EMPTY_VALUE
     mailbox, at, host = text.partition("@")
     return format_html('<span class="long">{}{}<wbr>{}</span>', mailbox, at, host)
 
@@ -145,12 +145,12 @@ def as_json(value: Any) -> SafeString:
     return format_html("<pre>{}</pre>", text)
 
 
-def page_of(row: Model) -> str:
+def detail_url(row: Model) -> str:
     """Return the URL of a row's detail page, or "" if it has none."""
-    return _detail_url(f"{row._meta.app_label}_{row._meta.model_name}", row.pk)
+    return _url_by_id(f"{row._meta.app_label}_{row._meta.model_name}", row.pk)
 
 
-def _detail_url(kind: str, pk: Any) -> str:
+def _url_by_id(kind: str, pk: Any) -> str:
     """Return "" for a malformed id, because rows can store any text as one."""
     try:
         if kind in PURCHASES:
@@ -166,56 +166,56 @@ def _detail_url(kind: str, pk: Any) -> str:
 def link_to(row: Model | None) -> SafeString | str:
     """Return a link to a row's detail page, labelled with its name."""
     if row is None:
-        return NOTHING
-    url = page_of(row)
+        return EMPTY_VALUE
+    url = detail_url(row)
     name = row.name if isinstance(row, Order) else row.id if isinstance(row, Operation) else row
     return format_html('<a href="{}">{}</a>', url, name) if url else str(name)
 
 
 def order_number(order: Order) -> SafeString:
     """Return a link to an order, labelled with its number."""
-    html = format_html('<a href="{}">{}</a>', page_of(order), order.name)
+    html = format_html('<a href="{}">{}</a>', detail_url(order), order.name)
     return mark_test(html, is_test=order.livemode is False)
 
 
 def buyer_of(order: Order) -> SafeString | str:
     """Return the buyer's name and email."""
     parts = [text for text in (order.buyer.get("name"), order.buyer.get("email")) if text]
-    return lines(parts) if parts else NOTHING
+    return lines(parts) if parts else EMPTY_VALUE
 
 
-def by_id(kind: str, pk: str | None) -> SafeString | str:
+def link_by_id(kind: str, pk: str | None) -> SafeString | str:
     """Return a link to a row by id. `kind` is its table, such as `orders_order`."""
     if not pk:
-        return NOTHING
-    url = _detail_url(kind, pk)
+        return EMPTY_VALUE
+    url = _url_by_id(kind, pk)
     return format_html('<a href="{}"><code>{}</code></a>', url, pk) if url else code(pk)
 
 
 def lines(parts: list[Any]) -> SafeString | str:
     """Return several values, one below the other."""
     if not parts:
-        return NOTHING
+        return EMPTY_VALUE
     return format_html_join("", '<span class="line">{}</span>', ((part,) for part in parts))
 
 
-def narrowed(address: str, name: str, value: str, *, text: str = "") -> SafeString | str:
+def filter_link(address: str, name: str, value: str, *, text: str = "") -> SafeString | str:
     """Return a link to a list filtered by one value."""
     if not value:
-        return NOTHING
+        return EMPTY_VALUE
     query = urlencode({name: value})
     return format_html('<a href="{}?{}"><code>{}</code></a>', address, query, text or value)
 
 
 def link_to_subject(subject: str) -> SafeString | str:
     """Return a link to the subject of a key or event, based on its id prefix."""
-    return by_id(PREFIXES.get(subject.partition("_")[0], "orders_order"), subject)
+    return link_by_id(PREFIXES.get(subject.partition("_")[0], "orders_order"), subject)
 
 
 def brief_link(subject: str) -> SafeString | str:
     """Return `link_to_subject` for a list, where only an order's id is short enough to fit."""
     prefix, _, digits = subject.partition("_")
-    url = _detail_url(PREFIXES[prefix], subject) if prefix in PREFIXES else ""
+    url = _url_by_id(PREFIXES[prefix], subject) if prefix in PREFIXES else ""
     if not url:
         return link_to_subject(subject)
     return format_html('<a href="{}"><code>{}_…{}</code></a>', url, prefix, digits[-8:])
@@ -223,7 +223,7 @@ def brief_link(subject: str) -> SafeString | str:
 
 def link_to_key(key: str) -> SafeString | str:
     """Return a link to the idempotency key list, filtered by this key."""
-    return narrowed(reverse("admin:idempotency_idempotencyrecord_changelist"), "key", key)
+    return filter_link(reverse("admin:idempotency_idempotencyrecord_changelist"), "key", key)
 
 
 def day_before(day: date | None) -> datetime | None:
@@ -240,6 +240,6 @@ def midnight(day: date | None) -> datetime | None:
 def merchant_link(merchant_id: str) -> SafeString | str:
     """Return a link to a merchant by id."""
     if not merchant_id:
-        return NOTHING
-    url = _detail_url("orders_merchant", merchant_id)
+        return EMPTY_VALUE
+    url = _url_by_id("orders_merchant", merchant_id)
     return format_html('<a href="{}">{}</a>', url, merchant_id) if url else merchant_id

@@ -15,24 +15,24 @@ from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
-from orders.admin.anomalies import PARAGRAPHS, WORDS
-from orders.admin.documents import Paragraph
+from orders.admin.anomalies import KIND_LABELS, RUNBOOK_SECTIONS
+from orders.admin.documents import Runbook
 from orders.admin.formatting import (
     age,
-    moment,
+    utc_time,
 )
 from orders.admin.lists import admin_page
 from orders.admin.requests import NOT_SENT
 from orders.admin.site import BackOffice
 from orders.admin.staff import viewer_of
 from orders.anomalies.attention import (
-    MOST_ANOMALIES,
+    MAX_ANOMALIES,
     Queue,
     needs_attention,
     overdue_reconciliations,
     queue_of,
 )
-from orders.base.inline import planned_for_a_page
+from orders.base.inline import page_query_plan
 from orders.handlers.registry import label_of
 from orders.models import RefundRequest, WebhookEndpoint
 from orders.purchases.purchase_lists import PurchaseFilters
@@ -43,7 +43,7 @@ LATE_WORKER = "Check that a worker is running."
 
 
 @dataclass(frozen=True, slots=True)
-class Concern:
+class AttentionItem:
     """A group of items that need attention, with their count, age, URL and advice."""
 
     words: str
@@ -58,7 +58,7 @@ class MerchantForm(forms.Form):
     merchant = MerchantField(required=False)
 
 
-def front_page(site: BackOffice) -> Any:
+def home_page(site: BackOffice) -> Any:
     @require_safe
     def home(request: HttpRequest) -> HttpResponse:
         """Show the work queues and attention items of one merchant or all merchants."""
@@ -67,7 +67,7 @@ def front_page(site: BackOffice) -> Any:
         merchant = form.cleaned_data["merchant"] if form.is_valid() else None
         merchant_id = merchant.id if merchant else ""
         filters = PurchaseFilters(merchants=[merchant_id] if merchant else None, is_staff=True)
-        with planned_for_a_page():
+        with page_query_plan():
             tabs = tabs_of(filters, merchant=merchant_id, has_list=False)
         context = {
             "title": "Needs attention",
@@ -75,41 +75,41 @@ def front_page(site: BackOffice) -> Any:
             "tabs": tabs,
             "form": form,
             "merchants": suggested_merchants(viewer),
-            "concerns": concerns(merchant_id, now=now),
-            "at": moment(now),
+            "concerns": attention_items(merchant_id, now=now),
+            "at": utc_time(now),
         }
         return admin_page(site, request, "admin/front.html", context)
 
     return home
 
 
-def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
+def attention_items(merchant_id: str = "", *, now: datetime) -> list[AttentionItem]:
     """Return the non-empty attention items of one merchant or all merchants."""
     attention = needs_attention(merchant_id or None, now=now)
     merchant_filter = {"merchant": merchant_id} if merchant_id else {}
     waiting = _queue(
         RefundRequest.objects.filter(status=RefundRequest.Status.WAITING, **merchant_filter)
     )
-    unsent = _queue(RefundRequest.to_send_again().filter(**merchant_filter))
+    unsent = _queue(RefundRequest.needing_resend().filter(**merchant_filter))
     operations = reverse("admin:orders_operation_changelist")
     events = reverse("admin:idempotency_outboxevent_changelist")
     merchants = reverse("admin:orders_merchant_changelist")
     requests = reverse("admin:orders_refundrequest_changelist")
-    make_item = partial(_concern, now)
+    make_item = partial(_attention_item, now)
     candidates = [
         make_item(
             "operations of unknown outcome",
             attention.indeterminate,
             f"{operations}?status=indeterminate&outcome=unknown",
             "They may have moved money. Sarvex keeps checking with the provider.",
-            Paragraph.OUTCOME_UNKNOWN,
+            Runbook.OUTCOME_UNKNOWN,
         ),
         make_item(
             "operations rejected in the last hour because of a merchant's payment setup",
             attention.misconfigured,
             f"{operations}?outcome=misconfigured",
             "Each operation names the cause. Such payments fail until it is corrected.",
-            Paragraph.MISCONFIGURED,
+            Runbook.MISCONFIGURED,
         ),
         make_item(
             "refunds awaiting approval",
@@ -128,21 +128,21 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             attention.accepted,
             f"{operations}?status=accepted",
             LATE_WORKER,
-            Paragraph.OUTBOX_STUCK,
+            Runbook.OUTBOX_STUCK,
         ),
         make_item(
             "notifications that failed",
             attention.parked,
             f"{events}?delivery=parked",
             "Each one shows the cause. Once it is corrected, support or finance can resend them.",
-            Paragraph.OUTBOX_STUCK,
+            Runbook.OUTBOX_STUCK,
         ),
         make_item(
             "notifications that are overdue",
             attention.overdue,
             f"{events}?delivery=waiting",
             LATE_WORKER,
-            Paragraph.OUTBOX_STUCK,
+            Runbook.OUTBOX_STUCK,
         ),
         make_item(
             "webhook endpoints disabled after failures",
@@ -151,24 +151,24 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             ),
             f"{reverse('admin:orders_webhookendpoint_changelist')}?state=disabled",
             "These merchants receive no events. Their pages show a warning.",
-            Paragraph.WEBHOOK_ENDPOINT_DEAD,
+            Runbook.WEBHOOK_ENDPOINT_DEAD,
         ),
         make_item(
             "merchants whose provider reconciliation is overdue",
-            attention.uncompared,
+            attention.unreconciled,
             merchants,
-            _furthest_behind(merchant_id, now=now) if attention.uncompared.count else "",
-            Paragraph.NOT_COMPARED,
+            _furthest_behind(merchant_id, now=now) if attention.unreconciled.count else "",
+            Runbook.NOT_COMPARED,
         ),
     ]
     candidates += [
-        Concern(
-            WORDS[kind],
-            f"more than {MOST_ANOMALIES}" if count > MOST_ANOMALIES else str(count),
+        AttentionItem(
+            KIND_LABELS[kind],
+            f"more than {MAX_ANOMALIES}" if count > MAX_ANOMALIES else str(count),
             "",
             f"{reverse('admin:anomalies')}?{urlencode({'kind': kind})}",
             "",
-            PARAGRAPHS[kind].address,
+            RUNBOOK_SECTIONS[kind].address,
         )
         for kind, count in attention.anomalies.items()
     ]
@@ -191,9 +191,9 @@ def _queue(requests: QuerySet[RefundRequest]) -> Queue:
     return Queue(count=requests.count(), oldest_at=oldest)
 
 
-def _concern(
-    now: datetime, label: str, queue: Queue, url: str, advice: str, section: Paragraph | None = None
-) -> Concern:
+def _attention_item(
+    now: datetime, label: str, queue: Queue, url: str, advice: str, section: Runbook | None = None
+) -> AttentionItem:
     since = f"oldest {age(now - queue.oldest_at)}" if queue.oldest_at else ""
     runbook = section.address if section else ""
-    return Concern(label, f"{queue.count:,}", since, url, advice, runbook)
+    return AttentionItem(label, f"{queue.count:,}", since, url, advice, runbook)

@@ -11,7 +11,7 @@ from django.utils import timezone
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from orders.admin.actions import RowAction
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import Invalid
 from orders.models import Merchant, MerchantHost
 from orders.payments.retries.keys import Change, respond_once
@@ -41,9 +41,9 @@ class HostsForm(ActionForm):
             f"Needed only for {public_host}. Agents without an API key would reach this merchant"
             " there, and none of the others."
         )
-        self.ask_only_if("remove", is_asked=bool(hosts))
-        needs_confirmation = self.step.is_public_host_free() and self.step.has_neighbours()
-        self.ask_only_if("gives_public_host", is_asked=needs_confirmation)
+        self.show_only_if("remove", is_asked=bool(hosts))
+        needs_confirmation = self.step.is_public_host_free() and self.step.has_other_merchants()
+        self.show_only_if("gives_public_host", is_asked=needs_confirmation)
 
 
 class SetHosts(RowAction[Merchant]):
@@ -66,7 +66,7 @@ class SetHosts(RowAction[Merchant]):
     def hosts(self) -> list[str]:
         return list(self.row.hosts.order_by("id").values_list("host", flat=True))
 
-    def has_neighbours(self) -> bool:
+    def has_other_merchants(self) -> bool:
         return Merchant.objects.exclude(id=self.row.id).exists()
 
     def is_public_host_free(self) -> bool:
@@ -78,7 +78,9 @@ class SetHosts(RowAction[Merchant]):
         return [("Merchant", self.row.name), ("Hosts", ", ".join(hosts) or "None")]
 
     def initial(self) -> dict[str, Any]:
-        is_suggested = self.is_public_host_free() and not (self.hosts() or self.has_neighbours())
+        is_suggested = self.is_public_host_free() and not (
+            self.hosts() or self.has_other_merchants()
+        )
         return {"add": self.public_host} if is_suggested else {}
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
@@ -99,7 +101,7 @@ class SetHosts(RowAction[Merchant]):
             # Checked afterwards, on the normalised name. An error rolls the change back.
             if not had_public_host and self.public_host in self.hosts():
                 self._check_public_host(is_confirmed=form_data["gives_public_host"])
-            return Change(answer=done({}))
+            return Change(answer=success_response({}))
 
         return respond_once(claim, change, now=now)
 
@@ -113,6 +115,6 @@ class SetHosts(RowAction[Merchant]):
         default = settings.SARVEX_DEFAULT_MERCHANT
         if default != self.row.id and Merchant.objects.filter(id=default).exists():
             raise Invalid(f"This host serves {default}, because of SARVEX_DEFAULT_MERCHANT.")
-        if self.has_neighbours() and not is_confirmed:
+        if self.has_other_merchants() and not is_confirmed:
             message = "Select this to confirm, or enter the merchant's own host."
             raise Invalid(message, errors={"gives_public_host": [message]})

@@ -11,15 +11,15 @@ from django.http import HttpRequest
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.admin.formatting import (
     actor_of,
-    by_id,
     code,
+    link_by_id,
     link_to_key,
     link_to_subject,
     merchant_link,
-    moment,
     state,
+    utc_time,
 )
-from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, one_of
+from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, choice_field
 from orders.core.messages import wording
 from orders.core.request_log import STORED_RESPONSE
 from orders.core.sent_keys import sent_as, uses_of
@@ -42,7 +42,7 @@ class RequestFilters(Filters):
 
 class KeyFilters(RequestFilters):
     subject = forms.CharField(label="Subject", required=False, max_length=64)
-    state = one_of("State", list(IdempotencyRecord.State.values))
+    state = choice_field("State", list(IdempotencyRecord.State.values))
 
     def with_sent_key(self, key: str) -> Q:
         """Include the records that were replayed for a request with this key."""
@@ -50,15 +50,15 @@ class KeyFilters(RequestFilters):
         return Q(merchant__in={use.merchant for use in uses}, key__in={use.key for use in uses})
 
 
-class Keys(ReadOnlyModelAdmin):
+class IdempotencyRecordAdmin(ReadOnlyModelAdmin):
     """Idempotency records, one for each generation of a key."""
 
     columns = (
         "name",
         "first_seen",
         "merchant_page",
-        "route_words",
-        "state_word",
+        "route_label",
+        "state_display",
         "response_status",
     )
     filters = KeyFilters
@@ -72,8 +72,8 @@ class Keys(ReadOnlyModelAdmin):
         "stored_key",
         "platform",
         "use",
-        "state_word",
-        "route_words",
+        "state_display",
+        "route_label",
         "subject_link",
         "operation",
         "actor_name",
@@ -89,18 +89,18 @@ class Keys(ReadOnlyModelAdmin):
     actor_name = column("Actor", lambda row: actor_of(row.actor))
     name = column("Key", lambda row: row.sent_key or row.key)
     stored_key = column("Stored as", lambda row: code(row.key) if row.sent_key else "")
-    first_seen = column("First seen", lambda row: moment(row.first_seen_at))
+    first_seen = column("First seen", lambda row: utc_time(row.first_seen_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
-    route_words = column("Action", lambda row: wording.route(row.route))
-    state_word = column("State", lambda row: state(row.state))
+    route_label = column("Action", lambda row: wording.route(row.route))
+    state_display = column("State", lambda row: state(row.state))
     use = column("Earlier uses of the key", lambda row: row.generation or None)
     response_status = column("Response status", lambda row: row.answer_status)
     subject_link = column("Subject", lambda row: link_to_subject(row.subject))
-    operation = column("Operation", lambda row: by_id("orders_operation", row.operation_id))
+    operation = column("Operation", lambda row: link_by_id("orders_operation", row.operation_id))
     request = column("Request", lambda row: code(row.request_id))
     fingerprint_code = column("Fingerprint", lambda row: code(row.fingerprint))
-    answered = column("Responded", lambda row: moment(row.answered_at))
-    expires = column("Expires", lambda row: moment(row.expires_at))
+    answered = column("Responded", lambda row: utc_time(row.answered_at))
+    expires = column("Expires", lambda row: utc_time(row.expires_at))
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[IdempotencyRecord]:
         return super().get_queryset(request).exclude(route=STORED_RESPONSE)
@@ -108,13 +108,13 @@ class Keys(ReadOnlyModelAdmin):
     def name_of(self, row: IdempotencyRecord) -> str:
         return row.sent_key or row.key
 
-    def context_of(self, request: HttpRequest, row: IdempotencyRecord) -> dict[str, Any]:
+    def detail_context(self, request: HttpRequest, row: IdempotencyRecord) -> dict[str, Any]:
         """Return the key's logged requests."""
         logged_requests = Arrival.objects.filter(merchant=row.merchant, key=row.key).order_by("id")
         return {
             "arrivals": [
                 {
-                    "at": moment(logged.arrived_at),
+                    "at": utc_time(logged.arrived_at),
                     "actor": actor_of(logged.actor),
                     "request_id": code(logged.request_id),
                     "sent_key": code(logged.sent_key) if logged.sent_key else "",
@@ -132,7 +132,7 @@ class ArrivalFilters(RequestFilters):
     outcome = forms.CharField(label="Outcome", required=False, max_length=40)
 
 
-class Arrivals(ReadOnlyModelAdmin):
+class ArrivalAdmin(ReadOnlyModelAdmin):
     """Logged retries, and requests that were rejected because of their key."""
 
     columns = ("id", "arrived", "merchant_page", "key_link", "actor_name", "words")
@@ -151,7 +151,7 @@ class Arrivals(ReadOnlyModelAdmin):
 
     column = Column[Arrival]
     actor_name = column("Actor", lambda row: actor_of(row.actor))
-    arrived = column("Received", lambda row: moment(row.arrived_at))
+    arrived = column("Received", lambda row: utc_time(row.arrived_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
     key_link = column("Key", lambda row: link_to_key(row.sent_key or row.key))
     subject_link = column("Subject", lambda row: link_to_subject(row.subject))

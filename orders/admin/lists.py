@@ -26,16 +26,16 @@ from django.urls import NoReverseMatch, URLPattern, path, reverse
 from django.utils.html import format_html
 from django.utils.text import capfirst
 
-from orders.admin.formatting import NOTHING, as_json, link_to
+from orders.admin.formatting import EMPTY_VALUE, as_json, link_to
 from orders.core.messages.wording import status_label
 from orders.core.paging import page_of
 from orders.errors import Invalid
 
 Row = TypeVar("Row", bound=Model)
 PER_PAGE = 50
-BETWEEN = "~"  # separates a cursor's values in the URL
+CURSOR_SEPARATOR = "~"  # separates a cursor's values in the URL
 FIRST_DAY, LAST_DAY = date(1, 1, 3), date(9998, 12, 31)
-COUNTED = 1_000  # counting stops at this many rows
+MAX_COUNT = 1_000  # counting stops at this many rows
 
 
 def admin_page(
@@ -90,7 +90,7 @@ def day_field(label: str) -> forms.DateField:
     )
 
 
-def one_of(
+def choice_field(
     label: str, values: list[str], labels: Mapping[str, str] | None = None
 ) -> forms.ChoiceField:
     """Return an optional choice field with an "any" option."""
@@ -175,7 +175,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
         """Return the routes of the row actions."""
         return []
 
-    def for_chosen(self, request: HttpRequest) -> tuple[str, str] | None:
+    def bulk_action(self, request: HttpRequest) -> tuple[str, str] | None:
         """Return the bulk action as (label, URL), if the list has one."""
         return None
 
@@ -194,9 +194,9 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
         if request.method not in {"GET", "HEAD"}:
             return HttpResponseNotAllowed(["GET", "HEAD"])
         form, rows = self.narrowed(request)
-        count = rows.order_by()[: COUNTED + 1].count()
+        count = rows.order_by()[: MAX_COUNT + 1].count()
         after = request.GET.get("after", "")
-        cursor = after.split(BETWEEN, len(self.keyset) - 1) if after else []
+        cursor = after.split(CURSOR_SEPARATOR, len(self.keyset) - 1) if after else []
         try:
             page, next_cursor = page_of(rows, order=self.keyset, size=PER_PAGE, after=cursor)
         except Invalid as error:
@@ -208,10 +208,10 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
             "form": form,
             "headers": headers,
             "rows": [(row.pk, list(zip(headers, self._cells(row), strict=True))) for row in page],
-            "for_chosen": self.for_chosen(request) if page else None,
-            "count": f"{count:,}" if count <= COUNTED else f"more than {COUNTED:,}",
+            "bulk_action": self.bulk_action(request) if page else None,
+            "count": f"{count:,}" if count <= MAX_COUNT else f"more than {MAX_COUNT:,}",
             "number": count,
-            "older": urlencode({**form.given, "after": BETWEEN.join(next_cursor)})
+            "older": urlencode({**form.given, "after": CURSOR_SEPARATOR.join(next_cursor)})
             if next_cursor
             else "",
             "is_first": not after,
@@ -266,7 +266,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
             "kind": capfirst(self.called[0] if self.called else str(self.opts.verbose_name)),
             "crumbs": [(self.title, list_url), (self.name_of(row), "")],
             "facts": self._detail_fields(row),
-            **self.context_of(request, row),
+            **self.detail_context(request, row),
             **(extra_context or {}),
         }
         return admin_page(self.admin_site, request, self.row_template, context)
@@ -274,9 +274,9 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
     def _detail_fields(self, row: Any) -> list[tuple[str, Any]]:
         """Return the label and value of each non-empty field."""
         facts = [(self._label(name), self.shown(name, row)) for name in self.facts]
-        return [(label, value) for label, value in facts if value != NOTHING]
+        return [(label, value) for label, value in facts if value != EMPTY_VALUE]
 
-    def context_of(self, request: HttpRequest, row: Any) -> dict[str, Any]:
+    def detail_context(self, request: HttpRequest, row: Any) -> dict[str, Any]:
         """Return extra context for the detail page."""
         return {}
 
@@ -284,7 +284,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
         """Format a column's value for display. An empty value becomes a dash."""
         field, _, value = lookup_field(name, row, self)
         if value is None or value == "":
-            return NOTHING
+            return EMPTY_VALUE
         return value if field is None else _format_field(field, value)
 
 
@@ -295,10 +295,10 @@ def _format_field(field: Field[Any, Any], value: Any) -> Any:
         return as_json(value)
     if getattr(field, "flatchoices", None):
         return status_label(str(value))
-    return display_for_field(value, field, NOTHING)
+    return display_for_field(value, field, EMPTY_VALUE)
 
 
-class PurchaseList(ReadOnlyModelAdmin):
+class BasePurchaseAdmin(ReadOnlyModelAdmin):
     """A list whose rows link to the shared purchase page."""
 
     def change_view(

@@ -19,7 +19,7 @@ from orders.refunds.set_refund_limit import set_refund_limit
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import AmountField
 from orders.ui.forms.mail_settings import EmailsForm, ReceiptsForm, mail_settings
-from orders.ui.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
+from orders.ui.forms.remove_member import REMOVAL_EFFECTS, RemoveMemberForm, removal_message
 
 
 class MailSettingsForm(ActionForm, EmailsForm, ReceiptsForm):
@@ -104,12 +104,12 @@ def limits_of(merchant: Merchant) -> str:
     return amounts or "Approval always required"
 
 
-class EndAccess(RowAction[Member]):
+class RemoveMember(RowAction[Member]):
     """Revoke a team member's access immediately."""
 
     route, permission = "end_access", "orders.end_access"
     title, submit_label, is_destructive = "Remove member", "Remove member", True
-    form_class = EndAccessForm
+    form_class = RemoveMemberForm
     needs_password = True
     effects = [REMOVAL_EFFECTS]
 
@@ -127,4 +127,4 @@ class EndAccess(RowAction[Member]):
 
 
 MERCHANT_ACTIONS = {"refund-limit": SetRefundLimit, "hosts": SetHosts, "emails": SetMailSettings}
-MEMBER_ACTIONS = {"end-access": EndAccess}
+MEMBER_ACTIONS = {"end-access": RemoveMember}

@@ -10,9 +10,9 @@ from django.http import HttpRequest, HttpResponse
 from django.template.response import TemplateResponse
 from django.urls import URLPattern, path, reverse
 
-from orders.admin.actions import ListWithActions
-from orders.admin.formatting import moment, narrowed
-from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, merchant_field, one_of
+from orders.admin.actions import ActionModelAdmin
+from orders.admin.formatting import filter_link, utc_time
+from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, choice_field, merchant_field
 from orders.admin.merchant_actions import MEMBER_ACTIONS, MERCHANT_ACTIONS, limits_of
 from orders.admin.onboarding import invitations_context, onboarding_paths
 from orders.admin.provider_action import PERMISSION, SetProviderView
@@ -27,13 +27,13 @@ class MerchantFilters(Filters):
         return Q(id__icontains=value) | Q(name__icontains=value)
 
 
-class Merchants(ListWithActions):
+class MerchantAdmin(ActionModelAdmin):
     """All merchants. These pages neither load nor show their secrets."""
 
     columns = ("id", "name", "currency", "confirmation", "limit", "created")
     keyset = ("id",)
     filters = MerchantFilters
-    row_steps = MERCHANT_ACTIONS
+    row_actions = MERCHANT_ACTIONS
     unread = ("stripe_secret_key_sealed", "stripe_webhook_secret_sealed")
     row_template = "admin/merchant.html"
     facts = (
@@ -55,7 +55,7 @@ class Merchants(ListWithActions):
     confirmation = column("Order confirmation", lambda row: row.confirm)
     payments = column("Payments per order", lambda row: row.order_payments)
     limit = column("Support refund limit", limits_of)
-    created = column("Created", lambda row: moment(row.created_at))
+    created = column("Created", lambda row: utc_time(row.created_at))
 
     def steps(self, name: str) -> list[URLPattern]:
         """Return the URLs of the forms for a new merchant, a limit, providers and invitations."""
@@ -73,22 +73,22 @@ class Merchants(ListWithActions):
             response.template_name = "admin/merchants.html"
         return response
 
-    def context_of(self, request: HttpRequest, row: Merchant) -> dict[str, Any]:
+    def detail_context(self, request: HttpRequest, row: Merchant) -> dict[str, Any]:
         """Return the merchant's API keys, team members and available actions."""
         orders = reverse("admin:purchases")
         return {
             **invitations_context(request, row),
-            **super().context_of(request, row),
+            **super().detail_context(request, row),
             "modes": modes_of(row),
             "providers": [
-                (provider, moment(provider.changed_at)) for provider in providers_of(row.id)
+                (provider, utc_time(provider.changed_at)) for provider in providers_of(row.id)
             ],
             "may_set_provider": request.user.has_perm(PERMISSION),
             "merchant_id": row.id,
             "keys": row.api_keys.order_by("-id")[:100],
             "people": row.members.select_related("user").order_by("id")[:100],
-            "orders": narrowed(orders, "merchant", row.id, text="View orders"),
-            "mandates": narrowed(
+            "orders": filter_link(orders, "merchant", row.id, text="View orders"),
+            "mandates": filter_link(
                 reverse("admin:mandates"), "merchant", row.id, text="View mandates"
             ),
         }
@@ -96,14 +96,14 @@ class Merchants(ListWithActions):
 
 class KeyFilters(Filters):
     merchant = merchant_field()
-    role = one_of("Role", list(ApiKey.Role.values))
+    role = choice_field("Role", list(ApiKey.Role.values))
     begins = forms.CharField(label="Key prefix", required=False, max_length=40)
 
     def condition(self, name: str, value: Any) -> Q:
         return Q(prefix__startswith=value) if name == "begins" else super().condition(name, value)
 
 
-class ApiKeys(ReadOnlyModelAdmin):
+class ApiKeyAdmin(ReadOnlyModelAdmin):
     """All API keys. These pages do not load their hashes."""
 
     columns = ("prefix", "merchant", "role", "name", "created", "used", "revoked")
@@ -113,22 +113,22 @@ class ApiKeys(ReadOnlyModelAdmin):
     facts = ("prefix", "merchant", "role", "name", "created", "used", "revoked")
 
     column = Column[ApiKey]
-    created = column("Created", lambda row: moment(row.created_at))
-    used = column("Last used", lambda row: moment(row.last_used_at))
-    revoked = column("Revoked", lambda row: moment(row.revoked_at))
+    created = column("Created", lambda row: utc_time(row.created_at))
+    used = column("Last used", lambda row: utc_time(row.last_used_at))
+    revoked = column("Revoked", lambda row: utc_time(row.revoked_at))
 
 
 class MemberFilters(Filters):
     merchant = merchant_field()
-    role = one_of("Role", list(Member.Role.values))
+    role = choice_field("Role", list(Member.Role.values))
 
 
-class Members(ListWithActions):
+class MemberAdmin(ActionModelAdmin):
     """The users of the merchant UI."""
 
     columns = ("person", "email", "merchant", "role", "active", "seen")
     filters = MemberFilters
-    row_steps = MEMBER_ACTIONS
+    row_actions = MEMBER_ACTIONS
     joined = ("merchant", "user")
     facts = ("person", "email", "merchant", "role", "active", "seen")
 
@@ -136,4 +136,4 @@ class Members(ListWithActions):
     person = column("Username", lambda row: row.user.get_username())
     active = column("Status", lambda row: "Active" if row.user.is_active else "Removed")
     email = column("Email", lambda row: row.user.email)
-    seen = column("Last sign-in", lambda row: moment(row.user.last_login))
+    seen = column("Last sign-in", lambda row: utc_time(row.user.last_login))

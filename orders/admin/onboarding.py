@@ -13,13 +13,13 @@ from django.utils.text import slugify
 from django.views.decorators.http import require_http_methods, require_POST
 from iso4217 import Currency
 
-from orders.admin.formatting import page_of
+from orders.admin.formatting import detail_url
 from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.staff import viewer_of
 from orders.currencies import is_currency
 from orders.errors import Invalid
 from orders.merchants.invitations import invite
-from orders.merchants.merchants import AlreadyThere
+from orders.merchants.merchants import MerchantExists
 from orders.merchants.onboard_merchant import onboard_merchant
 from orders.merchants.team_lock import active_managers
 from orders.models import Merchant
@@ -126,12 +126,12 @@ def _create(request: HttpRequest, admin: ReadOnlyModelAdmin) -> HttpResponse:
             )
         except ValidationError as error:
             form.add_error(None, error)
-        except AlreadyThere:
+        except MerchantExists:
             form.add_error(
                 "id", f"Another merchant has the ID {merchant.id}. Enter a different one."
             )
         else:
-            return issued_response(request, viewer, issued, back=page_of(merchant))
+            return issued_response(request, viewer, issued, back=detail_url(merchant))
     back = reverse("admin:orders_merchant_changelist")
     return _form_page(request, viewer, form, "Create merchant", crumb=("Merchants", back))
 
@@ -141,7 +141,7 @@ def _invite(request: HttpRequest, admin: ReadOnlyModelAdmin, object_id: str) -> 
     merchant = admin.row(request, object_id)
     viewer = _viewer(request, admin, _permission_for(merchant))
     form = InviteForm(request.POST if request.method == "POST" else None)
-    back = page_of(merchant)
+    back = detail_url(merchant)
     if is_confirmed(request, form):
         try:
             issued = invite(
@@ -161,7 +161,7 @@ def _invite(request: HttpRequest, admin: ReadOnlyModelAdmin, object_id: str) -> 
 def _update(request: HttpRequest, admin: ReadOnlyModelAdmin, object_id: str) -> HttpResponse:
     merchant = admin.row(request, object_id)
     viewer = _viewer(request, admin, _permission_for(merchant))
-    return update_invitation(request, viewer, merchant, back=page_of(merchant))
+    return update_invitation(request, viewer, merchant, back=detail_url(merchant))
 
 
 def _form_page(

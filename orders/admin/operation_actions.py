@@ -8,15 +8,15 @@ from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
 from orders.admin.actions import RowAction
-from orders.admin.formatting import end_of, link_to_subject
+from orders.admin.formatting import link_to_subject, operation_badge
 from orders.models import Operation
 from orders.payments.cancel_operation import cancel_operation
 from orders.ui.forms.end_authentication_action import EndAuthentication
 from orders.ui.forms.operation_form import OperationForm
 from orders.ui.forms.resolve_actions import CONSEQUENCES as CONSEQUENCES
+from orders.ui.forms.resolve_actions import OUTCOME_TEXTS as OUTCOME_TEXTS
 from orders.ui.forms.resolve_actions import VERDICTS as VERDICTS
-from orders.ui.forms.resolve_actions import WORDS as WORDS
-from orders.ui.forms.resolve_actions import WRITE_WORDS as WRITE_WORDS
+from orders.ui.forms.resolve_actions import WRITE_OUTCOME_TEXTS as WRITE_OUTCOME_TEXTS
 from orders.ui.forms.resolve_actions import CheckStatus, Resolve
 from orders.ui.forms.resolve_actions import SettleForm as SettleForm
 
@@ -29,7 +29,7 @@ class OperationAction(RowAction[Operation], OperationForm):
         return self.row.id
 
     def facts(self) -> list[tuple[str, Any]]:
-        facts = [*super().facts(), ("Status", end_of(self.row))]
+        facts = [*super().facts(), ("Status", operation_badge(self.row))]
         if not self.row.checkout_id:
             facts.append(
                 (self.row.subject_field.capitalize(), link_to_subject(self.row.subject_id))

@@ -11,30 +11,30 @@ from django.utils import timezone
 from django.utils.html import format_html
 
 from audit.models import MutationAttempt
-from orders.admin.actions import ListWithActions
+from orders.admin.actions import ActionModelAdmin
 from orders.admin.formatting import (
     actor_of,
     age,
     amount_of,
     as_json,
     brief_link,
-    by_id,
     code,
-    end_of,
+    link_by_id,
     link_to_key,
-    moment,
+    operation_badge,
     order_number,
-    outcome_of,
+    outcome_badge,
+    utc_time,
 )
-from orders.admin.lists import Column, Filters, merchant_field, one_of
+from orders.admin.lists import Column, Filters, choice_field, merchant_field
 from orders.admin.operation_actions import OPERATION_ACTIONS
 from orders.admin.repeat_payout import RepeatPayout
 from orders.core.mode_filters import MODES
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
-from orders.handlers.base import BY_HAND
+from orders.handlers.base import SETTLED_MANUALLY
 from orders.handlers.registry import label_of
 from orders.models import Operation
-from orders.search.lookups import named_by
+from orders.search.lookups import find_by_id
 
 ACTIONS = {**OPERATION_ACTIONS, "repeat": RepeatPayout}
 CONDITIONS = {"unknown": IS_UNKNOWN, "waiting": IS_WAITING, "misconfigured": Q(misconfigured=True)}
@@ -42,12 +42,12 @@ CONDITIONS = {"unknown": IS_UNKNOWN, "waiting": IS_WAITING, "misconfigured": Q(m
 
 class OperationFilters(Filters):
     merchant = merchant_field()
-    status = one_of(
+    status = choice_field(
         "Status", list(Operation.Status.values), {"indeterminate": "unknown or pending"}
     )
-    outcome = one_of("Outcome", list(CONDITIONS))
-    type = one_of("Type", list(Operation.Type.values))
-    mode = one_of("Mode", ["live", "test"])
+    outcome = choice_field("Outcome", list(CONDITIONS))
+    type = choice_field("Type", list(Operation.Type.values))
+    mode = choice_field("Mode", ["live", "test"])
     contradicted = forms.BooleanField(label="Has an unexpected transaction", required=False)
     text = forms.CharField(label="ID, key or provider ID", required=False, max_length=255)
 
@@ -57,7 +57,7 @@ class OperationFilters(Filters):
         if name == "contradicted":
             return ~Q(contradicted_by="")
         if name == "text":
-            matches = named_by(value, merchants=self.merchant_ids)
+            matches = find_by_id(value, merchants=self.merchant_ids)
             return Q(id__in=[operation.id for operation in matches.operations])
         return super().condition(name, value)
 
@@ -85,7 +85,7 @@ def _subject_of(operation: Operation) -> str:
     return order_number(operation.order) if operation.order else brief_link(operation.subject_id)
 
 
-class OperationAdmin(ListWithActions):
+class OperationAdmin(ActionModelAdmin):
     columns = (
         "id",
         "created",
@@ -97,7 +97,7 @@ class OperationAdmin(ListWithActions):
         "subject_link",
     )
     filters = OperationFilters
-    row_steps = ACTIONS
+    row_actions = ACTIONS
     joined = ("merchant", "order")
     export = "admin:export_operations"
     row_template = "admin/operation.html"
@@ -124,7 +124,7 @@ class OperationAdmin(ListWithActions):
         "sent",
         "settled",
         "status_checks",
-        "next_look",
+        "next_check",
         "last_answer",
         "provider_decline_code",
         "pending_because",
@@ -137,13 +137,15 @@ class OperationAdmin(ListWithActions):
 
     column = Column[Operation]
     actor_name = column("Actor", lambda row: actor_of(row.actor))
-    created = column("Created", lambda row: moment(row.created_at))
+    created = column("Created", lambda row: utc_time(row.created_at))
     amount_text = column("Amount", amount_of)
-    outcome = column("Status", end_of)
+    outcome = column("Status", operation_badge)
     waits = column("Open for", _open_for)
     order_link = column("Order", lambda row: row.order and order_number(row.order))
     subject_link = column("Subject", _subject_of)
-    checkout_link = column("Checkout", lambda row: by_id("orders_checkoutsession", row.checkout_id))
+    checkout_link = column(
+        "Checkout", lambda row: link_by_id("orders_checkoutsession", row.checkout_id)
+    )
     key_link = column(
         "Idempotency key", lambda row: link_to_key(row.record.sent_key or row.idempotency_key)
     )
@@ -152,39 +154,40 @@ class OperationAdmin(ListWithActions):
     provider_key = column("Provider idempotency key", lambda row: code(row.handler_key))
     provider_id = column("Provider ID", lambda row: code(row.reference))
     request = column("Request ID", lambda row: code(row.request_id))
-    sent = column("Sent", lambda row: moment(row.submitted_at))
-    settled = column("Resolved", lambda row: moment(row.settled_at))
-    buyer_deadline = column("Buyer's deadline", lambda row: moment(row.action_expires_at))
-    next_look = column("Next status check", lambda row: moment(row.next_look_at))
+    sent = column("Sent", lambda row: utc_time(row.submitted_at))
+    settled = column("Resolved", lambda row: utc_time(row.settled_at))
+    buyer_deadline = column("Buyer's deadline", lambda row: utc_time(row.action_expires_at))
+    next_check = column("Next status check", lambda row: utc_time(row.next_look_at))
     last_answer = column("Last result", _last_result)
     provider_decline_code = column(
-        "Decline code", lambda row: code("" if row.decline_code == BY_HAND else row.decline_code)
+        "Decline code",
+        lambda row: code("" if row.decline_code == SETTLED_MANUALLY else row.decline_code),
     )
     earlier_attempts = column("Earlier attempts", lambda row: row.retry_count or None)
     status_checks = column("Status checks", lambda row: row.looks or None)
     pending_because = column("Pending because", lambda row: row.pending_reason.replace("_", " "))
     unexpected = column("Unexpected transaction", lambda row: code(row.contradicted_by))
     unexpected_returned = column(
-        "Unexpected transaction returned", lambda row: moment(row.contradiction_ended_at)
+        "Unexpected transaction returned", lambda row: utc_time(row.contradiction_ended_at)
     )
-    released = column("Authorisation released", lambda row: moment(row.released_at))
-    failed_later = column("Failed at the bank", lambda row: moment(row.reversed_at))
+    released = column("Authorisation released", lambda row: utc_time(row.released_at))
+    failed_later = column("Failed at the bank", lambda row: utc_time(row.reversed_at))
 
     def name_of(self, row: Operation) -> str:
         return row.id
 
-    def context_of(self, request: HttpRequest, row: Operation) -> dict[str, Any]:
+    def detail_context(self, request: HttpRequest, row: Operation) -> dict[str, Any]:
         """Return the operation's available actions, stated reason and audit entries."""
         entries = MutationAttempt.objects.filter(mutation_id=row.mutation_id).order_by("id")
         return {
-            **super().context_of(request, row),
-            "status": end_of(row),
+            **super().detail_context(request, row),
+            "status": operation_badge(row),
             "reason": row.handler_request.get("reason", ""),
             "lines": [
                 {
-                    "at": moment(entry.completed_at or entry.recorded_at),
+                    "at": utc_time(entry.completed_at or entry.recorded_at),
                     "phase": entry.phase,
-                    "state": outcome_of(entry),
+                    "state": outcome_badge(entry),
                     "error": entry.error_message,
                     "response": as_json(entry.handler_response) if entry.handler_response else "",
                 }

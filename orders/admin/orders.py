@@ -13,9 +13,9 @@ from django.http import HttpRequest, HttpResponse, HttpResponseNotAllowed, HttpR
 from django.shortcuts import redirect
 from django.urls import URLPattern, path, reverse
 
-from orders.admin.evidence import evidence_of
+from orders.admin.evidence import evidence_view
 from orders.admin.formatting import day_before, midnight
-from orders.admin.lists import Filters, PurchaseList, day_field, merchant_field, one_of
+from orders.admin.lists import BasePurchaseAdmin, Filters, choice_field, day_field, merchant_field
 from orders.core.mode_filters import MODES
 from orders.models import Order
 from orders.search.order_lists import filtered_orders
@@ -29,9 +29,9 @@ class OrderFilters(Filters):
     """The filters of `POST /admin/export/orders/`. Days are in UTC."""
 
     merchant = merchant_field()
-    status = one_of("Status", list(Order.Status.values))
-    payment_status = one_of("Payment", list(Order.Payment.values))
-    mode = one_of("Mode", ["live", "test", "all"])
+    status = choice_field("Status", list(Order.Status.values))
+    payment_status = choice_field("Payment", list(Order.Payment.values))
+    mode = choice_field("Mode", ["live", "test", "all"])
     created_after = day_field("From")
     created_before = day_field("Before")
     text = forms.CharField(required=False, max_length=460)
@@ -62,7 +62,7 @@ class OrderFilters(Filters):
         return query
 
 
-class OrderAdmin(PurchaseList):
+class OrderAdmin(BasePurchaseAdmin):
     """Orders, which are shown in the shared purchase list."""
 
     filters = OrderFilters
@@ -87,7 +87,7 @@ class OrderAdmin(PurchaseList):
                 path(f"<str:object_id>/{action.verb}/", view(_redirect_to_action(action.verb)))
                 for action in ORDER_ACTIONS
             ),
-            path("<str:object_id>/evidence/", view(evidence_of(self)), name=f"{name}_evidence"),
+            path("<str:object_id>/evidence/", view(evidence_view(self)), name=f"{name}_evidence"),
         ]
 
 

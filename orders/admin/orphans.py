@@ -7,10 +7,10 @@ from typing import Any
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
-from orders.admin.actions import ListWithActions, RowAction
-from orders.admin.formatting import by_id, code, moment, money
+from orders.admin.actions import ActionModelAdmin, RowAction
+from orders.admin.formatting import code, link_by_id, money, utc_time
 from orders.admin.lists import Column, Filters, merchant_field
-from orders.checkouts.recover_charge import take_up_orphan
+from orders.checkouts.recover_charge import recover_orphan
 from orders.models import OrphanCharge
 from orders.payments.orphans import release_orphan
 from orders.ui.forms.action_forms import ActionForm
@@ -30,12 +30,12 @@ class OrphanAction(RowAction[OrphanCharge]):
             ("Merchant", self.row.merchant_id),
             ("Provider ID", self.row.reference),
             ("Amount", money(self.row.amount, self.row.currency)),
-            ("Charged", moment(self.row.made_at)),
-            ("Checkout", by_id("orders_checkoutsession", self.row.checkout_session_id)),
+            ("Charged", utc_time(self.row.made_at)),
+            ("Checkout", link_by_id("orders_checkoutsession", self.row.checkout_session_id)),
         ]
 
 
-class MakeOrder(OrphanAction):
+class RecoverOrder(OrphanAction):
     """Create the order that the charge paid for."""
 
     route = "take_up_orphan"
@@ -53,7 +53,7 @@ class MakeOrder(OrphanAction):
         return [*super().obstacles(), *unknown]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
-        return take_up_orphan(orphan_id=self.row.id, claim=claim, now=timezone.now())
+        return recover_orphan(orphan_id=self.row.id, claim=claim, now=timezone.now())
 
 
 class ReleaseForm(ActionForm):
@@ -80,7 +80,7 @@ class Release(OrphanAction):
         )
 
 
-ORPHAN_ACTIONS: dict[str, type[OrphanAction]] = {"order": MakeOrder, "release": Release}
+ORPHAN_ACTIONS: dict[str, type[OrphanAction]] = {"order": RecoverOrder, "release": Release}
 
 
 class OrphanFilters(Filters):
@@ -93,10 +93,10 @@ def _state(orphan: OrphanCharge) -> str:
     return "released" if orphan.released_at else "order created"
 
 
-class OrphanCharges(ListWithActions):
-    columns = ("reference", "found", "merchant", "amount_text", "state_word")
+class OrphanChargeAdmin(ActionModelAdmin):
+    columns = ("reference", "found", "merchant", "amount_text", "state_display")
     filters = OrphanFilters
-    row_steps = ORPHAN_ACTIONS
+    row_actions = ORPHAN_ACTIONS
     joined = ("merchant",)
     called = ("lost purchase", "lost purchases")
     explanation = "Charges at a provider whose purchases are missing from the database."
@@ -106,7 +106,7 @@ class OrphanCharges(ListWithActions):
         "amount_text",
         "made",
         "found",
-        "state_word",
+        "state_display",
         "checkout",
         "operation",
         "lost_operation",
@@ -114,12 +114,12 @@ class OrphanCharges(ListWithActions):
     )
 
     column = Column[OrphanCharge]
-    found = column("Found", lambda row: moment(row.found_at))
-    made = column("Charged", lambda row: moment(row.made_at))
+    found = column("Found", lambda row: utc_time(row.found_at))
+    made = column("Charged", lambda row: utc_time(row.made_at))
     amount_text = column("Amount", lambda row: money(row.amount, row.currency))
-    state_word = column("State", _state)
+    state_display = column("State", _state)
     checkout = column(
-        "Checkout", lambda row: by_id("orders_checkoutsession", row.checkout_session_id)
+        "Checkout", lambda row: link_by_id("orders_checkoutsession", row.checkout_session_id)
     )
     lost_operation = column("Lost operation", lambda row: code(row.operation_name))
     lost_order = column("Lost order", lambda row: code(row.planned_order_id))

@@ -32,7 +32,7 @@ class RepeatForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.ask_only_if("accept_stopped_mandate", is_asked=bool(self.step.notice()))
+        self.show_only_if("accept_stopped_mandate", is_asked=bool(self.step.notice()))
 
 
 class RepeatPayout(OperationAction):

@@ -8,12 +8,12 @@ from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
 from orders.admin.actions import RowAction
-from orders.admin.formatting import buyer_of, moment, money, order_number, status_of
+from orders.admin.formatting import buyer_of, money, order_badge, order_number, utc_time
 from orders.core.rules.item_rules import ItemChoice
 from orders.currencies import format_amount
 from orders.models import Order, RefundRequest
 from orders.refunds.approve_refund import approve_refund
-from orders.refunds.reject_refund import refuse_refund
+from orders.refunds.reject_refund import reject_refund
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.earlier_refunds import ApprovalForm
 from orders.ui.forms.fields import reason_field
@@ -33,14 +33,14 @@ class RequestAction(RowAction[RefundRequest]):
         order, items = self.row.order, self.row.items
         return [
             ("Requested by", self.row.asked_by.removeprefix("staff:")),
-            ("Requested", moment(self.row.asked_at)),
+            ("Requested", utc_time(self.row.asked_at)),
             ("Amount", money(self.row.amount, self.row.currency)),
             *([("For", ItemChoice.load(items).describe(order))] if items else []),
             ("Reason", self.row.reason),
             ("Order", order_number(order)),
             ("Buyer", buyer_of(order)),
             ("Merchant", self.row.merchant_id),
-            ("Order status", status_of(order)),
+            ("Order status", order_badge(order)),
             ("Captured", money(order.amount_captured, order.currency)),
             ("Refunded", money(order.amount_refunded, order.currency)),
             ("Pending refunds", money(order.amount_refund_pending, order.currency)),
@@ -117,26 +117,26 @@ class Approve(RequestAction):
         )
 
 
-class RefuseForm(ActionForm):
+class RejectForm(ActionForm):
     note = reason_field("Reason", "The requester will see this.")
 
 
-class Refuse(RequestAction):
+class Reject(RequestAction):
     """Reject a refund request. Requesters may withdraw their own."""
 
     route, permission = "refuse_refund", "orders.decide_refundrequest"
     title, submit_label = "Reject", "Reject the request"
-    form_class = RefuseForm
+    form_class = RejectForm
     effects = ["Nothing is sent, and the request is closed. Another one can be made."]
 
     def may(self) -> bool:
         return super().may() or self.row.asked_by == self.viewer.actor
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
-        refuse_refund(
+        reject_refund(
             request_id=self.row.id, claim=claim, note=form_data["note"], now=timezone.now()
         )
         return "The request was rejected. No refund was sent."
 
 
-REQUEST_ACTIONS: dict[str, type[RequestAction]] = {"approve": Approve, "refuse": Refuse}
+REQUEST_ACTIONS: dict[str, type[RequestAction]] = {"approve": Approve, "refuse": Reject}

@@ -9,9 +9,9 @@ from django.http import HttpRequest
 from django.urls import reverse
 from django.utils.safestring import SafeString
 
-from orders.admin.actions import ListWithActions
-from orders.admin.formatting import buyer_of, moment, money, narrowed, order_number, state
-from orders.admin.lists import Column, Filters, merchant_field, one_of
+from orders.admin.actions import ActionModelAdmin
+from orders.admin.formatting import buyer_of, filter_link, money, order_number, state, utc_time
+from orders.admin.lists import Column, Filters, choice_field, merchant_field
 from orders.admin.request_actions import REQUEST_ACTIONS
 from orders.admin.staff import viewer_of
 from orders.models import RefundRequest
@@ -22,11 +22,11 @@ NOT_SENT = "approved_and_not_sent"
 
 class RequestFilters(Filters):
     merchant = merchant_field()
-    status = one_of("Status", [*RefundRequest.Status.values, NOT_SENT])
+    status = choice_field("Status", [*RefundRequest.Status.values, NOT_SENT])
 
     def condition(self, name: str, value: Any) -> Q:
         if (name, value) == ("status", NOT_SENT):
-            return Q(id__in=RefundRequest.to_send_again().values("id"))
+            return Q(id__in=RefundRequest.needing_resend().values("id"))
         return super().condition(name, value)
 
 
@@ -35,34 +35,34 @@ def _refund_link(request: RefundRequest) -> SafeString | str:
     if request.status != RefundRequest.Status.APPROVED:
         return ""
     list_url = reverse("admin:orders_operation_changelist")
-    return narrowed(list_url, "text", request.idempotency_key, text="its refund")
+    return filter_link(list_url, "text", request.idempotency_key, text="its refund")
 
 
-class RefundRequests(ListWithActions):
+class RefundRequestAdmin(ActionModelAdmin):
     columns = (
         "id",
-        "asked_on",
+        "requested_on",
         "merchant",
         "order_link",
         "buyer",
         "amount_text",
         "who",
-        "status_word",
+        "status_display",
     )
     filters = RequestFilters
-    row_steps = REQUEST_ACTIONS
+    row_actions = REQUEST_ACTIONS
     joined = ("merchant", "order")
     row_template = "admin/request.html"
     explanation = "Refunds above the support limit, or from a store. Nobody can approve their own."
     facts = (
-        "status_word",
+        "status_display",
         "amount_text",
         "merchant",
         "order_link",
         "buyer",
         "reason",
         "who",
-        "asked_on",
+        "requested_on",
         "decider",
         "decided",
         "note",
@@ -70,17 +70,17 @@ class RefundRequests(ListWithActions):
     )
 
     column = Column[RefundRequest]
-    asked_on = column("Requested", lambda row: moment(row.asked_at))
+    requested_on = column("Requested", lambda row: utc_time(row.asked_at))
     amount_text = column("Amount", lambda row: money(row.amount, row.currency))
     who = column("Requested by", lambda row: row.asked_by.removeprefix("staff:"))
-    status_word = column("Status", lambda row: state(row.status))
+    status_display = column("Status", lambda row: state(row.status))
     order_link = column("Order", lambda row: order_number(row.order))
     buyer = column("Buyer", lambda row: buyer_of(row.order))
     decider = column("Decided by", lambda row: row.decided_by.removeprefix("staff:"))
-    decided = column("Decided at", lambda row: moment(row.decided_at))
+    decided = column("Decided at", lambda row: utc_time(row.decided_at))
     refunds = column("Refund", _refund_link)
 
-    def context_of(self, request: HttpRequest, row: RefundRequest) -> dict[str, Any]:
+    def detail_context(self, request: HttpRequest, row: RefundRequest) -> dict[str, Any]:
         waiting = row.status == RefundRequest.Status.WAITING
         is_own = waiting and row.asked_by == viewer_of(request).actor
-        return {**super().context_of(request, row), "own": is_own}
+        return {**super().detail_context(request, row), "own": is_own}

@@ -12,7 +12,7 @@ from django.shortcuts import redirect
 from orders.ui.sign_in import second_factor
 from orders.ui.sign_in.enrolment import Enrolment
 from orders.ui.sign_in.password import SignInForm, SignInView
-from orders.ui.sign_in.second_factor import SecondStep
+from orders.ui.sign_in.second_factor import SecondFactorView
 
 
 def is_staff(user: Any) -> bool:
@@ -20,16 +20,16 @@ def is_staff(user: Any) -> bool:
     return bool(user.is_active and user.is_staff)
 
 
-def may_enter(user: Any) -> bool:
+def has_admin_access(user: Any) -> bool:
     """Whether the user is staff and has passed two-factor authentication, if it applies."""
     if not is_staff(user):
         return False
     if settings.SARVEX_SECOND_FACTOR == "staff":
         return bool(user.is_verified())
-    return second_factor.is_shown(user)
+    return second_factor.is_satisfied(user)
 
 
-def owes_second_factor(user: Any) -> bool:
+def needs_enrolment(user: Any) -> bool:
     """Whether the user is staff who must set up a second factor before anything else."""
     required = settings.SARVEX_SECOND_FACTOR == "staff"
     return required and is_staff(user) and not second_factor.is_set_up(user)
@@ -57,14 +57,14 @@ class StaffSignIn(SignInView):
 
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
         """Redirect signed-in staff. A merchant's user may sign in with another account."""
-        if owes_second_factor(request.user):
+        if needs_enrolment(request.user):
             return redirect("admin:second-factor")
-        if may_enter(request.user):
+        if has_admin_access(request.user):
             return redirect(self.get_success_url())
         return super().dispatch(request, *args, **kwargs)
 
 
-class StaffSecondStep(SecondStep):
+class StaffSecondFactorView(SecondFactorView):
     """Verify the two-factor code and sign in."""
 
     template_name = "admin/second_step.html"
@@ -83,12 +83,12 @@ class StaffEnrolment(Enrolment):
 
         A session that predates the user's second factor must sign in again.
         """
-        if not is_staff(request.user) or not second_factor.is_shown(request.user):
+        if not is_staff(request.user) or not second_factor.is_satisfied(request.user):
             return redirect("admin:login")
         return super().dispatch(request, *args, **kwargs)
 
     def frame(self, request: HttpRequest) -> dict[str, Any]:
         return {
-            "has_permission": may_enter(request.user),
+            "has_permission": has_admin_access(request.user),
             "required": settings.SARVEX_SECOND_FACTOR == "staff",
         }

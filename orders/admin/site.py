@@ -19,14 +19,14 @@ from django.utils import timezone
 from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.sign_in import (
     StaffEnrolment,
-    StaffSecondStep,
+    StaffSecondFactorView,
     StaffSignIn,
-    may_enter,
-    owes_second_factor,
+    has_admin_access,
+    needs_enrolment,
 )
 from orders.admin.staff import viewer_of
 from orders.errors import NotFound
-from orders.merchants.users import hold_account, password_changed
+from orders.merchants.users import lock_account, password_changed
 from orders.ui.email import own_email
 from orders.ui.menu import Menu, MenuItem
 from orders.ui.sign_in.password import SIGNED_OUT, ChangePasswordForm
@@ -36,7 +36,7 @@ from orders.ui.viewer import SharedView
 
 Page = Callable[..., HttpResponseBase]
 # Top-level menu items. The rest are under "More".
-DAILY = (
+TOP_LEVEL_ITEMS = (
     "Dashboard",
     "Orders",
     "Refund requests",
@@ -69,7 +69,7 @@ class BackOffice(AdminSite):
         """Whether the user may enter the back office. The result is cached on the request."""
         is_allowed = request.__dict__.get("may_enter_back_office")
         if is_allowed is None:
-            is_allowed = request.__dict__["may_enter_back_office"] = may_enter(request.user)
+            is_allowed = request.__dict__["may_enter_back_office"] = has_admin_access(request.user)
         return bool(is_allowed)
 
     def _model_admins(self) -> list[ModelAdmin[Any]]:
@@ -86,7 +86,7 @@ class BackOffice(AdminSite):
         return [
             *shared_paths(self.for_viewers, base="purchases/", end="/"),
             path("login/", StaffSignIn.as_view(), name="login"),
-            path("login/code/", StaffSecondStep.as_view(), name="second-step"),
+            path("login/code/", StaffSecondFactorView.as_view(), name="second-step"),
             path("logout/", self.logout, name="logout"),
             path("second-factor/", StaffEnrolment.as_view(), name="second-factor"),
             path("account/email/", self.for_viewers(own_email), name="email"),
@@ -118,7 +118,7 @@ class BackOffice(AdminSite):
         """Change the user's own password, and record that in the audit log."""
         with transaction.atomic():
             if request.method == "POST":
-                hold_account(request.user)  # type: ignore[arg-type]  # always a staff user
+                lock_account(request.user)  # type: ignore[arg-type]  # always a staff user
             response = PasswordChangeView.as_view(
                 form_class=partial(ChangePasswordForm, request=request),
                 success_url=reverse("admin:password_change_done"),
@@ -134,7 +134,7 @@ class BackOffice(AdminSite):
 
         @wraps(view)
         def protected(request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
-            if not self.has_permission(request) and owes_second_factor(request.user):
+            if not self.has_permission(request) and needs_enrolment(request.user):
                 return HttpResponseRedirect(reverse("admin:second-factor"))
             return guarded(request, *args, **kwargs)
 
@@ -186,5 +186,5 @@ class BackOffice(AdminSite):
         if request.user.has_perm("orders.export_lists"):
             pages.append(MenuItem("Exports", reverse("admin:exports"), section="exports"))
         items = {item.words: item for item in [*lists, *pages]}
-        top_level = [items.pop(label) for label in DAILY if label in items]
+        top_level = [items.pop(label) for label in TOP_LEVEL_ITEMS if label in items]
         return Menu(top_level, list(items.values()))

@@ -8,16 +8,16 @@ from django.utils import timezone
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
-from orders.admin.formatting import code, merchant_link, moment, narrowed, state
+from orders.admin.formatting import code, filter_link, merchant_link, state, utc_time
 from orders.admin.lists import (
+    BasePurchaseAdmin,
     Column,
     Filters,
-    PurchaseList,
     ReadOnlyModelAdmin,
+    choice_field,
     merchant_field,
-    one_of,
 )
-from orders.admin.webhooks import OF_MERCHANT
+from orders.admin.webhooks import MERCHANT_SECRETS
 from orders.base.inline import Inline
 from orders.models import Store, StoreOrder
 from orders.ui.stores.sync_status import store_label, sync_status
@@ -33,21 +33,21 @@ def _health(store: Store) -> SafeString:
 
 def _orders_link(store: Store) -> SafeString | str:
     url = reverse("admin:orders_storeorder_changelist")
-    return narrowed(url, "merchant", store.merchant_id, text="its merchant's store orders")
+    return filter_link(url, "merchant", store.merchant_id, text="its merchant's store orders")
 
 
 class StoreFilters(Filters):
     merchant = merchant_field()
-    state = one_of("State", ["failing"])
+    state = choice_field("State", ["failing"])
 
     conditions = {"state": {"failing": Q(failing_since__isnull=False)}}
 
 
-class Stores(ReadOnlyModelAdmin):
+class StoreAdmin(ReadOnlyModelAdmin):
     columns = ("location", "merchant", "system", "health", "failing", "reconciled")
     filters = StoreFilters
     joined = ("merchant",)
-    unread = ("sealed", *OF_MERCHANT)
+    unread = ("sealed", *MERCHANT_SECRETS)
     explanation = "Merchants without a connected store use the built-in catalogue."
     facts = (
         "url",
@@ -68,10 +68,10 @@ class Stores(ReadOnlyModelAdmin):
     )
     system = column("System", store_label)
     health = column("State", _health)
-    failing = column("Failing since", lambda row: moment(row.failing_since))
-    paused = column("Paused until", lambda row: moment(row.paused_until))
-    reconciled = column("Last reconciled", lambda row: moment(row.reconciled_at))
-    created = column("Connected", lambda row: moment(row.created_at))
+    failing = column("Failing since", lambda row: utc_time(row.failing_since))
+    paused = column("Paused until", lambda row: utc_time(row.paused_until))
+    reconciled = column("Last reconciled", lambda row: utc_time(row.reconciled_at))
+    created = column("Connected", lambda row: utc_time(row.created_at))
     store_orders = column("Orders", _orders_link)
 
 
@@ -87,7 +87,7 @@ def _cause(row: StoreOrder) -> SafeString | str:
 
 class StoreOrderFilters(Filters):
     merchant = merchant_field()
-    state = one_of("State", [NOT_SYNCED, *StoreOrder.State.values])
+    state = choice_field("State", [NOT_SYNCED, *StoreOrder.State.values])
 
     def narrow(self, rows: QuerySet[StoreOrder]) -> QuerySet[StoreOrder]:
         if merchant := self.cleaned_data["merchant"]:
@@ -97,7 +97,7 @@ class StoreOrderFilters(Filters):
         return rows.filter(state=Inline(selected)) if selected else rows
 
 
-class StoreOrders(PurchaseList):
+class StoreOrderAdmin(BasePurchaseAdmin):
     columns = ("purchase", "owner", "number", "sync_state", "cause", "synced")
     keyset = ("-order_id",)
     filters = StoreOrderFilters
@@ -111,4 +111,4 @@ class StoreOrders(PurchaseList):
     number = column("Store order", lambda row: row.order.merchant_order_id)
     sync_state = column("State", _sync_state)
     cause = column("Cause", _cause)
-    synced = column("Last synced", lambda row: moment(row.synced_at))
+    synced = column("Last synced", lambda row: utc_time(row.synced_at))

@@ -16,14 +16,21 @@ from django.utils.html import format_html
 from django.utils.safestring import SafeString
 from django.views.decorators.http import require_POST
 
-from orders.admin.actions import ListWithActions
-from orders.admin.formatting import as_json, code, link_to, moment, narrowed, state
-from orders.admin.lists import PER_PAGE, Column, Filters, ReadOnlyModelAdmin, merchant_field, one_of
+from orders.admin.actions import ActionModelAdmin
+from orders.admin.formatting import as_json, code, filter_link, link_to, state, utc_time
+from orders.admin.lists import (
+    PER_PAGE,
+    Column,
+    Filters,
+    ReadOnlyModelAdmin,
+    choice_field,
+    merchant_field,
+)
 from orders.admin.staff import viewer_of
 from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.ui.forms.webhook_actions import Disable, Enable, RedeliverSince, RedeliverWebhook
-from orders.ui.forms.webhook_states import WHY_DISABLED, Reason, audience_of, of_endpoint
+from orders.ui.forms.webhook_states import DISABLED_REASONS, Reason, audience_of, endpoint_state
 from orders.webhooks.send_webhook import redeliver
 
 # The column filters for each endpoint status.
@@ -36,12 +43,12 @@ STATES: dict[str, dict[str, Any]] = {
 ENDPOINT_ACTIONS = {"enable": Enable, "redeliver": RedeliverSince, "disable": Disable}
 DELIVERY_ACTIONS = {"redeliver": RedeliverWebhook}
 # The merchant's secret columns, deferred when it is joined for its name.
-OF_MERCHANT = ("merchant__stripe_secret_key_sealed", "merchant__stripe_webhook_secret_sealed")
+MERCHANT_SECRETS = ("merchant__stripe_secret_key_sealed", "merchant__stripe_webhook_secret_sealed")
 # Hidden, because a signature authenticates a webhook while its timestamp is recent.
 SIGNATURE = "signature"
 
 
-def redeliver_chosen(admin: ReadOnlyModelAdmin) -> Any:
+def redeliver_selected(admin: ReadOnlyModelAdmin) -> Any:
     @require_POST
     def view(request: HttpRequest) -> HttpResponse:
         is_allowed = request.user.has_perm(RedeliverWebhook.permission)
@@ -64,8 +71,8 @@ def redeliver_chosen(admin: ReadOnlyModelAdmin) -> Any:
     return view
 
 
-def _why_disabled(endpoint: WebhookEndpoint) -> str:
-    return WHY_DISABLED[Reason(endpoint.disabled_reason)] if endpoint.disabled_reason else ""
+def _disabled_reason(endpoint: WebhookEndpoint) -> str:
+    return DISABLED_REASONS[Reason(endpoint.disabled_reason)] if endpoint.disabled_reason else ""
 
 
 def _events_of(endpoint: WebhookEndpoint) -> str:
@@ -81,19 +88,19 @@ def url_of(endpoint: WebhookEndpoint) -> SafeString:
 
 class EndpointFilters(Filters):
     merchant = merchant_field()
-    state = one_of("State", list(STATES))
+    state = choice_field("State", list(STATES))
 
     conditions = {"state": {name: Q(**columns) for name, columns in STATES.items()}}
 
 
-class WebhookEndpoints(ListWithActions):
+class WebhookEndpointAdmin(ActionModelAdmin):
     columns = ("short_url", "merchant", "state", "since", "created")
     filters = EndpointFilters
-    row_steps = ENDPOINT_ACTIONS
+    row_actions = ENDPOINT_ACTIONS
     joined = ("merchant",)
-    unread = ("secret_sealed", "previous_secret_sealed", "shared_secret_sealed", *OF_MERCHANT)
+    unread = ("secret_sealed", "previous_secret_sealed", "shared_secret_sealed", *MERCHANT_SECRETS)
     facts = (
-        "whole_url",
+        "full_url",
         "merchant",
         "state",
         "why",
@@ -106,16 +113,16 @@ class WebhookEndpoints(ListWithActions):
 
     column = Column[WebhookEndpoint]
     short_url = column("URL", url_of)
-    whole_url = column("URL", lambda row: row.url)
-    state = column("State", lambda row: state(of_endpoint(row).word.lower()))
-    why = column("Why", lambda row: _why_disabled(row))
-    since = column("Since", lambda row: moment(row.disabled_at or row.failing_since))
+    full_url = column("URL", lambda row: row.url)
+    state = column("State", lambda row: state(endpoint_state(row).word.lower()))
+    why = column("Why", lambda row: _disabled_reason(row))
+    since = column("Since", lambda row: utc_time(row.disabled_at or row.failing_since))
     wanted = column("Events", _events_of)
-    created = column("Created", lambda row: moment(row.created_at))
-    secret_until = column("Previous secret until", lambda row: moment(row.previous_secret_until))
+    created = column("Created", lambda row: utc_time(row.created_at))
+    secret_until = column("Previous secret until", lambda row: utc_time(row.previous_secret_until))
     deliveries = column(
         "Deliveries",
-        lambda row: narrowed(
+        lambda row: filter_link(
             reverse("admin:orders_webhookdelivery_changelist"),
             "endpoint",
             row.id,
@@ -131,7 +138,7 @@ class DeliveryFilters(Filters):
     merchant = merchant_field()
     endpoint = forms.CharField(label="Endpoint", required=False, max_length=40)
     event__event_id = forms.CharField(label="webhook-id", required=False, max_length=40)
-    status = one_of("Status", list(WebhookDelivery.Status.values))
+    status = choice_field("Status", list(WebhookDelivery.Status.values))
 
     def narrow(self, rows: QuerySet[WebhookDelivery]) -> QuerySet[WebhookDelivery]:
         """Apply the filters in a form that the existing indexes support."""
@@ -144,19 +151,19 @@ class DeliveryFilters(Filters):
         return rows.filter(**{name: value for name, value in exact.items() if value})
 
 
-class WebhookDeliveries(ListWithActions):
+class WebhookDeliveryAdmin(ActionModelAdmin):
     """Webhook deliveries and the responses to their attempts."""
 
-    columns = ("event_name", "merchant", "short_url", "status_word", "tries", "created")
+    columns = ("event_name", "merchant", "short_url", "status_display", "tries", "created")
     filters = DeliveryFilters
-    row_steps = DELIVERY_ACTIONS
+    row_actions = DELIVERY_ACTIONS
     joined = ("merchant", "endpoint", "event")
     unread = (
         "event__body",
         "endpoint__secret_sealed",
         "endpoint__previous_secret_sealed",
         "endpoint__shared_secret_sealed",
-        *OF_MERCHANT,
+        *MERCHANT_SECRETS,
     )
     row_template = "admin/webhook_delivery.html"
     facts = (
@@ -164,7 +171,7 @@ class WebhookDeliveries(ListWithActions):
         "endpoint_link",
         "webhook_id",
         "event_name",
-        "status_word",
+        "status_display",
         "due",
         "delivered",
         "created",
@@ -178,40 +185,40 @@ class WebhookDeliveries(ListWithActions):
     webhook_id = column("webhook-id", lambda row: code(row.event.event_id))
     short_url = column("Endpoint", lambda row: url_of(row.endpoint))
     endpoint_link = column("Endpoint", lambda row: link_to(row.endpoint))
-    status_word = column("Status", lambda row: state(row.status))
+    status_display = column("Status", lambda row: state(row.status))
     tries = column("Attempts", lambda row: row.attempts)
     due = column(
         "Next attempt",
-        lambda row: moment(row.due_at) if row.status == "pending" else "",
+        lambda row: utc_time(row.due_at) if row.status == "pending" else "",
     )
-    delivered = column("Delivered", lambda row: moment(row.delivered_at))
-    created = column("Created", lambda row: moment(row.created_at))
+    delivered = column("Delivered", lambda row: utc_time(row.delivered_at))
+    created = column("Created", lambda row: utc_time(row.created_at))
 
     def name_of(self, row: WebhookDelivery) -> str:
         return row.id
 
     def steps(self, name: str) -> list[URLPattern]:
         """Return the routes that resend one delivery or a selection."""
-        chosen = self.admin_site.admin_view(redeliver_chosen(self))
+        chosen = self.admin_site.admin_view(redeliver_selected(self))
         return [
             path("redeliver/", chosen, name=f"{name}_chosen"),
             *super().steps(name),
         ]
 
-    def for_chosen(self, request: HttpRequest) -> tuple[str, str] | None:
+    def bulk_action(self, request: HttpRequest) -> tuple[str, str] | None:
         """Offer to resend the selected deliveries."""
         if not request.user.has_perm(RedeliverWebhook.permission):
             return None
         return "Resend selected", reverse("admin:orders_webhookdelivery_chosen")
 
-    def context_of(self, request: HttpRequest, row: WebhookDelivery) -> dict[str, Any]:
+    def detail_context(self, request: HttpRequest, row: WebhookDelivery) -> dict[str, Any]:
         """Return the request, its responses and the available actions."""
         return {
-            **super().context_of(request, row),
+            **super().detail_context(request, row),
             "body": as_json(json.loads(row.masked_body)) if row.request_body else "Not sent.",
             "attempts": [
                 {
-                    "at": moment(attempt.attempted_at),
+                    "at": utc_time(attempt.attempted_at),
                     "response": attempt.response_status or attempt.error,
                     "ms": attempt.duration_ms,
                     "headers": [

@@ -20,8 +20,8 @@ from orders.anomalies.anomaly_kinds import (
     INDETERMINATE,
     KINDS,
     LIKELY_DUPLICATE,
-    LOOKED_BACK,
-    MOST_OTHERS,
+    LOOKBACK,
+    MAX_RELATED,
     ORPHAN_CHARGE,
     OVERLAPPING_REFUND,
     PROVIDER_DIFFERS,
@@ -34,12 +34,17 @@ from orders.anomalies.anomaly_kinds import (
 )
 from orders.anomalies.duplicate_anomalies import likely_duplicates
 from orders.anomalies.duplicate_payouts import likely_duplicate_payouts
-from orders.anomalies.findings import checked_until, compared, without_closed, without_intended
-from orders.anomalies.likely_duplicates import IN_CURRENT_STORE, MONEY_IS_THERE, paying_for
+from orders.anomalies.findings import (
+    checked_until,
+    reconciliation_finder,
+    without_closed,
+    without_intended,
+)
+from orders.anomalies.likely_duplicates import HOLDS_FUNDS, IN_CURRENT_STORE, paid_orders_for
 from orders.anomalies.matching_orders import DAY, NUMBERED_BY_MERCHANT
 from orders.anomalies.operation_anomalies import (
     charges_without_orders,
-    indeterminate_for_long,
+    stuck_indeterminate,
     stuck_submitting,
     two_charges,
     waiting_too_long,
@@ -120,7 +125,7 @@ def _two_orders(page: Page) -> list[Anomaly]:
 
 
 def _two_payments(page: Page) -> list[Anomaly]:
-    since = page.now - LOOKED_BACK
+    since = page.now - LOOKBACK
     if checked := checked_until(page, TWO_PAYMENTS):
         merchants = [page.merchant_id] if page.merchant_id else None
         ids = rows_of(_known_or_new_payments, merchants, since=since, checked=checked)
@@ -143,7 +148,7 @@ def _known_or_new_payments(merchants: Merchants) -> QuerySet[Order, Any]:
 
 def _repeated_payments(since: datetime) -> QuerySet[Order]:
     earlier = Order.objects.filter(
-        MONEY_IS_THERE,
+        HOLDS_FUNDS,
         NUMBERED_BY_MERCHANT | IN_CURRENT_STORE,
         merchant=OuterRef("merchant"),
         merchant_order_id=OuterRef("merchant_order_id"),
@@ -151,7 +156,7 @@ def _repeated_payments(since: datetime) -> QuerySet[Order]:
         created_at__lt=OuterRef("created_at"),
     )
     rows = Order.objects.filter(
-        MONEY_IS_THERE,
+        HOLDS_FUNDS,
         NUMBERED_BY_MERCHANT,
         merchant_order_id__isnull=False,
         created_at__gt=since,
@@ -161,12 +166,12 @@ def _repeated_payments(since: datetime) -> QuerySet[Order]:
 
 
 def _payments_for(order: Order) -> Anomaly:
-    earlier_payments = paying_for(order.merchant_id, str(order.merchant_order_id)).filter(
+    earlier_payments = paid_orders_for(order.merchant_id, str(order.merchant_order_id)).filter(
         created_at__lt=order.created_at
     )
     payments = " and ".join(
         f"{paid.payment_reference} ({format_amount(paid.amount_total, paid.currency)})"
-        for paid in [*earlier_payments[:MOST_OTHERS], order]
+        for paid in [*earlier_payments[:MAX_RELATED], order]
     )
     detail = f"The provider took {payments} for one order of the shop, {order.merchant_order_id}."
     return _order_anomaly(order, TWO_PAYMENTS, detail, others=earlier_payments)
@@ -175,7 +180,7 @@ def _payments_for(order: Order) -> Anomaly:
 def _order_anomaly(
     order: Order, kind: str, detail: str, *, others: QuerySet[Order] | None = None
 ) -> Anomaly:
-    before = [] if others is None else list(others.order_by("created_at", "id")[:MOST_OTHERS])
+    before = [] if others is None else list(others.order_by("created_at", "id")[:MAX_RELATED])
     return Anomaly(
         id=f"{kind}:{order.id}",
         kind=kind,
@@ -307,7 +312,7 @@ FINDERS: dict[str, Callable[[Page], list[Anomaly]]] = {
     OVERLAPPING_REFUND: _overlapping_refunds,
     PROVIDER_DIFFERS: _provider_differs,
     CAPTURED_MORE: _captured_more,
-    INDETERMINATE: indeterminate_for_long,
+    INDETERMINATE: stuck_indeterminate,
     anomaly_kinds.STUCK_SUBMITTING: stuck_submitting,
     anomaly_kinds.WAITING_TOO_LONG: waiting_too_long,
     REFUND_NEEDS_FUNDS: _refunds_needing_funds,
@@ -323,5 +328,5 @@ FINDERS: dict[str, Callable[[Page], list[Anomaly]]] = {
     **{kind: partial(unsynced_orders, kind=kind) for kind in anomaly_kinds.UNSYNCED},
     anomaly_kinds.STORE_NOT_SYNCING: stores_not_syncing,
     anomaly_kinds.NEGATIVE_STOCK: negative_stock,
-    **{kind: compared(kind) for kind in anomaly_kinds.COMPARED},
+    **{kind: reconciliation_finder(kind) for kind in anomaly_kinds.RECONCILIATION_KINDS},
 }

@@ -59,7 +59,7 @@ NOT_AT_THE_PROVIDER = "not_at_the_provider"
 SPENDING_DIFFERS = "spending_differs"
 MANDATE_SUMS_DIFFER = "mandate_sums_differ"
 WRONG_MODE = "wrong_mode"
-COMPARED = (
+RECONCILIATION_KINDS = (
     ORDER_DIFFERED,
     NOT_COMPARED,
     NOT_AT_THE_PROVIDER,
@@ -87,14 +87,14 @@ KINDS = (
     *UNSYNCED,
     STORE_NOT_SYNCING,
     NEGATIVE_STOCK,
-    *COMPARED,
+    *RECONCILIATION_KINDS,
 )
 
 # The search window for likely duplicates and repeated payments. Other kinds have no time limit.
-LOOKED_BACK = timedelta(days=7)
+LOOKBACK = timedelta(days=7)
 Row = TypeVar("Row", bound=Model)
 # The maximum number of related rows listed with an anomaly.
-MOST_OTHERS = 20
+MAX_RELATED = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,9 +10,15 @@ from orders.anomalies import anomaly_kinds
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import KINDS, Anomaly
 from orders.base.json_documents import Document, source
-from orders.core.paging import in_utc, limit_of, own_cursors_only, read_cursor, spell_cursor
+from orders.core.paging import (
+    decode_cursor,
+    encode_cursor,
+    in_utc,
+    limit_of,
+    translate_cursor_errors,
+)
 
-OF_ORDERS = (
+ORDER_KINDS = (
     anomaly_kinds.TWO_ORDERS,
     anomaly_kinds.TWO_PAYMENTS,
     anomaly_kinds.LIKELY_DUPLICATE,
@@ -21,7 +27,7 @@ OF_ORDERS = (
     anomaly_kinds.REFUND_NEEDS_FUNDS,
     *anomaly_kinds.UNSYNCED,
 )
-OF_OPERATIONS = (
+OPERATION_KINDS = (
     anomaly_kinds.TWO_CHARGES,
     anomaly_kinds.CHARGE_WITHOUT_ORDER,
     anomaly_kinds.INDETERMINATE,
@@ -32,19 +38,19 @@ OF_OPERATIONS = (
     anomaly_kinds.LATE_PAYOUT,
     anomaly_kinds.LATE_WRITE,
 )
-OF_OTHERS = (
+OTHER_KINDS = (
     anomaly_kinds.EVENT_NOT_CONFIRMED,
     anomaly_kinds.OVERLAPPING_REFUND,
     anomaly_kinds.ORPHAN_CHARGE,
     anomaly_kinds.ORPHAN_PAYOUT,
     anomaly_kinds.STORE_NOT_SYNCING,
     anomaly_kinds.NEGATIVE_STOCK,
-    *anomaly_kinds.COMPARED,
+    *anomaly_kinds.RECONCILIATION_KINDS,
 )
 ANOMALY_ID = re.compile(
-    rf"(?:{'|'.join(OF_ORDERS)}):[0-9a-f]{{24}}"
-    rf"|(?:{'|'.join(OF_OPERATIONS)}):op_[0-9a-f]{{32}}"
-    rf"|(?:{'|'.join(OF_OTHERS)}):[0-9]{{20}}"
+    rf"(?:{'|'.join(ORDER_KINDS)}):[0-9a-f]{{24}}"
+    rf"|(?:{'|'.join(OPERATION_KINDS)}):op_[0-9a-f]{{32}}"
+    rf"|(?:{'|'.join(OTHER_KINDS)}):[0-9]{{20}}"
     rf"|{anomaly_kinds.MANDATE_OVER_LIMIT}:mnd_[0-9a-f]{{32}}"
     rf"|{anomaly_kinds.LIKELY_DUPLICATE_PAYOUT}:pyt_[0-9a-f]{{32}}"
     rf"|{anomaly_kinds.CARD_WRITE_FAILING}:crd_[0-9a-f]{{32}}"
@@ -101,12 +107,12 @@ def anomalies_after(
     page = rows[:size]
     if len(rows) == len(page):
         return page, ""
-    return page, spell_cursor("anomaly", [page[-1].at.isoformat(), page[-1].id])
+    return page, encode_cursor("anomaly", [page[-1].at.isoformat(), page[-1].id])
 
 
 def _parse_cursor(cursor: str) -> tuple[datetime, str]:
-    with own_cursors_only():
-        at, anomaly_id = read_cursor("anomaly", cursor)
+    with translate_cursor_errors():
+        at, anomaly_id = decode_cursor("anomaly", cursor)
         if not ANOMALY_ID.fullmatch(anomaly_id):
             raise ValueError("invalid anomaly id")
         return in_utc(datetime.fromisoformat(at)), anomaly_id

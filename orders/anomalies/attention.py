@@ -12,17 +12,17 @@ from django.db.models.functions import Now
 from idempotency.models import OutboxEvent
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import KINDS
-from orders.base.inline import Inline, planned_for_a_page
+from orders.base.inline import Inline, page_query_plan
 from orders.core.pending import IS_UNKNOWN
 from orders.handlers.registry import for_configured_handler
 from orders.models import Operation, ProviderComparison
 from orders.models.operations import SUBJECTS
 
 # Workers pick up due jobs within seconds, so a longer wait means that none is available.
-LATE = timedelta(minutes=1)
-MOST_ANOMALIES = 100
+MAX_JOB_DELAY = timedelta(minutes=1)
+MAX_ANOMALIES = 100
 # Each half-day period is normally reconciled soon after it ends.
-UNCOMPARED = timedelta(days=2)
+MAX_RECONCILIATION_LAG = timedelta(days=2)
 MISCONFIGURED_WINDOW = timedelta(hours=1)
 
 
@@ -49,15 +49,15 @@ class Attention:
     accepted: Queue
     parked: Queue
     overdue: Queue
-    uncompared: Queue
+    unreconciled: Queue
     outbox_lag_seconds: float
     anomalies: dict[str, int]
     misconfigured: Queue = EMPTY
 
     @property
-    def is_calm(self) -> bool:
+    def is_clear(self) -> bool:
         """Whether nothing needs attention."""
-        queues = (self.indeterminate, self.accepted, self.parked, self.overdue, self.uncompared)
+        queues = (self.indeterminate, self.accepted, self.parked, self.overdue, self.unreconciled)
         return not self.anomalies and not any(
             queue.count for queue in (*queues, self.misconfigured)
         )
@@ -71,8 +71,8 @@ def needs_attention(merchant_id: str | None = None, *, now: datetime) -> Attenti
         events = events.filter(merchant=merchant_id)
     status = Operation.Status
     due = events.filter(delivered_at=None, parked_at=None, due_at__lte=now)
-    waiting = queue_of(due.filter(due_at__lte=now - LATE), "due_at")
-    late = now - LATE
+    waiting = queue_of(due.filter(due_at__lte=now - MAX_JOB_DELAY), "due_at")
+    late = now - MAX_JOB_DELAY
     unknown = operations.filter(IS_UNKNOWN)
     return Attention(
         indeterminate=queue_of(unknown, "submitted_at"),
@@ -81,7 +81,7 @@ def needs_attention(merchant_id: str | None = None, *, now: datetime) -> Attenti
         ),
         parked=queue_of(events.filter(parked_at__isnull=False), "parked_at"),
         overdue=waiting,
-        uncompared=queue_of(overdue_reconciliations(merchant_id, now=now), "compared_until"),
+        unreconciled=queue_of(overdue_reconciliations(merchant_id, now=now), "compared_until"),
         outbox_lag_seconds=(now - waiting.oldest_at).total_seconds() if waiting.oldest_at else 0.0,
         anomalies=count_anomalies(merchant_id, now=now),
         misconfigured=queue_of(operations & misconfigured_operations(), "settled_at"),
@@ -93,7 +93,7 @@ def overdue_reconciliations(
 ) -> QuerySet[ProviderComparison]:
     """Return the cursors of configured handlers that are too far behind."""
     rows = ProviderComparison.objects.filter(
-        for_configured_handler(), compared_until__lt=now - UNCOMPARED
+        for_configured_handler(), compared_until__lt=now - MAX_RECONCILIATION_LAG
     )
     return rows if merchant_id is None else rows.filter(merchant_id=merchant_id)
 
@@ -113,14 +113,14 @@ def queue_of(rows: QuerySet[Any], column: str) -> Queue:
     They can be too rare to appear in PostgreSQL's statistics. The planner would then overestimate
     them and scan the whole table.
     """
-    with planned_for_a_page():
+    with page_query_plan():
         return Queue(**rows.aggregate(count=Count("pk"), oldest_at=Min(column)))
 
 
 def count_anomalies(merchant_id: str | None, *, now: datetime) -> dict[str, int]:
     """Count the anomalies of each kind, up to 101. Kinds with none are omitted."""
     counts = {
-        kind: len(anomalies(merchant_id, now=now, kinds=(kind,), limit=MOST_ANOMALIES + 1))
+        kind: len(anomalies(merchant_id, now=now, kinds=(kind,), limit=MAX_ANOMALIES + 1))
         for kind in KINDS
     }
     return {kind: count for kind, count in counts.items() if count}

@@ -7,9 +7,9 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from orders.anomalies.anomaly_kinds import EVENT_NOT_CONFIRMED, LIKELY_DUPLICATE
-from orders.anomalies.confirm_repeat import remember_repeat
+from orders.anomalies.confirm_repeat import record_intended_repeat
 from orders.core import audit_entries
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import Invalid, ServiceError, first_or_404
 from orders.models import Finding, ProviderEvent
 from orders.payments.retries import keys
@@ -47,7 +47,7 @@ def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) 
             raise FindingNotOpen("The finding is already resolved or closed.")
         if finding.kind == LIKELY_DUPLICATE:
             pair = sorted(finding.evidence["checkout_session_ids"])
-            remember_repeat(claim.merchant, pair, reason=reason, actor=claim.actor, now=now)
+            record_intended_repeat(claim.merchant, pair, reason=reason, actor=claim.actor, now=now)
         elif finding.kind == EVENT_NOT_CONFIRMED:
             waiting = ProviderEvent.objects.filter(id=int(finding.subject), processed_at=None)
             waiting.update(due_at=now)
@@ -56,7 +56,7 @@ def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) 
         )
         facts = {"kind": finding.kind, "subject": finding.subject, "detail": finding.detail}
         entry = audit_entries.decided(claim, "close_finding", facts=facts, reason=reason, now=now)
-        response = done({"kind": finding.kind, "subject": finding.subject})
+        response = success_response({"kind": finding.kind, "subject": finding.subject})
         return Change(rows=[entry], answer=response, result_id=str(finding.id))
 
     return keys.change_once(claim, close, now=now)

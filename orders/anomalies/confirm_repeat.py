@@ -7,7 +7,7 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.masking import mask_emails
-from audit.record import line_at_once, record
+from audit.record import record, single_phase_entry
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.errors import Invalid
 from orders.models import CheckoutSession, Finding, IntendedRepeat
@@ -30,12 +30,12 @@ def confirm_repeat(
         )
     if one.id == other.id or one.merchant_id != other.merchant_id:
         raise Invalid("Select two different purchases from the same merchant.")
-    remember_repeat(
+    record_intended_repeat(
         one.merchant_id, sorted([one.id, other.id]), reason=reason.strip(), actor=actor, now=now
     )
 
 
-def remember_repeat(
+def record_intended_repeat(
     merchant_id: str, pair: list[str], *, reason: str, actor: str, now: datetime
 ) -> None:
     """Record a sorted pair of checkout ids as intended, in the caller's transaction.
@@ -61,7 +61,7 @@ def remember_repeat(
     )
     record(
         [
-            line_at_once(
+            single_phase_entry(
                 "confirm_repeat",
                 now=now,
                 merchant_id=merchant_id,

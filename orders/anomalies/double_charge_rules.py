@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from orders.base.operation_types import VERBS
+from orders.base.operation_types import ACTION_LABELS
 from orders.core.error_charges import error_charge_of, error_charges_among
 from orders.core.messages.operation_messages import (
     RELEASED_UNCONFIRMED,
@@ -16,28 +16,28 @@ from orders.core.messages.operation_messages import (
     public_error,
 )
 from orders.core.money import is_settling
-from orders.core.purchase_status.labels import BANKS_TAKE
+from orders.core.purchase_status.labels import BANK_DELAY_NOTICE
 from orders.currencies import format_amount
-from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS
+from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS, SETTLED_MANUALLY
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
 
 ONCE, MORE_THAN_ONCE, NOT_AT_ALL = "once", "more_than_once", "not_at_all"
-NOT_KNOWN, UNDER_WAY = "not_known", "under_way"
+NOT_KNOWN, IN_PROGRESS = "not_known", "under_way"
 UNKNOWN_KEY, NO_MONEY = "unknown_key", "no_money"
 
-STILL_COMPARED = (
+STILL_RECONCILING = (
     "Not known yet: the database was restored, and reconciliation with the provider is still"
     " running."
 )
 
 # Severity by verdict; the highest is shown first. Unlisted verdicts need no attention.
-GRAVITY = {UNDER_WAY: 2, NOT_KNOWN: 3, MORE_THAN_ONCE: 4}
+SEVERITY = {IN_PROGRESS: 2, NOT_KNOWN: 3, MORE_THAN_ONCE: 4}
 
 Status, Type = Operation.Status, Operation.Type
 
 
 @dataclass(frozen=True, slots=True)
-class Movement:
+class ProviderTransaction:
     """A provider transaction: an operation's own, or one that contradicts its recorded outcome.
 
     `is_over` means that it was released, or that it has no order and was returned in full.
@@ -48,7 +48,7 @@ class Movement:
     is_over: bool
 
 
-def verdict_about(
+def verdict_for(
     operations: Sequence[Operation], later_requests: Mapping[str, int]
 ) -> tuple[str, str]:
     """Return the verdict and explanation for the operations of one key or checkout.
@@ -100,7 +100,7 @@ def with_lost_charge(verdict: str, sentence: str, charge: OrphanCharge | None) -
             f"Charged more than once: the provider also took {money}, and the database has lost"
             f" that purchase. {sentence}"
         )
-    if verdict in (NOT_KNOWN, UNDER_WAY):
+    if verdict in (NOT_KNOWN, IN_PROGRESS):
         return NOT_KNOWN, (
             f"Charged once or twice: the provider took {money}, and the database has lost that"
             f" purchase. {sentence}"
@@ -144,12 +144,12 @@ def after_restore(verdict: str, sentence: str, merchant: Merchant) -> tuple[str,
     """Report "not known" instead of "not charged" until a restore has been reconciled."""
     if merchant.restored_since is None or verdict not in (NO_MONEY, NOT_AT_ALL):
         return verdict, sentence
-    return NOT_KNOWN, f"{STILL_COMPARED} From the remaining records: {sentence}"
+    return NOT_KNOWN, f"{STILL_RECONCILING} From the remaining records: {sentence}"
 
 
-def _succeeded(operations: Sequence[Operation]) -> list[Movement]:
+def _succeeded(operations: Sequence[Operation]) -> list[ProviderTransaction]:
     return [
-        Movement(
+        ProviderTransaction(
             operation,
             operation.reference,
             is_over=operation.released_at is not None and not _is_kept(operation),
@@ -164,14 +164,14 @@ def _is_kept(charge: Operation) -> bool:
     return charge.order is not None and bool(charge.order.provider_differs)
 
 
-def _contradicted(operations: Sequence[Operation]) -> list[Movement]:
+def _contradicted(operations: Sequence[Operation]) -> list[ProviderTransaction]:
     """Return the provider transactions that contradict an operation's recorded outcome.
 
     A retry under the same provider key can return the same transaction, which counts once.
     """
     settled = {transaction.reference for transaction in _succeeded(operations)}
     return [
-        Movement(
+        ProviderTransaction(
             operation,
             operation.contradicted_by,
             is_over=operation.contradiction_ended_at is not None,
@@ -181,7 +181,7 @@ def _contradicted(operations: Sequence[Operation]) -> list[Movement]:
     ]
 
 
-def _returned_charge_notes(transactions: Iterable[Movement]) -> list[str]:
+def _returned_charge_notes(transactions: Iterable[ProviderTransaction]) -> list[str]:
     """Describe the charges that created no order and were returned to the buyer."""
     returned = [
         transaction.reference
@@ -196,14 +196,16 @@ def _returned_charge_notes(transactions: Iterable[Movement]) -> list[str]:
     )
 
 
-def _has_no_order(transaction: Movement) -> bool:
+def _has_no_order(transaction: ProviderTransaction) -> bool:
     operation = transaction.operation
     is_contradicted = operation.type == Type.CHARGE and transaction.reference != operation.reference
     return is_contradicted or operation.order_id is None
 
 
 def _transactions_verdict(
-    transactions: list[Movement], unfinished: list[Operation], later_requests: Mapping[str, int]
+    transactions: list[ProviderTransaction],
+    unfinished: list[Operation],
+    later_requests: Mapping[str, int],
 ) -> tuple[str, str]:
     by_checkout = defaultdict(list)
     for transaction in transactions:
@@ -224,7 +226,7 @@ def _transactions_verdict(
             f"{_past_tense(transactions[0].operation)} once: {_describe(transactions[0])}."
         ]
     if unfinished and all(operation.is_waiting for operation in unfinished):
-        return UNDER_WAY, " ".join([*sentences, _unfinished_verdict(unfinished[-1])[1]])
+        return IN_PROGRESS, " ".join([*sentences, _unfinished_verdict(unfinished[-1])[1]])
     if any(operation.status != Status.ACCEPTED for operation in unfinished):
         sentences.append("The outcome of another attempt is not known yet.")
         return NOT_KNOWN, " ".join(sentences)
@@ -236,10 +238,10 @@ def _past_tense(operation: Operation) -> str:
     is_captured = operation.order is not None and operation.order.amount_captured > 0
     if operation.type == Type.CHARGE and is_manual and not is_captured:
         return "Authorised"
-    return VERBS[operation.type].money.capitalize()
+    return ACTION_LABELS[operation.type].money.capitalize()
 
 
-def _describe(transaction: Movement) -> str:
+def _describe(transaction: ProviderTransaction) -> str:
     operation = transaction.operation
     charge = error_charge_of(operation) if _has_no_order(transaction) else None
     money = charge.money if charge else format_amount(operation.amount, operation.currency)
@@ -295,14 +297,14 @@ def repeats(later_requests: Mapping[str, int]) -> list[str]:
 def _unfinished_verdict(operation: Operation) -> tuple[str, str]:
     money = format_amount(operation.amount, operation.currency)
     if operation.status == Status.ACCEPTED:
-        return UNDER_WAY, f"The {operation.type} of {money} is accepted and not sent yet."
+        return IN_PROGRESS, f"The {operation.type} of {money} is accepted and not sent yet."
     if operation.status == Status.SUBMITTING:
-        return UNDER_WAY, (
+        return IN_PROGRESS, (
             f"The {operation.type} of {money} is being sent, and may have moved money. If it"
             " is interrupted, Sarvex checks with the provider."
         )
     if operation.is_waiting:
-        return UNDER_WAY, f"The {operation.type} of {money} is {_pending(operation)}"
+        return IN_PROGRESS, f"The {operation.type} of {money} is {_pending(operation)}"
     if charge := error_charge_of(operation):
         return (
             NOT_KNOWN,
@@ -321,7 +323,7 @@ def _pending(operation: Operation) -> str:
         return f"{pending_message(operation.waiting_for)}."
     if operation.pending_reason == INSUFFICIENT_FUNDS:
         return "delayed. It has not been sent to the bank yet."
-    return f"on its way. {BANKS_TAKE}"
+    return f"on its way. {BANK_DELAY_NOTICE}"
 
 
 def _unconfirmed(operation: Operation) -> str:
@@ -329,7 +331,7 @@ def _unconfirmed(operation: Operation) -> str:
     return f"The outcome of one {operation.type} of {money} is not known. {RELEASED_UNCONFIRMED}"
 
 
-def _describe_release(transaction: Movement) -> str:
+def _describe_release(transaction: ProviderTransaction) -> str:
     money = format_amount(transaction.operation.amount, transaction.operation.currency)
     if charge := error_charge_of(transaction.operation):
         return f"{charge.summary} ({transaction.reference})."
@@ -341,7 +343,7 @@ def _describe_release(transaction: Movement) -> str:
 def _describe_failure(operation: Operation) -> str:
     if operation.status == Status.CANCELLED:
         return f"No money moved: the {operation.type} was cancelled before it was sent."
-    if operation.error_code == BY_HAND:
+    if operation.error_code == SETTLED_MANUALLY:
         return f"No money moved, according to a manual check: the {operation.type} failed."
     if cause := failure_cause(operation):
         return f"No money moved: the {operation.type} failed. {cause}"

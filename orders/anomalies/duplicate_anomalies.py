@@ -11,13 +11,13 @@ import orjson
 from django.db.models import QuerySet, TextField
 from django.db.models.functions import Cast
 
-from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, LOOKED_BACK, Anomaly, Page
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, LOOKBACK, Anomaly, Page
 from orders.anomalies.findings import checked_until, without_intended
 from orders.anomalies.likely_duplicates import (
     buyer_name,
     known_repeats,
     repeated_purchases,
-    repeating,
+    with_earlier_match,
 )
 from orders.anomalies.matching_orders import repeats_after, repeats_within
 from orders.currencies import format_amount
@@ -28,7 +28,7 @@ from orders.search.merchant_scope import Merchants
 
 def likely_duplicates(page: Page) -> list[Anomaly]:
     """Return one page. Without a recent scan, this sorts a week of orders."""
-    since = page.now - LOOKED_BACK
+    since = page.now - LOOKBACK
     checked = checked_until(page, LIKELY_DUPLICATE)
     if checked is None:
         return _repeats(page, repeated_purchases(since=since, merchant_id=page.merchant_id))
@@ -37,9 +37,9 @@ def likely_duplicates(page: Page) -> list[Anomaly]:
         known = rows_of(_first_known, merchants, page.limit, since=since)
     else:
         known = list(_known(page, since))
-    anomalies = {anomaly.subject: anomaly for anomaly in starmap(_of_finding, known)}
+    anomalies = {anomaly.subject: anomaly for anomaly in starmap(_from_finding, known)}
     repeats = repeats_after(since=checked, merchant_id=page.merchant_id)
-    latest = _repeats(page, repeating(repeats)) if repeats else []
+    latest = _repeats(page, with_earlier_match(repeats)) if repeats else []
     return list({**anomalies, **{anomaly.subject: anomaly for anomaly in latest}}.values())
 
 
@@ -56,7 +56,7 @@ def _known(page: Page, since: datetime) -> QuerySet[Finding, Any]:
     return rows.values_list("subject", "merchant", "occurred_at", "detail", evidence)
 
 
-def _of_finding(subject: str, merchant_id: str, at: datetime, detail: str, text: str) -> Anomaly:
+def _from_finding(subject: str, merchant_id: str, at: datetime, detail: str, text: str) -> Anomaly:
     evidence = orjson.loads(text)
     return Anomaly(
         id=f"{LIKELY_DUPLICATE}:{subject}",
@@ -72,10 +72,12 @@ def _of_finding(subject: str, merchant_id: str, at: datetime, detail: str, text:
 
 def all_likely_duplicates(*, now: datetime, size: int) -> Iterator[list[Anomaly]]:
     """Match the last week's orders once, and yield open and closed duplicates in batches."""
-    repeats = list(repeats_within(since=now - LOOKED_BACK, merchant_id=None).items())
+    repeats = list(repeats_within(since=now - LOOKBACK, merchant_id=None).items())
     page = Page(merchant_id=None, now=now, before=None, limit=size)
     for start in range(0, len(repeats), size):
-        yield without_intended(_repeats(page, repeating(dict(repeats[start : start + size]))))
+        yield without_intended(
+            _repeats(page, with_earlier_match(dict(repeats[start : start + size])))
+        )
 
 
 def _repeats(page: Page, rows: QuerySet[Order]) -> list[Anomaly]:

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 
 from django.db.models import Q, QuerySet
 
-from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE_PAYOUT, LOOKED_BACK, Anomaly, Page
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE_PAYOUT, LOOKBACK, Anomaly, Page
 from orders.anomalies.findings import checked_until
 from orders.anomalies.invoice_matching import Invoice, Numbers, is_same_name, name_words
 from orders.base.inline import Inline
@@ -84,7 +84,7 @@ def likely_duplicate_payouts(page: Page) -> list[Anomaly]:
 def _recent(page: Page) -> QuerySet[Payout]:
     """Return the payouts to check. Those that the last run found no match for are skipped."""
     merchants = probing([page.merchant_id] if page.merchant_id else None)
-    rows = Payout.objects.filter(merchants, created_at__gt=page.now - LOOKED_BACK)
+    rows = Payout.objects.filter(merchants, created_at__gt=page.now - LOOKBACK)
     if checked := checked_until(page, LIKELY_DUPLICATE_PAYOUT):
         known = Finding.present().filter(kind=Inline(LIKELY_DUPLICATE_PAYOUT)).values("subject")
         rows = rows.filter(Q(updated_at__gt=checked) | Q(id__in=known))
@@ -108,7 +108,7 @@ def _suppliers(merchant_ids: set[str], beneficiary_ids: set[str]) -> dict[str, S
 def _history(suppliers: dict[str, Supplier], *, now: datetime) -> list[Candidate]:
     """Return the suppliers' open and paid payouts, oldest first."""
     rows = Payout.holding_references().filter(
-        NOT_RETURNED, is_among("beneficiary", suppliers), created_at__gt=now - LOOKED_BACK - MAX_GAP
+        NOT_RETURNED, is_among("beneficiary", suppliers), created_at__gt=now - LOOKBACK - MAX_GAP
     )
     values = rows.order_by("created_at", "id").values_list(
         "id", "beneficiary_id", "reference", "amount", "currency", "created_at", "is_late"

@@ -14,7 +14,7 @@ from orders.models.compiled import all_rows, fetch, ids_parameter
 from orders.search.merchant_scope import IsAnyOf
 
 # An order's time is when its transaction began, so a run can miss one that had not committed yet.
-LONGEST_COMMIT = timedelta(minutes=1)
+MAX_COMMIT_DELAY = timedelta(minutes=1)
 # After this, checking the orders since the run one by one costs more than checking a whole week.
 MAX_RUN_AGE = timedelta(days=1)
 _CLOSED = """
@@ -34,7 +34,7 @@ def checked_until(page: Page, kind: str) -> datetime | None:
     if not page.anew:
         for (began_at,) in all_rows(_last_run, kind):
             if began_at > page.now - MAX_RUN_AGE:
-                return cast("datetime", began_at - LONGEST_COMMIT)
+                return cast("datetime", began_at - MAX_COMMIT_DELAY)
     return None
 
 
@@ -42,7 +42,7 @@ def _last_run(kind: str) -> QuerySet[AnomalyRun, Any]:
     return AnomalyRun.objects.filter(kind=kind).values_list("began_at")
 
 
-def compared(kind: str) -> Callable[[Page], list[Anomaly]]:
+def reconciliation_finder(kind: str) -> Callable[[Page], list[Anomaly]]:
     """Return the finder for a kind that only reconciliation can detect."""
 
     def find(page: Page) -> list[Anomaly]:

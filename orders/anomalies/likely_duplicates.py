@@ -17,10 +17,10 @@ from django.db.models.lookups import Exact, IsNull
 from idempotency.statements import fetch_all
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.matching_orders import (
+    ACTIVE_ORDERS,
     DAY,
-    MONEY_IS_BACK,
     NUMBERED_BY_MERCHANT,
-    STANDING,
+    REVERSED_STATUSES,
     Earlier,
     matches_of,
     order_identity,
@@ -50,7 +50,7 @@ _MAY_BE_WON = Exists(
     )
 )
 # Authorised or captured, and not permanently returned in full by refunds or disputes.
-MONEY_IS_THERE = IS_COUNTED & (
+HOLDS_FUNDS = IS_COUNTED & (
     Q(payment_status=Order.Payment.AUTHORIZED)
     | Q(amount_captured__gt=F("amount_refunded") + F("amount_disputed"))
     | (Q(amount_disputed__gt=0, amount_captured__gt=F("amount_refunded")) & Q(_MAY_BE_WON))
@@ -107,7 +107,7 @@ def _matching_ids(order_ids: list[str], *, active_only: bool) -> dict[str, set[s
 
 @cache
 def _matching_statement(*, active_only: bool, same_street: bool = False) -> str:
-    orders = others = STANDING if active_only else Order.objects.filter(IS_COUNTED)
+    orders = others = ACTIVE_ORDERS if active_only else Order.objects.filter(IS_COUNTED)
     if same_street:
         street = order_identity().street
         others = orders.filter(Exact(street, order_identity(OuterRef).street))
@@ -156,15 +156,15 @@ def repeated_purchases(*, since: datetime, merchant_id: str | None = None) -> Qu
 
     Each is annotated with its earlier match as `before_id` and `before_checkout_id`.
     """
-    return repeating(repeats_within(since=since, merchant_id=merchant_id))
+    return with_earlier_match(repeats_within(since=since, merchant_id=merchant_id))
 
 
-def repeated_lately(*, since: datetime, merchant_id: str | None = None) -> QuerySet[Order]:
+def recent_repeats(*, since: datetime, merchant_id: str | None = None) -> QuerySet[Order]:
     """Return the orders after `since` that repeat a purchase of the 24 hours before."""
-    return repeating(repeats_after(since=since, merchant_id=merchant_id))
+    return with_earlier_match(repeats_after(since=since, merchant_id=merchant_id))
 
 
-def repeating(repeats: Mapping[str, Earlier]) -> QuerySet[Order]:
+def with_earlier_match(repeats: Mapping[str, Earlier]) -> QuerySet[Order]:
     """Annotate these orders with their earlier match: `before_id` and `before_checkout_id`."""
     columns = {
         "before_id": {order_id: each.order_id for order_id, each in repeats.items()},
@@ -188,33 +188,33 @@ def known_repeats() -> QuerySet[Finding]:
     """Return the open likely-duplicate findings whose orders are both still in effect."""
     findings = Finding.still_open().filter(kind=Inline(LIKELY_DUPLICATE))
     return findings.annotate(before_id=KT("evidence__order_ids__0")).filter(
-        Exists(STANDING.filter(pk=OuterRef("subject"))),
-        Exists(STANDING.filter(pk=OuterRef("before_id"))),
+        Exists(ACTIVE_ORDERS.filter(pk=OuterRef("subject"))),
+        Exists(ACTIVE_ORDERS.filter(pk=OuterRef("before_id"))),
     )
 
 
-def paying_for(merchant_id: str, merchant_order_id: str) -> QuerySet[Order]:
+def paid_orders_for(merchant_id: str, merchant_order_id: str) -> QuerySet[Order]:
     """Return the orders that hold a payment for one `merchant_order_id`."""
     orders = Order.objects.filter(merchant_id=merchant_id, merchant_order_id=merchant_order_id)
     is_paid_again = Exists(
         orders.filter(NUMBERED_BY_MERCHANT, created_at__gt=OuterRef("created_at"))
     )
     is_same_order = NUMBERED_BY_MERCHANT | (IN_CURRENT_STORE & Q(is_paid_again))
-    return orders.filter(MONEY_IS_THERE, is_same_order).order_by("created_at", "id")
+    return orders.filter(HOLDS_FUNDS, is_same_order).order_by("created_at", "id")
 
 
-def is_money_back(order: Order) -> bool:
+def is_fully_returned(order: Order) -> bool:
     """Whether the whole payment has been returned. A completed refund can still fail later."""
     if order.provider_differs or order.amount_refunded < order.amount_captured:
         return False
-    if order.status in MONEY_IS_BACK:
+    if order.status in REVERSED_STATUSES:
         return True
     # A shipped order keeps its status when refunded, and a pending refund can still fail.
-    is_pending = ExternalMovement.on_their_way(order).exists()
+    is_pending = ExternalMovement.pending_refunds(order).exists()
     return order.payment_status == Order.Payment.REFUNDED and not is_pending
 
 
-def looking_like(order: Order) -> QuerySet[Order]:
+def similar_orders(order: Order) -> QuerySet[Order]:
     """Return the other orders that look like the same purchase, a day before or after it."""
     ids = _matching_ids([order.id], active_only=False)
     return Order.objects.filter(id__in=ids.get(order.id, ())).order_by("created_at", "id")

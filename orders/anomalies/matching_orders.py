@@ -27,11 +27,11 @@ from orders.models import Order
 from orders.models.compiled import fetch
 
 DAY = WINDOW
-MONEY_IS_BACK = (Order.Status.CANCELLED, Order.Status.REFUNDED)
+REVERSED_STATUSES = (Order.Status.CANCELLED, Order.Status.REFUNDED)
 # Orders whose money is, or may be, with the merchant, and is not being refunded in full.
-STANDING = (
+ACTIVE_ORDERS = (
     Order.objects.filter(IS_COUNTED)
-    .exclude(status__in=MONEY_IS_BACK)
+    .exclude(status__in=REVERSED_STATUSES)
     .exclude(
         amount_captured__gt=0,
         amount_captured__lte=F("amount_refunded")
@@ -44,10 +44,10 @@ STANDING = (
 # `merchant_order_id` can refer to an order in its current store, but not in a former one.
 NUMBERED_BY_MERCHANT = Q(metadata__has_key="merchant_order_id") & ~Q(metadata__merchant_order_id="")
 # With this many candidates, most new orders have a match within the last few minutes.
-CROWD = 1_000
-MINUTES = timedelta(minutes=10)
+BUSY_THRESHOLD = 1_000
+BUSY_WINDOW = timedelta(minutes=10)
 # How far back a group is searched. One gift can go to thousands of addresses.
-NEAREST = 10
+MAX_NEIGHBOURS = 10
 _DETAILS = tuple(dict.fromkeys(name for rule in RULES for name in rule.details))
 
 
@@ -69,7 +69,7 @@ class Earlier(NamedTuple):
 
 def repeats_within(*, since: datetime, merchant_id: str | None) -> dict[str, Earlier]:
     """Map each order to its latest match in the previous day. Both are after `since`."""
-    statement = _alike_statement(_after(merchant_id))
+    statement = _similar_statement(_after(merchant_id))
     return _Orders(fetch(statement, {"since": since, "merchant": merchant_id})).repeats(since, DAY)
 
 
@@ -81,10 +81,10 @@ def repeats_after(*, since: datetime, merchant_id: str | None) -> dict[str, Earl
         values = {"since": since, "merchant": merchant_id, "span": span, "limit": limit}
         return _Orders(fetch(statement, values | {"matched": Jsonb(dict.fromkeys(matched))}))
 
-    orders = read(DAY, limit=CROWD)
-    if len(orders.rows) < CROWD:
+    orders = read(DAY, limit=BUSY_THRESHOLD)
+    if len(orders.rows) < BUSY_THRESHOLD:
         return orders.repeats(since, DAY)
-    close = read(MINUTES).repeats(since, MINUTES)
+    close = read(BUSY_WINDOW).repeats(since, BUSY_WINDOW)
     return read(DAY, matched=close).repeats(since, DAY) | close
 
 
@@ -161,7 +161,7 @@ class _Orders:
         positions: set[int] = set()
         for group in row.groups:
             end = bisect_left(group, row.position)
-            positions.update(group[max(end - NEAREST, 0) : end])
+            positions.update(group[max(end - MAX_NEIGHBOURS, 0) : end])
         first = row.created_at - span
         # Two payments for one merchant order are an anomaly of their own.
         return [
@@ -183,9 +183,9 @@ class _Cart(Func):
 
 @cache
 def _orders() -> str:
-    """Return `STANDING` as a subquery. PostgreSQL computes only the columns that are used."""
+    """Return `ACTIVE_ORDERS` as a subquery. PostgreSQL computes only the columns that are used."""
     buyer = order_identity()
-    rows = STANDING.order_by().values_list(
+    rows = ACTIVE_ORDERS.order_by().values_list(
         *("id", "checkout", "created_at", "idempotency_key"),
         Coalesce(Case(When(NUMBERED_BY_MERCHANT, then="merchant_order_id")), "id"),
         *("merchant", "currency", "amount_total", _Cart("line_items")),
@@ -204,7 +204,7 @@ def _after(merchant_id: str | None) -> str:
 
 
 @cache
-def _alike_statement(condition: str) -> str:
+def _similar_statement(condition: str) -> str:
     """Select the orders that share their price and an indexed key with another of them."""
     is_shared = " OR ".join(
         f"{key} IS NOT NULL AND count(*) OVER (PARTITION BY merchant, amount, {key}) > 1"

@@ -11,7 +11,7 @@ from django.db.models import Exists, OuterRef, Q, QuerySet
 from orders.anomalies.anomaly_kinds import (
     CHARGE_WITHOUT_ORDER,
     INDETERMINATE,
-    MOST_OTHERS,
+    MAX_RELATED,
     STUCK_SUBMITTING,
     TWO_CHARGES,
     WAITING_TOO_LONG,
@@ -27,7 +27,7 @@ from orders.handlers.base import AMOUNT_MISMATCH, KEY_TAKEN_ELSEWHERE
 from orders.models import Operation, Order
 
 SUCCEEDED = Operation.Status.SUCCEEDED
-LONG = timedelta(hours=1)
+MAX_INDETERMINATE = timedelta(hours=1)
 # A worker recovers a stale operation, or cancels an expired hand-off, within seconds.
 RECOVERY_GRACE = timedelta(minutes=2)
 EXPIRY_GRACE = timedelta(minutes=15)
@@ -74,10 +74,10 @@ def _two_charges_for(contradicted: Operation) -> Anomaly:
     charges = Operation.objects.filter(
         checkout=contradicted.checkout_id, type=Operation.Type.CHARGE, status=SUCCEEDED
     )
-    paid = list(charges.order_by("created_at", "id")[:MOST_OTHERS])
+    paid = list(charges.order_by("created_at", "id")[:MAX_RELATED])
     references = [charge.reference for charge in paid if charge.released_at is None]
     payments = " and ".join([*references, contradicted.contradicted_by])
-    return about_operation(
+    return operation_anomaly(
         contradicted,
         TWO_CHARGES,
         f"The provider took {payments} for one checkout"
@@ -95,7 +95,7 @@ def charges_without_orders(page: Page) -> list[Anomaly]:
         type=Inline(Operation.Type.CHARGE), status=Inline(SUCCEEDED), order__isnull=True
     )
     return [
-        about_operation(
+        operation_anomaly(
             charge,
             CHARGE_WITHOUT_ORDER,
             f"The provider took {format_amount(charge.amount, charge.currency)} as"
@@ -106,13 +106,15 @@ def charges_without_orders(page: Page) -> list[Anomaly]:
     ]
 
 
-def indeterminate_for_long(page: Page) -> list[Anomaly]:
+def stuck_indeterminate(page: Page) -> list[Anomaly]:
     """Return the operations whose outcome has been unknown for an hour."""
     # If status checks cannot resolve an operation, report it immediately.
-    needs_review = Q(submitted_at__lt=page.now - LONG) | Q(error_code=KEY_TAKEN_ELSEWHERE)
+    needs_review = Q(submitted_at__lt=page.now - MAX_INDETERMINATE) | Q(
+        error_code=KEY_TAKEN_ELSEWHERE
+    )
     rows = Operation.objects.filter(needs_review, IS_UNKNOWN)
     return [
-        about_operation(operation, INDETERMINATE, _describe_unknown_outcome(operation))
+        operation_anomaly(operation, INDETERMINATE, _describe_unknown_outcome(operation))
         for operation in page.of(rows, kind=INDETERMINATE, time="submitted_at")
     ]
 
@@ -132,7 +134,7 @@ def stuck_submitting(page: Page) -> list[Anomaly]:
         submitted_at__lt=page.now - settings.SARVEX_STALE_AFTER - RECOVERY_GRACE,
     )
     return [
-        about_operation(
+        operation_anomaly(
             operation,
             STUCK_SUBMITTING,
             f"{_describe(operation)} has no recorded outcome and may have"
@@ -154,7 +156,7 @@ def waiting_too_long(page: Page) -> list[Anomaly]:
         | WAITS_FOR_BANK & Q(submitted_at__lt=page.now - MAX_REFUND_PENDING)
     )
     return [
-        about_operation(
+        operation_anomaly(
             operation,
             WAITING_TOO_LONG,
             f"{_describe(operation)} is still {pending_message(operation.waiting_for)} and should"
@@ -168,7 +170,7 @@ def _describe(operation: Operation) -> str:
     return f"This {operation_name(operation)}"
 
 
-def about_operation(
+def operation_anomaly(
     operation: Operation, kind: str, detail: str, *, others: Sequence[Operation] = ()
 ) -> Anomaly:
     """Return an anomaly for an operation and its related operations."""

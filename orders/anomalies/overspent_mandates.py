@@ -10,7 +10,7 @@ from django.db.models import BigIntegerField, F, OuterRef, Subquery
 from django.db.models.functions import Coalesce, Greatest
 
 from idempotency.statements import fetch_all
-from orders.anomalies.anomaly_kinds import MANDATE_OVER_LIMIT, MOST_OTHERS, Anomaly, Page
+from orders.anomalies.anomaly_kinds import MANDATE_OVER_LIMIT, MAX_RELATED, Anomaly, Page
 from orders.base.mandate_terms import PERIODIC_LIMITS
 from orders.core.spending.limit_history import exceeded_limit, limit_at
 from orders.core.spending.mandate_usage import PER_PURCHASE, PURCHASES, TOTAL
@@ -44,7 +44,7 @@ PERIODS = {
     "max_per_day": "on {start}",
     TOTAL: "in total",
 }
-MOST_NAMED = 6
+MAX_LISTED = 6
 
 
 class Excess(NamedTuple):
@@ -78,7 +78,7 @@ def overspent_mandates(page: Page) -> list[Anomaly]:
             operation_ids=list(
                 unchecked.filter(mandate=mandate)
                 .order_by("-operation_id")
-                .values_list("pk", flat=True)[:MOST_OTHERS]
+                .values_list("pk", flat=True)[:MAX_RELATED]
             ),
             mandate_id=mandate.id,
         )
@@ -117,7 +117,7 @@ def _excesses(page: Page) -> dict[str, list[Excess]]:
 
 
 def _describe(mandate: Mandate, excesses: list[Excess]) -> str:
-    parts = [_describe_excess(mandate, excess) for excess in excesses[:MOST_NAMED]]
+    parts = [_describe_excess(mandate, excess) for excess in excesses[:MAX_LISTED]]
     if more := len(excesses) - len(parts):
         parts.append(f"and {more} earlier periods")
     return f"The mandate of agent {mandate.agent} is over its limit: {'; '.join(parts)}."

@@ -12,7 +12,7 @@ from django.db.models.functions import Coalesce, NullIf
 from django.db.models.lookups import Exact, IsNull
 
 from audit.models import MutationAttempt
-from orders.anomalies.double_charge_rules import STILL_COMPARED
+from orders.anomalies.double_charge_rules import STILL_RECONCILING
 from orders.anomalies.likely_duplicates import buyer_name, can_be_compared, separate_purchases
 from orders.anomalies.matching_orders import DAY
 from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
@@ -23,7 +23,7 @@ from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.buyers import BuyerEmail
 
 
-def unsettled_like(order: Order) -> list[Operation]:
+def similar_unsettled_charges(order: Order) -> list[Operation]:
     """Return the charges for a matching purchase that may have moved money.
 
     Their outcome is unknown, or the provider reported them late and they have no order. Attempts
@@ -45,7 +45,7 @@ def unsettled_like(order: Order) -> list[Operation]:
     unsettled = (
         charges.filter(status=Inline(Operation.Status.SUBMITTING)),
         charges.filter(status=Inline(Operation.Status.INDETERMINATE)),
-        charges.exclude(contradicted_by=Inline("")) & Operation.stray_charges(),
+        charges.exclude(contradicted_by=Inline("")) & Operation.late_charges(),
     )
     by_id = {charge.id: charge for rows in unsettled for charge in rows}
     if not by_id:
@@ -79,7 +79,7 @@ def _json(value: dict[str, Any]) -> Value:
     return Value(value, JSONField())
 
 
-def lost_like(order: Order) -> list[OrphanCharge]:
+def similar_orphan_charges(order: Order) -> list[OrphanCharge]:
     """Return the orphan charges that may be for the same purchase.
 
     The buyer named in the payment request is lost, and the cart may be too.
@@ -106,7 +106,7 @@ def _may_match(order: Order, checkout: CheckoutSession | None) -> bool:
     return len(emails) < 2 and checkout.line_items == order.line_items
 
 
-def erased_like(order: Order) -> Order | None:
+def similar_erased_order(order: Order) -> Order | None:
     """Return an erased buyer's order of the same goods and price, a day before or after it.
 
     Without a shipping address, only the audit log distinguishes it from an anonymous order.
@@ -131,20 +131,20 @@ def erased_like(order: Order) -> Order | None:
     )
 
 
-def doubt_about(
+def uncertainty_reason(
     order: Order, money: str, *, is_alone: bool, unsettled: list[Operation] | None = None
 ) -> str:
     """Explain why the buyer's other payments are uncertain, or return "" if they are not."""
-    unsettled = unsettled_like(order) if unsettled is None else unsettled
+    unsettled = similar_unsettled_charges(order) if unsettled is None else unsettled
     if operations := [charge for charge in unsettled if not charge.is_waiting]:
         return (
             f"Not known yet: {buyer_name(order)} made another payment of {money} for the same items"
             f" within 24 hours, and its outcome is unknown (operation {operations[0].id})."
         )
-    if charges := lost_like(order):
+    if charges := similar_orphan_charges(order):
         return (
             f"Not known yet: the provider also charged {money} within 24 hours"
             f" ({charges[0].reference}), and the database has lost that purchase. It may be the"
             " same customer's."
         )
-    return STILL_COMPARED if is_alone and order.merchant.restored_since is not None else ""
+    return STILL_RECONCILING if is_alone and order.merchant.restored_since is not None else ""

@@ -38,7 +38,7 @@ SET detail = excluded.detail, evidence = excluded.evidence, last_seen_at = exclu
 
 
 @transaction.atomic
-def see(findings: Iterable[Finding], *, now: datetime) -> None:
+def upsert_findings(findings: Iterable[Finding], *, now: datetime) -> None:
     """Upsert the findings of a scan that began at `now`, at most one per merchant and subject."""
     rows = [
         {

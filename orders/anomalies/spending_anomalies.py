@@ -16,7 +16,7 @@ from orders.anomalies.anomaly_kinds import (
     Anomaly,
     Page,
 )
-from orders.anomalies.operation_anomalies import about_operation
+from orders.anomalies.operation_anomalies import operation_anomaly
 from orders.base.inline import Inline
 from orders.core.messages.wording import operation_name
 from orders.currencies import format_amount
@@ -46,8 +46,8 @@ def _find(page: Page, rows: QuerySet[Operation], kind: str) -> list[Operation]:
     return page.of(rows, kind=kind, time="created_at")
 
 
-def _about(operation: Operation, kind: str, detail: str) -> Anomaly:
-    return replace(about_operation(operation, kind, detail), at=operation.created_at)
+def _anomaly(operation: Operation, kind: str, detail: str) -> Anomaly:
+    return replace(operation_anomaly(operation, kind, detail), at=operation.created_at)
 
 
 def unapproved_card_spending(page: Page) -> list[Anomaly]:
@@ -61,7 +61,7 @@ def unapproved_card_spending(page: Page) -> list[Anomaly]:
     is_settled = Q(operation__type=Type.CARD_SPEND, operation__status__in=Operation.FINAL)
     rows = _unchecked(is_settled & Q(~Exists(tolerated)))
     return [
-        _about(operation, UNAPPROVED_CARD_SPENDING, _describe_card_spending(operation))
+        _anomaly(operation, UNAPPROVED_CARD_SPENDING, _describe_card_spending(operation))
         for operation in _find(page, rows, UNAPPROVED_CARD_SPENDING)
     ]
 
@@ -82,7 +82,7 @@ def late_spending(page: Page) -> list[Anomaly]:
     # A late payout has its own kind.
     rows = rows.exclude(Exists(_contradicted(Type.PAYOUT).filter(root_id=OuterRef("root_id"))))
     return [
-        _about(
+        _anomaly(
             operation,
             LATE_SPENDING,
             f"This {operation_name(operation)} moved money after it was recorded as failed, or"
@@ -97,7 +97,7 @@ def late_payouts(page: Page) -> list[Anomaly]:
     """Return the payouts that the provider made after they had failed, or made a second time."""
     rows = _contradicted(Type.PAYOUT).select_related("payout")
     return [
-        _about(
+        _anomaly(
             operation,
             LATE_PAYOUT,
             f"{_describe_contradiction(operation)} {_describe_duplicates(operation)}",
@@ -158,7 +158,7 @@ def orphan_payouts(page: Page) -> list[Anomaly]:
 def late_writes(page: Page) -> list[Anomaly]:
     """Return the card changes and new accounts that the provider made after they had failed."""
     return [
-        _about(
+        _anomaly(
             operation,
             LATE_WRITE,
             f"{_describe_contradiction(operation)} Compare {operation.subject_id} with the"

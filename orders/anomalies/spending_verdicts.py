@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from orders.anomalies.double_charge_rules import (
+    IN_PROGRESS,
     MORE_THAN_ONCE,
     NO_MONEY,
     NOT_AT_ALL,
     NOT_KNOWN,
     ONCE,
-    UNDER_WAY,
 )
 from orders.core.messages.operation_messages import RELEASED_UNCONFIRMED, is_released_unconfirmed
 from orders.core.messages.wording import operation_name
-from orders.handlers.base import BY_HAND
+from orders.handlers.base import SETTLED_MANUALLY
 from orders.models import Operation
 
 Status = Operation.Status
@@ -38,7 +38,7 @@ def spending_verdict(attempts: Sequence[Operation]) -> tuple[str, str]:
         return NOT_KNOWN, f"{name} may have been made. Its outcome is unknown. Do not repeat it."
     if not latest.is_final:
         state = "is queued" if latest.status == Status.ACCEPTED else "is in progress"
-        return UNDER_WAY, f"{name} {state}. Do not repeat it."
+        return IN_PROGRESS, f"{name} {state}. Do not repeat it."
     if made:
         sentence = f"{name} was made once{f', as {references}' if references else ''}."
         return ONCE if latest.amount else NO_MONEY, sentence
@@ -46,6 +46,6 @@ def spending_verdict(attempts: Sequence[Operation]) -> tuple[str, str]:
         return NOT_KNOWN, f"{name} has an unknown outcome. {RELEASED_UNCONFIRMED}"
     if latest.status == Status.CANCELLED:
         return NOT_AT_ALL, f"{name} was cancelled before it was sent."
-    if latest.error_code == BY_HAND:
+    if latest.error_code == SETTLED_MANUALLY:
         return NOT_AT_ALL, f"{name} was marked as failed manually."
     return NOT_AT_ALL, f"{name} failed. {latest.error_message}".strip()

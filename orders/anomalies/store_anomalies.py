@@ -9,7 +9,7 @@ from django.db.models import Count, Exists, F, OuterRef, Q, QuerySet, Subquery, 
 from django.db.models.functions import Cast, Coalesce, LPad
 
 from orders.anomalies.anomaly_kinds import (
-    MOST_OTHERS,
+    MAX_RELATED,
     NEGATIVE_STOCK,
     STORE_NOT_SYNCING,
     STORE_ORDER_DELAYED,
@@ -35,7 +35,7 @@ KIND_BY_STATE: dict[str, str] = {
     State.MISSING: STORE_ORDER_MISSING,
     State.REJECTED: STORE_ORDER_REJECTED,
 }
-SENTENCES = {
+MESSAGES = {
     STORE_ORDER_DIFFERS: "Order {name} is different in the store.",
     STORE_ORDER_MISSING: "Order {name} is missing from the store.",
     STORE_ORDER_REJECTED: "The store rejected order {name} or a change to it.",
@@ -86,7 +86,7 @@ def unsynced_orders(page: Page, *, kind: str) -> list[Anomaly]:
 
 def describe_order(row: StoreOrder, kind: str) -> str:
     name = row.order.merchant_order_id or row.order_id
-    return f"{SENTENCES[kind].format(name=name)} {row.detail}".strip()
+    return f"{MESSAGES[kind].format(name=name)} {row.detail}".strip()
 
 
 def _overdue(now: datetime) -> QuerySet[StoreOrder]:
@@ -113,12 +113,12 @@ def _stalled_stores(page: Page) -> QuerySet[Store]:
 def stores_not_syncing(page: Page) -> list[Anomaly]:
     """Return the stores that keep failing or have many delayed orders, with the oldest of these."""
     stores: list[Any] = page.of(_stalled_stores(page), kind=STORE_NOT_SYNCING, time="stalled_at")
-    return [_about_store(store, store.stalled_at, now=page.now) for store in stores]
+    return [_store_anomaly(store, store.stalled_at, now=page.now) for store in stores]
 
 
-def _about_store(store: Store, stalled_at: datetime, *, now: datetime) -> Anomaly:
+def _store_anomaly(store: Store, stalled_at: datetime, *, now: datetime) -> Anomaly:
     overdue = _overdue(now).filter(store=store).order_by("pending_since")
-    oldest = list(overdue.values_list("order_id", "order__checkout_id")[:MOST_OTHERS])
+    oldest = list(overdue.values_list("order_id", "order__checkout_id")[:MAX_RELATED])
     cause = f" Last error: {store.last_error}" if store.failures and store.last_error else ""
     return Anomaly(
         id=f"{STORE_NOT_SYNCING}:{store.pk:020d}",

@@ -10,26 +10,26 @@ from django.db import OperationalError, connection, transaction
 
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import (
-    COMPARED,
     KINDS,
     LIKELY_DUPLICATE,
     LIKELY_DUPLICATE_PAYOUT,
-    LOOKED_BACK,
+    LOOKBACK,
+    RECONCILIATION_KINDS,
     TWO_PAYMENTS,
     Anomaly,
 )
 from orders.anomalies.duplicate_anomalies import all_likely_duplicates
-from orders.anomalies.record import see
+from orders.anomalies.record import upsert_findings
 from orders.clock import database_now
 from orders.models import AnomalyRun, Finding
 
 log = structlog.get_logger(__name__)
 
-PAGE = 10_000
+PAGE_SIZE = 10_000
 # The scan runs in the background, so it may take longer than a request.
 STATEMENT_TIMEOUT = "2min"
 # These kinds are detected only among recent orders or payouts.
-LAPSING = (LIKELY_DUPLICATE, TWO_PAYMENTS, LIKELY_DUPLICATE_PAYOUT)
+EXPIRING_KINDS = (LIKELY_DUPLICATE, TWO_PAYMENTS, LIKELY_DUPLICATE_PAYOUT)
 
 
 def watch_anomalies() -> list[str]:
@@ -40,7 +40,7 @@ def watch_anomalies() -> list[str]:
     """
     missed = []
     for kind in KINDS:
-        if kind not in COMPARED:
+        if kind not in RECONCILIATION_KINDS:
             try:
                 _watch(kind)
             except OperationalError as error:
@@ -65,10 +65,10 @@ def _watch(kind: str) -> None:
             return
     now = database_now()
     for page in filter(None, _pages(kind, now)):
-        see({anomaly.id: _finding(anomaly) for anomaly in page}.values(), now=now)
+        upsert_findings({anomaly.id: _finding(anomaly) for anomaly in page}.values(), now=now)
     unseen = Finding.present().filter(kind=kind).exclude(last_seen_at=now)
-    if kind in LAPSING:
-        too_old = unseen.filter(occurred_at__lte=now - LOOKED_BACK)
+    if kind in EXPIRING_KINDS:
+        too_old = unseen.filter(occurred_at__lte=now - LOOKBACK)
         too_old.update(ended_at=now, ended_as=Finding.End.LAPSED)
     unseen.update(ended_at=now, ended_as=Finding.End.GONE)
     # Under the advisory lock, this needs one query where `update_or_create` runs four.
@@ -78,13 +78,13 @@ def _watch(kind: str) -> None:
 
 def _pages(kind: str, now: datetime) -> Iterator[list[Anomaly]]:
     if kind == LIKELY_DUPLICATE:
-        yield from all_likely_duplicates(now=now, size=PAGE)
+        yield from all_likely_duplicates(now=now, size=PAGE_SIZE)
         return
     before: tuple[datetime, str] | None = None
     while True:
-        page = anomalies(now=now, kinds=(kind,), before=before, limit=PAGE, anew=True)
+        page = anomalies(now=now, kinds=(kind,), before=before, limit=PAGE_SIZE, anew=True)
         yield page
-        if len(page) < PAGE:
+        if len(page) < PAGE_SIZE:
             return
         before = (page[-1].at, page[-1].id)
 

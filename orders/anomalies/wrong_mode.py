@@ -8,7 +8,7 @@ from django.db import transaction
 from idempotency.models import OutboxEvent
 from idempotency.rows import write
 from orders.anomalies.anomaly_kinds import WRONG_MODE
-from orders.anomalies.record import see
+from orders.anomalies.record import upsert_findings
 from orders.clock import database_now
 from orders.handlers.registry import label_of
 from orders.mails.credential_notices import mode_differs
@@ -53,6 +53,6 @@ def report_wrong_mode(event: OutboxEvent) -> None:
         },
         occurred_at=charge.created_at,
     )
-    see([finding], now=now)
+    upsert_findings([finding], now=now)
     if settings.SENDS_MAIL and (mails := mode_differs(charge, finding.detail)):
         write(mails)

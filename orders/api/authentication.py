@@ -16,7 +16,7 @@ from rest_framework.authentication import BaseAuthentication
 from rest_framework.request import Request
 
 from idempotency.refresh_lock import refreshing
-from idempotency.write_buffer import LaterWriter
+from idempotency.write_buffer import WriteBuffer
 from orders.api import rate_limits
 from orders.api.problems import django_request
 from orders.api.signatures.errors import UnknownKey
@@ -32,8 +32,8 @@ from orders.models.merchants import hash_api_key, hash_store_key
 AGENT, MERCHANT, OPERATOR = ApiKey.Role.AGENT, ApiKey.Role.MERCHANT, ApiKey.Role.OPERATOR
 
 # Every process rejects a revoked key within this time. The documented limit is five seconds.
-REMEMBERED_FOR = 3.0
-MOST_REMEMBERED = 10_000
+CACHE_TTL = 3.0
+MAX_CACHED_CLIENTS = 10_000
 LAST_USE_RESOLUTION = timedelta(minutes=1)
 VERIFIED = "sarvex.verified_signature"
 
@@ -51,7 +51,7 @@ class Client(NamedTuple):
     lock: Lock
 
 
-_remembered: OrderedDict[str, Client] = OrderedDict()
+_clients: OrderedDict[str, Client] = OrderedDict()
 
 
 class ApiKeyAuthentication(BaseAuthentication):
@@ -94,37 +94,37 @@ def principal_of(
     return principal
 
 
-def forget() -> None:
+def clear_cache() -> None:
     """Clear the cache of API keys and tokens."""
-    _remembered.clear()
+    _clients.clear()
 
 
-def forget_client(cache_key: str) -> None:
-    _remembered.pop(cache_key, None)
+def evict_client(cache_key: str) -> None:
+    _clients.pop(cache_key, None)
 
 
-def remembered(cache_key: str, look_up: Callable[[str], Client]) -> Client | None:
+def cached_client(cache_key: str, look_up: Callable[[str], Client]) -> Client | None:
     """Return the cached client, if there is one. One thread looks up a stale one again."""
-    client = _remembered.get(cache_key)
+    client = _clients.get(cache_key)
     if client is not None and time.monotonic() >= client.fresh_until:
         with refreshing(client.lock):
-            client = _remembered.get(cache_key)
+            client = _clients.get(cache_key)
             if client is None or time.monotonic() >= client.fresh_until:
                 client = look_up(cache_key)
     return client
 
 
-def remember(
+def cache_client(
     cache_key: str, principal: Principal, public_keys: dict[str, PublicKey], *, fresh_until: float
 ) -> Client:
-    client = _remembered[cache_key] = Client(principal, public_keys, fresh_until, Lock())
-    while len(_remembered) > MOST_REMEMBERED:
-        _remembered.popitem(last=False)
+    client = _clients[cache_key] = Client(principal, public_keys, fresh_until, Lock())
+    while len(_clients) > MAX_CACHED_CLIENTS:
+        _clients.popitem(last=False)
     return client
 
 
 def _authenticate(request: HttpRequest, digest: str, signed_headers: Sequence[str]) -> Principal:
-    client = remembered(digest, _look_up)
+    client = cached_client(digest, _look_up)
     if client is not None:
         try:
             return _verified(request, client, signed_headers)
@@ -152,11 +152,11 @@ def _verified(request: HttpRequest, client: Client, signed_headers: Sequence[str
 
 def _look_up(digest: str) -> Client:
     # Computed before the query, so that a stalled process does not cache the key for longer.
-    fresh_until = time.monotonic() + REMEMBERED_FOR
+    fresh_until = time.monotonic() + CACHE_TTL
     # The lookup is by the hash of a secret with 256 random bits, so its timing leaks nothing.
     key = ApiKey.objects.select_related("merchant").filter(hash=digest, revoked_at=None).first()
     if key is None:
-        forget_client(digest)
+        evict_client(digest)
         raise Unauthenticated("The API key is invalid or has been revoked.")
     now = timezone.now()
     if key.last_used_at is None or now - key.last_used_at > LAST_USE_RESOLUTION:
@@ -172,14 +172,14 @@ def _look_up(digest: str) -> Client:
     )
     rows = public_keys_of(key).filter(revoked_at=None) if key.requires_signature else ()
     public_keys = {row.key_id: from_jwk(row.jwk) for row in rows}
-    return remember(digest, principal, public_keys, fresh_until=fresh_until)
+    return cache_client(digest, principal, public_keys, fresh_until=fresh_until)
 
 
 def _write_last_uses(key_ids: Sequence[int]) -> None:
     ApiKey.objects.filter(id__in=set(key_ids)).update(last_used_at=timezone.now())
 
 
-_uses: LaterWriter[int] = LaterWriter("api-key-uses", _write_last_uses)
+_uses: WriteBuffer[int] = WriteBuffer("api-key-uses", _write_last_uses)
 
 
 class ApiKeyScheme(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-call]

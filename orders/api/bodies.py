@@ -15,7 +15,7 @@ from django.http import HttpRequest, UnreadablePostError
 from orders.errors import Invalid, ServiceError
 
 # Valid bodies have at most four levels. The limit protects later code that recurses.
-DEEPEST = 32
+MAX_DEPTH = 32
 
 JSON = "application/json"
 STREAMED_BODY = "sarvex.streamed_body"
@@ -80,7 +80,7 @@ def read_optional_body(request: HttpRequest) -> Any:
     return parse(raw)
 
 
-def announces_no_body(request: HttpRequest) -> bool:
+def declares_no_body(request: HttpRequest) -> bool:
     """Whether the headers prove that no body was sent, so that none can have been lost."""
     length = request.META.get("CONTENT_LENGTH") or "0"
     return length.isdecimal() and int(length) == 0 and not _is_streamed(request)
@@ -90,9 +90,9 @@ def parse(raw: bytes) -> Any:
     """Return the value of a strict JSON text. Raises `MalformedJson`."""
     try:
         value = orjson.loads(raw)
-        if raw.count(b"{") + raw.count(b"[") > DEEPEST and _is_deeper(value, DEEPEST):
+        if raw.count(b"{") + raw.count(b"[") > MAX_DEPTH and _is_deeper(value, MAX_DEPTH):
             raise MalformedJson(
-                f"The request body must not be nested more than {DEEPEST} levels deep."
+                f"The request body must not be nested more than {MAX_DEPTH} levels deep."
             )
         _DUPLICATE_CHECK.decode(raw.decode())
     except ValueError as error:  # from orjson, or from Python's limit on an integer's digits

@@ -21,7 +21,7 @@ from orders.errors import ServiceUnavailable
 from orders.payments.retries.keys import STILL_IN_PROGRESS, RequestInProgress
 
 
-class Places:
+class SlotPool:
     """Concurrency slots that merchants share. No single merchant can exhaust them.
 
     A merchant gets another slot while it holds fewer than are free. One busy merchant gets half of
@@ -35,7 +35,7 @@ class Places:
         self._lock = Lock()
 
     @contextmanager
-    def place_for(self, merchant_id: str, *, is_low_priority: bool = False) -> Iterator[bool]:
+    def slot_for(self, merchant_id: str, *, is_low_priority: bool = False) -> Iterator[bool]:
         """Hold a slot for a merchant until the block ends. Yield whether one was available.
 
         Low-priority requests never take the last quarter of the slots.
@@ -56,9 +56,9 @@ class Places:
                     self._taken += Counter()  # drops zero counts
 
 
-_places = Places(settings.SARVEX_SLOW_REQUESTS)
+_request_slots = SlotPool(settings.SARVEX_SLOW_REQUESTS)
 # Half of the threads that are reserved for fast requests: 4 of 8 by default.
-_places_of_events = Places((settings.SARVEX_WEB_THREADS - settings.SARVEX_SLOW_REQUESTS) // 2)
+_webhook_slots = SlotPool((settings.SARVEX_WEB_THREADS - settings.SARVEX_SLOW_REQUESTS) // 2)
 _in_flight: dict[tuple[str, str, str], object] = {}
 _low_priority_group: ContextVar[str] = ContextVar("low_priority_group", default="")
 
@@ -87,7 +87,7 @@ def slow_request(merchant_id: str, claim: Claim | None = None) -> Iterator[None]
     group = _low_priority_group.get()
     with _track_request(claim) as is_duplicate:
         owner = merchant_id + group + (":duplicates" if is_duplicate else "")
-        with _places.place_for(owner, is_low_priority=bool(group)) as has_slot:
+        with _request_slots.slot_for(owner, is_low_priority=bool(group)) as has_slot:
             if is_duplicate and not has_slot:
                 raise RequestInProgress(STILL_IN_PROGRESS)
             if not has_slot:
@@ -111,7 +111,7 @@ def _track_request(claim: Claim | None) -> Iterator[bool]:
 
 
 @contextmanager
-def providers_event(merchant_id: str) -> Iterator[bool]:
+def webhook_slot(merchant_id: str) -> Iterator[bool]:
     """Hold a slot for applying a provider's webhook. Yield whether one was available."""
-    with _places_of_events.place_for(merchant_id) as has_slot:
+    with _webhook_slots.slot_for(merchant_id) as has_slot:
         yield has_slot

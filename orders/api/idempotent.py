@@ -9,7 +9,7 @@ from typing import Any
 
 from django.http import HttpRequest, HttpResponse
 
-from idempotency.fingerprints import Uncanonical, fingerprint
+from idempotency.fingerprints import FingerprintError, fingerprint
 from idempotency.responses import ActionResponse, Claim
 from orders.api.problems import request_id_of
 from orders.base.json_documents import time_text
@@ -17,7 +17,7 @@ from orders.core.access import Principal
 from orders.core.spending.confirmations import HEADER, Confirmation
 from orders.errors import Invalid, ServiceError
 
-RESERVED = "sarvex:"
+RESERVED_PREFIX = "sarvex:"
 ACCEPTED = 202
 VISIBLE_ASCII = re.compile(r"[\x21-\x7e]{1,255}")
 
@@ -35,7 +35,7 @@ KEY_SCHEMA = {
     "type": "string",
     "minLength": 1,
     "maxLength": 255,
-    "pattern": rf"^(?!{RESERVED})[!-~]+$",
+    "pattern": rf"^(?!{RESERVED_PREFIX})[!-~]+$",
     "examples": ["order-1001-payment-1"],
 }
 
@@ -68,8 +68,8 @@ def key_of(request: HttpRequest) -> str:
         raise KeyInvalid(
             "The Idempotency-Key must be 1 to 255 visible ASCII characters, without spaces."
         )
-    if key.startswith(RESERVED):
-        raise KeyInvalid(f"Idempotency keys that start with {RESERVED!r} are reserved.")
+    if key.startswith(RESERVED_PREFIX):
+        raise KeyInvalid(f"Idempotency keys that start with {RESERVED_PREFIX!r} are reserved.")
     return key
 
 
@@ -122,7 +122,7 @@ def claim_from(
     content = partial(fingerprint, method=request.method or "", route=route, path=path, body=body)
     try:
         request_fingerprint = content(actor=principal.actor)
-    except Uncanonical as error:
+    except FingerprintError as error:
         raise Invalid(
             f"The request body contains an unsupported value: {error}.",
             errors={"body": ["Numbers must be integers within ±(2^53 - 1)."]},
@@ -154,7 +154,9 @@ def prefers_async(request: HttpRequest) -> bool:
     return any(preference.split(";")[0].strip() == "respond-async" for preference in preferences)
 
 
-def reply(answer: ActionResponse, *, key: str, respond_async: bool = False) -> HttpResponse:
+def to_http_response(
+    answer: ActionResponse, *, key: str, respond_async: bool = False
+) -> HttpResponse:
     """Build the HTTP response. A replay differs from the original only in its headers."""
     headers = {"Cache-Control": "no-store", **answer.headers}
     if key:

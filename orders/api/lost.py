@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, paid_and_lost
-from orders.core.rules.restore_rules import ClosedAfterRestore, refuse_after_restore
+from orders.core.rules.restore_rules import ClosedAfterRestore, reject_after_restore
 from orders.errors import ServiceError
 from orders.models import Merchant, OrphanCharge
 
@@ -13,7 +13,7 @@ from orders.models import Merchant, OrphanCharge
 def lost_in_restore(merchant_id: str, ids: Iterable[object]) -> ServiceError | None:
     """Return the error that replaces "not found" for these ids, if they may have been lost."""
     try:
-        refuse_after_restore(Merchant.objects.get(id=merchant_id))
+        reject_after_restore(Merchant.objects.get(id=merchant_id))
     except ClosedAfterRestore as error:
         return error
     # A URL can contain NUL, and a row cannot.

@@ -54,7 +54,7 @@ def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
         return _response(error.code, body, error.headers())
     if isinstance(error, OperationalError | InterfaceError):
         log.error("database_unavailable", error=type(error).__name__)
-        return refusal_response(
+        return response_for_code(
             "service_unavailable",
             # A COMMIT may have succeeded although its acknowledgement was lost.
             "The database did not respond, so it is not known whether this request took effect."
@@ -62,26 +62,26 @@ def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
             request,
         )
     if isinstance(error, Http404):
-        return refusal_response("not_found", "The requested resource does not exist.", request)
+        return response_for_code("not_found", "The requested resource does not exist.", request)
     if isinstance(error, PermissionDenied):
-        return refusal_response(
+        return response_for_code(
             "forbidden", "You do not have permission to make this request.", request
         )
     if isinstance(
         error, BadRequest | MultiPartParserError | SuspiciousOperation | UnreadablePostError
     ):
-        return refusal_response("invalid_request", "The request is malformed.", request)
+        return response_for_code("invalid_request", "The request is malformed.", request)
     if isinstance(error, exceptions.APIException):
         return _drf_error_response(error, request)
     log.error("request_failed", exc_info=error)
-    return refusal_response(
+    return response_for_code(
         "internal_error",
         "An internal error occurred. Retry the request with the same Idempotency-Key.",
         request,
     )
 
 
-def refusal_response(code: str, detail: str, request: HttpRequest, **fields: Any) -> HttpResponse:
+def response_for_code(code: str, detail: str, request: HttpRequest, **fields: Any) -> HttpResponse:
     """Return a problem document of one of the codes in `orders.errors`."""
     kind = ERROR_TYPES[code]
     body = problem(code, detail, request_id=request_id_of(request), **fields)
@@ -100,8 +100,8 @@ def _drf_error_response(error: exceptions.APIException, request: HttpRequest) ->
         elif len(errors) == 1:
             ((field, messages),) = errors.items()
             detail = f"{field}: {' '.join(messages)}"
-        return refusal_response("invalid_request", detail, request, errors=errors)
-    response = refusal_response(code, str(error.detail), request)
+        return response_for_code("invalid_request", detail, request, errors=errors)
+    response = response_for_code(code, str(error.detail), request)
     if wait := getattr(error, "wait", None):  # set by a throttle class
         response.headers["Retry-After"] = str(wait)
     return response

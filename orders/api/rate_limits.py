@@ -7,9 +7,9 @@ from math import ceil
 from django.conf import settings
 from django.http import HttpRequest
 
-from orders.base.client_address import counted_address
+from orders.base.client_address import rate_limit_ip
 from orders.core.access import Principal
-from orders.core.rate_counters import REFUSED, Limit, RateCounter
+from orders.core.rate_counters import RATE_LIMITED, Limit, RateCounter
 from orders.errors import RateLimited
 
 MINUTE = 60
@@ -47,7 +47,7 @@ def count_failure(request: HttpRequest, reason: Exception) -> None:
         return
     wait = request.META.get(FAILURE_WAIT)
     if wait is None:
-        address = counted_address(request) or "unknown"
+        address = rate_limit_ip(request) or "unknown"
         wait = _take(failures, address, settings.SARVEX_AUTH_FAILURE_LIMIT)
         request.META[FAILURE_WAIT] = wait
     if wait:
@@ -60,5 +60,5 @@ def count_failure(request: HttpRequest, reason: Exception) -> None:
 def _take(counter: RateCounter, subject: str, per_minute: int) -> int:
     wait = ceil(counter.take(subject, Limit(per_minute, MINUTE)))
     if wait:
-        REFUSED.labels(counter.name).inc()
+        RATE_LIMITED.labels(counter.name).inc()
     return wait

@@ -7,26 +7,26 @@ from ipaddress import IPv6Address, ip_address, ip_network
 from django.conf import settings
 from django.http import HttpRequest
 
-HOUSEHOLD = 64  # prefix length of the smallest IPv6 allocation to a subscriber
-SITE = 48  # prefix length of the largest usual allocation
+SUBSCRIBER_PREFIX = 64  # prefix length of the smallest IPv6 allocation to a subscriber
+SITE_PREFIX = 48  # prefix length of the largest usual allocation
 
 
-def counted_address(request: HttpRequest) -> str | None:
+def rate_limit_ip(request: HttpRequest) -> str | None:
     """Return the IP address under which a client's failures are counted.
 
     An IPv6 client controls its whole /64 network, so the network counts as one address.
     """
-    return subscriber_address(client_address(request))
+    return subscriber_network(get_client_ip(request))
 
 
-def subscriber_address(address: str | None, bits: int = HOUSEHOLD) -> str | None:
+def subscriber_network(address: str | None, bits: int = SUBSCRIBER_PREFIX) -> str | None:
     """Return an IPv6 address's network, or any other address unchanged."""
     if address is None or ":" not in address:
         return address
     return str(ip_network((address, bits), strict=False).network_address)
 
 
-def client_address(request: HttpRequest) -> str | None:
+def get_client_ip(request: HttpRequest) -> str | None:
     """Return the client's IP address, or None if it is unknown.
 
     Each trusted proxy appends its peer to `X-Forwarded-For`, so the client is `SARVEX_PROXIES`

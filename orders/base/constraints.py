@@ -6,7 +6,7 @@ from django.db import IntegrityError
 from psycopg import Error
 
 
-def violated_rule(error: IntegrityError) -> str:
+def violated_constraint(error: IntegrityError) -> str:
     """Return the name of the violated constraint, or an empty string."""
     cause = error.__cause__
     return (cause.diag.constraint_name or "") if isinstance(cause, Error) else ""

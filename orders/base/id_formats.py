@@ -22,9 +22,9 @@ PROVIDER_ID = re.compile(r"(?:pi|ch|py|re|pyr|dp|du|evt)_[A-Za-z0-9]{6,250}")
 SPENDING_PROVIDER_ID = re.compile(r"(?:ic|iauth|ipi|tr|acct)_[A-Za-z0-9]{6,250}")
 # An idempotency key or request id: visible ASCII.
 KEY = re.compile(r"[\x21-\x7e]{1,255}")
-ADDRESS = re.compile(r"[^@\s]+@[^@\s]+\.[^@\s.]+")  # a complete email address
+FULL_EMAIL = re.compile(r"[^@\s]+@[^@\s]+\.[^@\s.]+")  # a complete email address
 EMAIL = re.compile(r"[^@\s]+@[^@\s]+")
-LONGEST = 500  # longer than any stored id, key, name or address
+MAX_TERM_LENGTH = 500  # longer than any stored id, key, name or address
 
 
 def unquoted(text: str) -> str:

@@ -32,7 +32,7 @@ _RESET = "; ".join(f"SET LOCAL {name} TO DEFAULT" for name in _PAGE_SETTINGS)
 
 
 class PlannedOnce(str):
-    """A statement that keeps one plan for all values, even inside `planned_for_a_page`."""
+    """A statement that keeps one plan for all values, even inside `page_query_plan`."""
 
     __slots__ = ()
 
@@ -53,7 +53,7 @@ class _PlanCacheMode:
 
 
 @contextmanager
-def planned_for_a_page() -> Iterator[None]:
+def page_query_plan() -> Iterator[None]:
     """Tune the planner for queries that return one page of rows. The block must not write.
 
     This forces custom plans and index scans. With many conditions, PostgreSQL underestimates the

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 
-class Verb(NamedTuple):
+class ActionLabels(NamedTuple):
     """The labels of one action.
 
     `noun` is used in "refund of 5.00 USD", `money` in "nothing was refunded", and `order` in
@@ -21,26 +21,36 @@ class Verb(NamedTuple):
     request: str
 
 
-VERBS = {
+ACTION_LABELS = {
     # A charge creates an order.
-    "charge": Verb("charge", "charged", "paid", "create", "Payment", "Completing the checkout"),
-    "capture": Verb("capture", "captured", "captured", "capture", "Capture", "Capturing the money"),
-    "refund": Verb("refund", "refunded", "refunded", "refund", "Refund", "A refund"),
-    "void": Verb("release", "released", "voided", "void", "Release", "Voiding the order"),
-    "payout": Verb("payout", "paid out", "", "payout", "Payout", "A payout"),
-    "onboarding": Verb(
+    "charge": ActionLabels(
+        "charge", "charged", "paid", "create", "Payment", "Completing the checkout"
+    ),
+    "capture": ActionLabels(
+        "capture", "captured", "captured", "capture", "Capture", "Capturing the money"
+    ),
+    "refund": ActionLabels("refund", "refunded", "refunded", "refund", "Refund", "A refund"),
+    "void": ActionLabels("release", "released", "voided", "void", "Release", "Voiding the order"),
+    "payout": ActionLabels("payout", "paid out", "", "payout", "Payout", "A payout"),
+    "onboarding": ActionLabels(
         "onboarding", "created", "", "onboarding", "Onboarding", "Creating the beneficiary"
     ),
-    "card_issue": Verb("card issue", "issued", "", "card_issue", "Card issue", "Creating the card"),
-    "activate": Verb(
+    "card_issue": ActionLabels(
+        "card issue", "issued", "", "card_issue", "Card issue", "Creating the card"
+    ),
+    "activate": ActionLabels(
         "activation", "activated", "", "activate", "Activation", "Activating the card"
     ),
-    "freeze": Verb("freeze", "sent", "", "freeze", "Freeze", "Freezing the card"),
-    "unfreeze": Verb("unfreeze", "unfrozen", "", "unfreeze", "Unfreeze", "Unfreezing the card"),
-    "close": Verb("closure", "sent", "", "close", "Closure", "Closing the card"),
-    "card_spend": Verb("card payment", "spent", "", "card_spend", "Card payment", "A card payment"),
-    "confirm": Verb(
+    "freeze": ActionLabels("freeze", "sent", "", "freeze", "Freeze", "Freezing the card"),
+    "unfreeze": ActionLabels(
+        "unfreeze", "unfrozen", "", "unfreeze", "Unfreeze", "Unfreezing the card"
+    ),
+    "close": ActionLabels("closure", "sent", "", "close", "Closure", "Closing the card"),
+    "card_spend": ActionLabels(
+        "card payment", "spent", "", "card_spend", "Card payment", "A card payment"
+    ),
+    "confirm": ActionLabels(
         "confirmation", "", "confirmed", "confirm", "Confirming", "Confirming the order"
     ),
-    "ship": Verb("shipping", "", "shipped", "ship", "Shipping", "Shipping the order"),
+    "ship": ActionLabels("shipping", "", "shipped", "ship", "Shipping", "Shipping the order"),
 }

@@ -17,6 +17,6 @@ def serial_in(text: str) -> int | None:
     return int(match[1]) if match else None
 
 
-def respelt(number: str) -> str:
+def toggle_hash_prefix(number: str) -> str:
     """Add or drop the # of a number such as #1001. Shops store it either way."""
     return number[1:] if number.startswith("#") else f"#{number}"

@@ -9,7 +9,7 @@ from math import isfinite
 from typing import Any
 
 # Far above any real payment, yet low enough that sums fit in a column.
-MOST = 10**15
+MAX_STORED_AMOUNT = 10**15
 # The ISO 4217 code for "no currency".
 NO_CURRENCY = "xxx"
 MAX_DEPTH = 32
@@ -28,8 +28,10 @@ def name(value: str, *, most: int) -> str:
 
 
 def amount(value: Any) -> int | None:
-    """Clamp an integer to ±`MOST`. Return None for any other type."""
-    return max(-MOST, min(MOST, value)) if isinstance(value, int) else None
+    """Clamp an integer to ±`MAX_STORED_AMOUNT`. Return None for any other type."""
+    return (
+        max(-MAX_STORED_AMOUNT, min(MAX_STORED_AMOUNT, value)) if isinstance(value, int) else None
+    )
 
 
 def currency(value: str) -> str:

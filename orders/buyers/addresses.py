@@ -8,7 +8,7 @@ from django.db import transaction
 from django.utils.translation import gettext as _
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.buyers.address_books import changing_book
 from orders.core.revocation_log import Kind, hints, log_revocation
 from orders.errors import NotFound
@@ -38,4 +38,6 @@ def remove_address(buyer: Buyer, address_id: str, *, now: datetime) -> None:
 
 def _audit(action: str, buyer: Buyer, *, now: datetime) -> None:
     """Audit entries cannot be erased, so they do not identify the address."""
-    record([noted(action, actor=buyer.actor, now=now, facts={}, merchant_id=buyer.merchant_id)])
+    record(
+        [change_entry(action, actor=buyer.actor, now=now, facts={}, merchant_id=buyer.merchant_id)]
+    )

@@ -8,7 +8,7 @@ from django.db import transaction
 
 from audit.record import record
 from orders.buyers.budgets import lock_connection, revoke_budgets
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_revocation
 from orders.models import Buyer, Connection
 
@@ -45,4 +45,4 @@ def disconnect(connection_id: str, *, actor: str, now: datetime) -> None:
 def _audit(action: str, connection: Connection, *, actor: str, now: datetime) -> None:
     facts = {"agent": connection.agent, "client_host": connection.client_host}
     merchant_id = connection.buyer.merchant_id
-    record([noted(action, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+    record([change_entry(action, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])

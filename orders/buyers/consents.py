@@ -21,7 +21,7 @@ from orders.buyers.budgets import MONTHLY, claim_of, lock_connection, lock_own_b
 from orders.buyers.inherited_limits import inherited_limits, used_up_limits
 from orders.buyers.succession import KEEP_OTHERS, Succession
 from orders.core import mail_events
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_revocation, muted
 from orders.core.spending.budget_pauses import (
     DISPUTE_FOR_MERCHANT,
@@ -257,7 +257,7 @@ def _announce(consent: Consent, claim: Claim, *, now: datetime) -> None:
         "consent_id": consent.id,
         MONTHLY: consent.max_per_month,
     }
-    entry = noted(
+    entry = change_entry(
         "grant_budget", actor=claim.actor, now=now, facts=facts, merchant_id=claim.merchant
     )
     record([entry])

@@ -7,7 +7,7 @@ from datetime import datetime
 from orders.base.mandate_terms import LIMITS
 from orders.buyers.budgets import MONTHLY
 from orders.buyers.succession import Succession
-from orders.core.spending.budget_pauses import MERCHANT, side_that_did
+from orders.core.spending.budget_pauses import MERCHANT, last_changed_by
 from orders.core.spending.mandate_usage import PURCHASES, TOTAL, read_usage
 from orders.mandates.change_limits import current_limits
 from orders.models import Mandate
@@ -27,7 +27,7 @@ def inherited_limits(
     for source in filter(None, [current, *sources]):
         added = {name: value for name, value in current_limits(source).items() if value is not None}
         added.pop(MONTHLY, None)
-        if not added or side_that_did("revoke_mandate", source) == MERCHANT:
+        if not added or last_changed_by("revoke_mandate", source) == MERCHANT:
             continue
         used = own_use if source is current else _lifetime_use(source, now=now)
         for name, value in added.items():

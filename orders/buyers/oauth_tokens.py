@@ -9,7 +9,7 @@ from django.db import transaction
 from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.models import Connection, OAuthAccessToken, OAuthClient, OAuthCode, OAuthRefreshToken
 
 UNUSED_CLIENT_LIFETIME = timedelta(days=30)
@@ -51,7 +51,7 @@ def sign_out_assistants(*, actor: str, now: datetime) -> None:
     OAuthCode.objects.all().delete()
     OAuthRefreshToken.objects.all().delete()
     OAuthAccessToken.objects.exclude(user=None).delete()
-    record([noted("sign_out_assistants", actor=actor, now=now, facts=facts)])
+    record([change_entry("sign_out_assistants", actor=actor, now=now, facts=facts)])
 
 
 def _unused_clients() -> QuerySet[OAuthClient]:

@@ -20,7 +20,7 @@ from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavai
 from orders.models import Consent, Operation
 from orders.models.buyers import PayingAccount
 from orders.models.compiled import one_row
-from orders.payments.settle import pause_before_look
+from orders.payments.settle import look_up_backoff
 
 log = structlog.get_logger(__name__)
 
@@ -38,7 +38,7 @@ def sync_due(*, at_most: timedelta) -> None:
         consent = Consent.objects.filter(next_sync_at__lte=now).order_by("next_sync_at").first()
         if consent is None:
             return
-        backoff = pause_before_look(now - (consent.ended_at or consent.given_at))
+        backoff = look_up_backoff(now - (consent.ended_at or consent.given_at))
         unchanged = Consent.objects.filter(id=consent.id, next_sync_at=consent.next_sync_at)
         if unchanged.update(next_sync_at=now + backoff):
             _sync(consent, now=now)

@@ -15,7 +15,7 @@ from audit.record import record
 from orders.base.actor_names import CONNECTIONS
 from orders.base.emails import spellings
 from orders.buyers.budgets import lock_connection
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_revocation
 from orders.models import Buyer, Operation, Order
 from orders.models.buyers import BuyerEmail
@@ -45,6 +45,6 @@ def set_sharing(connection_id: str, *, is_shared: bool, actor: str, now: datetim
     connection.save(update_fields=["shares_orders"])
     action = "share_orders" if is_shared else "unshare_orders"
     facts, merchant_id = {"agent": connection.agent}, connection.buyer.merchant_id
-    record([noted(action, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+    record([change_entry(action, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
     if not is_shared:
         log_revocation(Kind.UNSHARE_ORDERS, merchant_id, connection=connection.id)

@@ -9,11 +9,16 @@ import structlog
 from django.db import DatabaseError, transaction
 
 from idempotency.responses import Claim
-from idempotency.rows import Rows, later, track_changes, write
+from idempotency.rows import Rows, track_changes, write, write_time
 from orders.cards.authorizations import FIRST_READ, lock_authorization, new_authorization
 from orders.cards.internal_keys import internal_claim
 from orders.core import audit_entries, locks
-from orders.core.rules.mandate_rules import MandateError, Spend, refuse_over_limit, usable_mandate
+from orders.core.rules.mandate_rules import (
+    MandateError,
+    Spend,
+    check_mandate_limits,
+    usable_mandate,
+)
 from orders.core.spending.mandate_usage import read_usage
 from orders.errors import ServiceError
 from orders.handlers.issuing import AuthorizationRequest
@@ -94,7 +99,7 @@ def _likely_reason(card: Card, request: AuthorizationRequest, *, now: datetime) 
     spend = Spend(increases=stored.total_held + stored.captured if stored else 0)
     try:
         usage = read_usage(card.mandate_id, now=now)
-        refuse_over_limit(card.mandate, usage, spend, amount=request.amount)
+        check_mandate_limits(card.mandate, usage, spend, amount=request.amount)
     except MandateError as error:
         return error.code, error.reason
     return UNAVAILABLE
@@ -105,7 +110,7 @@ def _add(authorization: CardAuthorization, entry: RequestEntry, seller: str, now
     authorization.seller = authorization.seller or seller
     authorization.version += 1
     # Our response can arrive too late, so a decline is read back too.
-    authorization.next_sync_at, authorization.updated_at = later(FIRST_READ), now
+    authorization.next_sync_at, authorization.updated_at = write_time(FIRST_READ), now
 
 
 @transaction.atomic(durable=True)
@@ -135,7 +140,7 @@ def _record(
     _add(authorization, entry, request.seller, now)
     rows: Rows = [authorization]
     if code:
-        audit_entry = audit_entries.refused(
+        audit_entry = audit_entries.rejected(
             claim,
             mutation_type=Operation.Type.CARD_SPEND,
             code=code,
@@ -170,7 +175,7 @@ class _Spend:
         (context, card, authorization), request = seen, self.request
         if request.sequence in authorization.entries:
             raise Declined("duplicate", "The request has already been decided.")
-        _check(card, context.mandate, request, context.claim, now=context.key.told_at)
+        _check(card, context.mandate, request, context.claim, now=context.key.snapshot_at)
         previous_amount = authorization.total_held + authorization.captured
         entry = RequestEntry(
             sequence=request.sequence,

@@ -104,7 +104,7 @@ def _record(
         card.provider_limits, card.stricter_limits = confirmed, stricter
         facts = {"card_id": card.id, "limits": confirmed, "stricter_limits": stricter}
         rows.append(
-            audit_entries.noted(
+            audit_entries.change_entry(
                 "set_card_limits", actor=actor, facts=facts, merchant_id=card.merchant_id, now=now
             )
         )

@@ -14,7 +14,7 @@ from django.db.models import Q, Sum
 
 from orders.base.mandate_terms import PERIODIC_LIMITS
 from orders.core.spending.mandate_usage import periods
-from orders.currencies import MOST
+from orders.currencies import DEFAULT_MAXIMUM
 from orders.models import Card, Mandate, Reservation
 
 # The periods that issuers support.
@@ -28,7 +28,7 @@ def mandate_limits(mandate: Mandate) -> dict[str, int]:
     """Return the limits of an unused card. An approver can allow more than `approval_above`."""
     limits = {name: amount for name, field in FIELDS.items() if (amount := getattr(mandate, field))}
     # Without any limit, Stripe allows only 500 USD a day.
-    return limits or {"purchase": smallest_periodic_limit(mandate) or MOST}
+    return limits or {"purchase": smallest_periodic_limit(mandate) or DEFAULT_MAXIMUM}
 
 
 def smallest_periodic_limit(mandate: Mandate) -> int | None:

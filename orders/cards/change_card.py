@@ -13,7 +13,7 @@ from orders.cards.responses import (
     CardBusy,
     CardNotAllowed,
     card_response,
-    note_refusal,
+    record_card_rejection,
 )
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.rules.mandate_rules import usable_mandate
@@ -128,7 +128,7 @@ class _Stop:
         return seen
 
     def note(self, claim: Claim, refusal: ServiceError) -> None:
-        note_refusal(claim, refusal, mutation_type=self.type, now=self.now)
+        record_card_rejection(claim, refusal, mutation_type=self.type, now=self.now)
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,7 +140,7 @@ class _Unfreeze:
 
     def read(self, turn: AttemptContext) -> Plan:
         card, claim = card_status.lock_card(self.card_id), turn.claim
-        usable_mandate(turn.mandate, actor=claim.actor, now=turn.key.told_at)
+        usable_mandate(turn.mandate, actor=claim.actor, now=turn.key.snapshot_at)
         if card.target != Card.Target.CLOSED and card_status.open_writes(card.id):
             raise CardBusy(card)
         if card.status not in (Status.FROZEN, Status.FREEZE_PENDING) or card.is_expired(self.now):
@@ -163,4 +163,4 @@ class _Unfreeze:
         return seen
 
     def note(self, claim: Claim, refusal: ServiceError) -> None:
-        note_refusal(claim, refusal, mutation_type=Type.UNFREEZE, now=self.now)
+        record_card_rejection(claim, refusal, mutation_type=Type.UNFREEZE, now=self.now)

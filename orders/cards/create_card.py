@@ -17,10 +17,10 @@ from orders.cards.responses import (
     SERVER_ERROR,
     CardBusy,
     card_response,
-    note_refusal,
+    record_card_rejection,
 )
 from orders.cards.system_writes import start_write
-from orders.core.rules.mandate_rules import Spend, refuse_out_of_scope, usable_mandate
+from orders.core.rules.mandate_rules import Spend, check_mandate_scope, usable_mandate
 from orders.core.spending.confirmations import Confirmation, use_confirmation
 from orders.errors import Invalid, ServiceError
 from orders.handlers.issuing import can_set_limits
@@ -90,9 +90,9 @@ class _Issue:
 
     def read(self, turn: AttemptContext) -> tuple[AttemptContext, Card, Rows]:
         claim = turn.claim
-        mandate = usable_mandate(turn.mandate, actor=claim.actor, now=turn.key.told_at)
+        mandate = usable_mandate(turn.mandate, actor=claim.actor, now=turn.key.snapshot_at)
         # Card networks report no SKUs, so this also refuses a mandate that limits them.
-        refuse_out_of_scope(mandate, Spend(), currency=mandate.currency, handler=self.handler)
+        check_mandate_scope(mandate, Spend(), currency=mandate.currency, handler=self.handler)
         if turn.earlier:
             card = card_status.lock_card(turn.earlier.subject_id)
             if card_status.open_writes(card.id):
@@ -110,7 +110,7 @@ class _Issue:
             )
             if can_set_limits(self.handler):
                 card.provider_limits = mandate_limits(mandate)
-                card.limits_due_at = next_review_at(mandate, now=turn.key.told_at)
+                card.limits_due_at = next_review_at(mandate, now=turn.key.snapshot_at)
         rows = use_confirmation(
             self.confirmation, claim, merchant=card.merchant, used_for=card.id, now=self.now
         )
@@ -139,4 +139,4 @@ class _Issue:
         )
 
     def note(self, claim: Claim, refusal: ServiceError) -> None:
-        note_refusal(claim, refusal, mutation_type=Operation.Type.CARD_ISSUE, now=self.now)
+        record_card_rejection(claim, refusal, mutation_type=Operation.Type.CARD_ISSUE, now=self.now)

@@ -35,7 +35,7 @@ def create_ephemeral_key(*, card: Card, nonce: str, actor: str, now: datetime) -
             "The provider did not return a key. Retry with a new nonce. If this persists, check"
             " the permissions of the merchant's provider key."
         ) from None
-    entry = audit_entries.noted(
+    entry = audit_entries.change_entry(
         "show_card", actor=actor, facts={"card_id": card.id}, merchant_id=card.merchant_id, now=now
     )
     with transaction.atomic(durable=True):

@@ -14,19 +14,19 @@ from orders.handlers.registry import handler_for
 from orders.models import Card, Merchant, Operation
 from orders.models.operations import CARD_WRITES
 from orders.payments import look_up
-from orders.payments.sync.provider_changes import ProviderSilent
+from orders.payments.sync.provider_changes import PaymentUnreadable
 
 NOT_OURS = "no card of ours"
 
 
 def apply_event(merchant: Merchant, handler: str, notice: ProviderEventData, *, actor: str) -> str:
-    """Sync the event's resource, and describe the effect. Raises `ProviderSilent` to retry."""
+    """Sync the event's resource, and describe the effect. Raises `PaymentUnreadable` to retry."""
     if not merchant.cards.filter(handler=handler).exists():
         return NOT_OURS
     try:
         card = _read(merchant, handler, notice, actor=actor)
     except ProviderUnreadable as error:
-        raise ProviderSilent(str(error)) from error
+        raise PaymentUnreadable(str(error)) from error
     if card is None:
         return NOT_OURS
     converge(card.id)

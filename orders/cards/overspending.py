@@ -87,7 +87,7 @@ def raise_alarm(
         "currency": card.currency,
         "detail": detail,
     }
-    entry = audit_entries.noted(
+    entry = audit_entries.change_entry(
         "unapproved_card_spend", actor=actor, facts=facts, merchant_id=card.merchant_id, now=now
     )
     entry.from_status, entry.to_status = from_status, card.status

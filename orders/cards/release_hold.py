@@ -11,7 +11,7 @@ from orders.cards import postings
 from orders.clock import database_now
 from orders.core import audit_entries
 from orders.core.api_objects.card_documents import CardAuthorizationDocument
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.currencies import format_amount
 from orders.errors import ServiceError
 from orders.mails.security_notices import spending_notice
@@ -54,7 +54,7 @@ def release_hold(*, claim: Claim, authorization_id: str, now: datetime) -> Actio
         postings.post(card, authorization, is_open=False, actor=claim.actor, now=released_at)
         entry = audit_entries.decided(claim, "release_card_hold", facts=facts, now=now)
         return keys.Change(
-            answer=done(CardAuthorizationDocument.of(authorization)),
+            answer=success_response(CardAuthorizationDocument.of(authorization)),
             rows=[entry, *spending_notice(claim, summary, now=now)],
         )
 

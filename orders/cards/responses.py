@@ -8,7 +8,7 @@ from datetime import datetime
 from idempotency.responses import ActionResponse, Claim
 from orders.core import audit_entries
 from orders.core.api_objects.card_documents import current_document, with_operation
-from orders.core.responses import RETRY_AFTER, done
+from orders.core.responses import RETRY_AFTER, success_response
 from orders.core.rules.mandate_rules import MandateError
 from orders.errors import ServiceError
 from orders.models import Card
@@ -39,7 +39,7 @@ class CardBusy(ServiceError):
 def card_response(card_id: str, *, status: int) -> ActionResponse:
     """Return the card's current state as a response that is never stored."""
     card = with_operation(Card.objects.all()).get(id=card_id)
-    response = done(current_document(card), status=status)
+    response = success_response(current_document(card), status=status)
     if status != ACCEPTED:
         return response
     location = f"/merchants/{card.merchant_id}/cards/{card.id}"
@@ -47,7 +47,9 @@ def card_response(card_id: str, *, status: int) -> ActionResponse:
     return replace(response, headers=headers)
 
 
-def note_refusal(claim: Claim, refusal: ServiceError, *, mutation_type: str, now: datetime) -> None:
+def record_card_rejection(
+    claim: Claim, refusal: ServiceError, *, mutation_type: str, now: datetime
+) -> None:
     """Log a rejected request, and audit it if the mandate or the card's status was the cause."""
     entry = None
     if isinstance(refusal, MandateError):
@@ -55,7 +57,7 @@ def note_refusal(claim: Claim, refusal: ServiceError, *, mutation_type: str, now
             claim, refusal, mutation_type=mutation_type, now=now
         )
     elif isinstance(refusal, CardNotAllowed | CardBusy):
-        entry = audit_entries.refused(
+        entry = audit_entries.rejected(
             claim,
             mutation_type=mutation_type,
             code=refusal.code,
@@ -64,4 +66,4 @@ def note_refusal(claim: Claim, refusal: ServiceError, *, mutation_type: str, now
             now=now,
         )
         entry.handler_response["card_id"] = claim.subject
-    keys.note_refusal(claim, refusal, entry, now=now)
+    keys.record_rejection(claim, refusal, entry, now=now)

@@ -85,7 +85,7 @@ def _record(read_before: Card, snapshot: ProviderCard, *, actor: str) -> bool:
         return True
     rows = card_status.updated(card, now=now)
     facts = {"card_id": card.id, "card": asdict(snapshot)}
-    entry = audit_entries.noted(
+    entry = audit_entries.change_entry(
         "sync_card", actor=actor, facts=facts, merchant_id=card.merchant_id, now=now
     )
     entry.from_status, entry.to_status = from_status, card.status

@@ -68,7 +68,7 @@ class _Write:
         if card_status.needed_write(card) != self.type or card_status.open_writes(card.id):
             raise CardBusy(card)
         if self.mandate_id:
-            usable_mandate(turn.mandate, actor=ACTOR, now=turn.key.told_at)
+            usable_mandate(turn.mandate, actor=ACTOR, now=turn.key.snapshot_at)
         return write_plan(card, self.type, turn, [])
 
     def decide(self, seen: Plan) -> Plan:

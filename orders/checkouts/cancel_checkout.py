@@ -10,9 +10,9 @@ from idempotency.responses import ActionResponse, Claim
 from orders.core import access, audit_entries
 from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import read_checkout, with_buyer_url
-from orders.core.responses import CheckoutResponder, done
-from orders.core.rules.checkout_rules import refuse_unless_open
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.responses import CheckoutResponder, success_response
+from orders.core.rules.checkout_rules import require_open
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import ServiceError
 from orders.models import CheckoutSession
 from orders.payments.retries import keys
@@ -34,16 +34,16 @@ def cancel_checkout(
 
     def render(checkout: CheckoutSession) -> ActionResponse:
         document = checkout_document(checkout, now=now)
-        return done(with_buyer_url(document, actor=claim.actor, base_url=base_url))
+        return success_response(with_buyer_url(document, actor=claim.actor, base_url=base_url))
 
     def cancel(key: ClaimedKey | None) -> Change:
         checkout = access.locked_checkout(claim)
         if checkout.status == CheckoutSession.Status.CANCELED:
             # Leave the key free, or repeated cancellations could use up other callers' keys.
-            request_log.remember(claim, "changed_nothing", now=now)
-            return Change(answer=render(checkout), is_nothing=True)
-        refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
-        refuse_after_restore(checkout.merchant)
+            request_log.log_request(claim, "changed_nothing", now=now)
+            return Change(answer=render(checkout), is_noop=True)
+        require_open(read_checkout(checkout), actor=claim.actor, now=now)
+        reject_after_restore(checkout.merchant)
         checkout.cancel()
         entry = audit_entries.of_checkout(
             claim, mutation_type="cancel_checkout", to_status="canceled", now=now
@@ -54,6 +54,6 @@ def cancel_checkout(
     try:
         response = keys.change_once(claim, cancel, now=now)
     except ServiceError as error:
-        keys.note_checkout_refusal(claim, error, mutation_type="cancel_checkout", now=now)
+        keys.record_checkout_rejection(claim, error, mutation_type="cancel_checkout", now=now)
         raise
     return keys.finish(claim, response, now=now)

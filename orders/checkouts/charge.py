@@ -14,27 +14,27 @@ from idempotency.rows import Rows
 from orders.checkouts.approved_payment import lock_approved_method
 from orders.checkouts.completions import Completion
 from orders.checkouts.guest_holds import with_guest_limit
-from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
+from orders.checkouts.offers import Offer, accept_offer, new_quoter, read_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter
 from orders.checkouts.repeats import RepeatedPurchase, check_repeat, keep_email
 from orders.checkouts.saved_payment import BuyerRequired, why_unapproved
-from orders.checkouts.seen_totals import Seen, mark_seen
-from orders.checkouts.terms import refuse_other_total
+from orders.checkouts.seen_totals import TotalSnapshot, mark_seen
+from orders.checkouts.terms import check_expected_total
 from orders.checkouts.unlocked_checkout import read_unlocked_checkout
 from orders.core import access, locks
 from orders.core.charge_details import Payment, describe
 from orders.core.checkouts import read_checkout
 from orders.core.rules.checkout_rules import (
     PASSED,
-    CheckoutSeen,
+    CheckoutSnapshot,
     paid_before_change,
-    refuse_others_cart,
-    refuse_second_payment,
-    refuse_unless_open,
-    refuse_unsupported_payment,
+    reject_second_payment,
+    require_open,
+    require_own_cart,
+    require_supported_payment,
 )
-from orders.core.rules.decline_limits import refuse_after_declines
-from orders.core.rules.mandate_rules import Spend, refuse_without_mandate, why_unusable
+from orders.core.rules.decline_limits import check_decline_limits
+from orders.core.rules.mandate_rules import Spend, check_mandate_present, why_unusable
 from orders.core.spending.mandate_requirement import is_enforced
 from orders.errors import ServiceError
 from orders.models import CheckoutSession, Mandate, Operation
@@ -70,15 +70,15 @@ class ChargeSnapshot:
     """
 
     actor: str
-    checkout: CheckoutSeen
+    checkout: CheckoutSnapshot
     planned_order_id: str
     earlier: Operation | None
-    paid_by: CheckoutSeen | None
+    paid_by: CheckoutSnapshot | None
     hand_off_url: str = ""
     needs_recovery: bool = False
     mandate: Mandate | None = None
     offer: Offer | None = None
-    objection: ServiceError | None = None  # to a payment with a saved method
+    blocking_error: ServiceError | None = None  # to a payment with a saved method
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -107,14 +107,14 @@ class Charge(Completion):
         checkout = access.visible_checkout(found.checkout, actor=claim.actor)
         snapshot = ChargeSnapshot(
             actor=claim.actor,
-            checkout=CheckoutSeen(checkout=checkout),
+            checkout=CheckoutSnapshot(checkout=checkout),
             planned_order_id=_planned_order_id(context),
             earlier=None,
             paid_by=None,
             hand_off_url=self._hand_off_url(claim),
             mandate=found.mandate,
             offer=self._read_offer(checkout, lock=False),
-            objection=self._saved_method_error(context, checkout),
+            blocking_error=self._saved_method_error(context, checkout),
         )
         return UnlockedRead(
             turn=context, snapshot=snapshot, guard=found.guard(snapshot.planned_order_id)
@@ -129,9 +129,9 @@ class Charge(Completion):
         """
         claim, earlier = turn.claim, turn.earlier
         planned_order_id = earlier.planned_order_id if earlier else _planned_order_id(turn)
-        objection: ServiceError | None = None
+        blocking_error: ServiceError | None = None
         if self.payment.is_approved:  # a budget is locked before a checkout
-            objection = lock_approved_method(
+            blocking_error = lock_approved_method(
                 self._consent_id(turn), merchant_id=claim.merchant, actor=claim.actor
             )
         locked = locks.checkout_to_pay(
@@ -144,7 +144,7 @@ class Charge(Completion):
             raise no_such_checkout(claim)
         checkout = access.visible_checkout(locked.checkout, actor=claim.actor)
         if earlier:
-            _refuse_if_changed_since(earlier, checkout)
+            _require_unchanged_cart(earlier, checkout)
         needs_recovery = may_be_paid_already(turn, locked)
         if not checkout.amount_total and not (checkout.pricing and needs_recovery):
             raise NothingToCharge
@@ -162,7 +162,7 @@ class Charge(Completion):
             needs_recovery=needs_recovery,
             mandate=turn.mandate,
             offer=None if needs_recovery else self._read_offer(checkout),
-            objection=objection or self._saved_method_error(turn, checkout),
+            blocking_error=blocking_error or self._saved_method_error(turn, checkout),
         )
 
     def _hand_off_url(self, claim: Claim) -> str:
@@ -175,7 +175,7 @@ class Charge(Completion):
         if not self.payment.is_saved or self.payment.is_approved:
             return None
         actor, mandate = context.claim.actor, context.mandate
-        if mandate and (stopped := why_unusable(mandate, now=context.key.told_at)):
+        if mandate and (stopped := why_unusable(mandate, now=context.key.snapshot_at)):
             return stopped
         reason = why_unapproved(
             checkout, self._consent_id(context), actor=actor, mandate=mandate, buyer=self.buyer
@@ -205,25 +205,25 @@ class Charge(Completion):
         if seen.needs_recovery:
             raise NeedsRecovery(seen.earlier)
         checkout = seen.checkout.checkout
-        refuse_unless_open(seen.checkout, actor=seen.actor, now=self.now)
-        refuse_others_cart(checkout, actor=seen.actor)
+        require_open(seen.checkout, actor=seen.actor, now=self.now)
+        require_own_cart(checkout, actor=seen.actor)
         # An earlier attempt under this key was accepted for the same cart, and may have paid.
-        last_seen = Seen.of(checkout) if seen.earlier else self.last_seen
-        refuse_other_total(
+        last_seen = TotalSnapshot.of(checkout) if seen.earlier else self.last_seen
+        check_expected_total(
             checkout, actor=seen.actor, expected=self.expected_amount_total, seen=last_seen
         )
-        if seen.objection:
-            raise seen.objection
-        refuse_unsupported_payment(checkout, self.payment)
-        refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
+        if seen.blocking_error:
+            raise seen.blocking_error
+        require_supported_payment(checkout, self.payment)
+        reject_second_payment(checkout, seen.paid_by, actor=seen.actor)
         is_required = self.requires_mandate or is_enforced(checkout.merchant, seen.actor)
         is_waived = is_required and self._waives_mandate(seen.earlier)
         if not is_waived:
-            refuse_without_mandate(self.mandate_id, seen.mandate, is_required=is_required)
+            check_mandate_present(self.mandate_id, seen.mandate, is_required=is_required)
         if seen.earlier is None:
-            refuse_after_declines(checkout, agent_wait=self.agent_wait, now=self.now)
+            check_decline_limits(checkout, agent_wait=self.agent_wait, now=self.now)
         try:
-            holds = take_offer(checkout, seen.offer) if seen.offer else []
+            holds = accept_offer(checkout, seen.offer) if seen.offer else []
         finally:
             # The buyer is locked after the stock, but this error wins: the earlier purchase may be
             # what took the last unit. A late charge has moved its money already.
@@ -292,7 +292,7 @@ class Charge(Completion):
         email = (self.buyer or {}).get("email")
         if isinstance(refusal, RepeatedPurchase) and email and not self.purchaser.is_on_page:
             keep_email(claim, email)
-        keys.note_checkout_refusal(
+        keys.record_checkout_rejection(
             claim,
             refusal,
             mutation_type="create",
@@ -301,7 +301,7 @@ class Charge(Completion):
         )
 
 
-def _refuse_if_changed_since(earlier: Operation, checkout: CheckoutSession) -> None:
+def _require_unchanged_cart(earlier: Operation, checkout: CheckoutSession) -> None:
     """Keep a key, and any payment made under it, with the cart that it was first used for."""
     if earlier.handler_request.get("checkout_version", checkout.version) == checkout.version:
         return

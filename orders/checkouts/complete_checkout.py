@@ -13,7 +13,7 @@ from orders.checkouts.complete_free_checkout import place_free_order
 from orders.checkouts.completions import Completion
 from orders.checkouts.recover_charge import recover_charge
 from orders.checkouts.repeats import AGENT, Purchaser
-from orders.checkouts.seen_totals import Seen
+from orders.checkouts.seen_totals import TotalSnapshot
 from orders.core.charge_details import Payment as Payment
 from orders.core.rules.decline_limits import agent_wait
 from orders.payments.accept import move_money
@@ -26,7 +26,7 @@ def complete_checkout(
     payment: Payment | None,
     expected_amount_total: int | None,
     buyer: dict[str, Any] | None,
-    last_seen: Seen | None = None,
+    last_seen: TotalSnapshot | None = None,
     purchaser: Purchaser = AGENT,
     base_url: str = "",
     mandate_id: str = "",

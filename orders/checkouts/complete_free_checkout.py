@@ -8,28 +8,28 @@ from audit.record import new_mutation_id
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
-from orders.base.constraints import violated_rule
+from orders.base.constraints import violated_constraint
 from orders.checkouts.completions import Completion
-from orders.checkouts.offers import new_quoter, read_offer, take_offer, withdraw_quote
+from orders.checkouts.offers import accept_offer, new_quoter, read_offer, withdraw_quote
 from orders.checkouts.repeats import check_repeat
-from orders.checkouts.terms import refuse_other_total
+from orders.checkouts.terms import check_expected_total
 from orders.core import access, audit_entries, locks
 from orders.core.api_objects.order_documents import order_document
 from orders.core.checkouts import read_checkout
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.checkout_rules import (
     PASSED,
-    refuse_others_cart,
-    refuse_second_payment,
-    refuse_unless_open,
+    reject_second_payment,
+    require_open,
+    require_own_cart,
 )
 from orders.core.rules.mandate_rules import (
     Spend,
-    refuse_out_of_scope,
-    refuse_without_mandate,
+    check_mandate_present,
+    check_mandate_scope,
     usable_mandate,
 )
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.core.spending.mandate_requirement import is_enforced
 from orders.errors import Invalid, ServiceError
 from orders.models import Order
@@ -58,29 +58,29 @@ def place_free_order(request: Completion, claim: Claim) -> ActionResponse:
             raise Invalid(
                 "payment: This field is required.", errors={"payment": ["This field is required."]}
             )
-        refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
-        refuse_others_cart(checkout, actor=claim.actor)
-        refuse_other_total(
+        require_open(read_checkout(checkout), actor=claim.actor, now=now)
+        require_own_cart(checkout, actor=claim.actor)
+        check_expected_total(
             checkout,
             actor=claim.actor,
             expected=request.expected_amount_total,
             seen=request.last_seen,
         )
         if paid_by := paid_by_another(checkout):
-            refuse_second_payment(checkout, read_checkout(paid_by), actor=claim.actor)
+            reject_second_payment(checkout, read_checkout(paid_by), actor=claim.actor)
         mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
         is_required = request.requires_mandate or is_enforced(checkout.merchant, claim.actor)
-        refuse_without_mandate(mandate_id, mandate, is_required=is_required)
+        check_mandate_present(mandate_id, mandate, is_required=is_required)
         if mandate:
-            usable_mandate(mandate, actor=claim.actor, now=key.told_at)
+            usable_mandate(mandate, actor=claim.actor, now=key.snapshot_at)
             spend = Spend(skus=checkout.skus)
-            refuse_out_of_scope(mandate, spend, currency=checkout.currency, handler="")
-        refuse_after_restore(checkout.merchant)
+            check_mandate_scope(mandate, spend, currency=checkout.currency, handler="")
+        reject_after_restore(checkout.merchant)
         offer = read_offer(checkout, quoter, buyer=buyer, now=now)
         checkout.repeat_of = check_repeat(
             checkout, request.purchaser, actor=claim.actor, buyer=buyer, now=now
         )
-        holds = take_offer(checkout, offer) if offer else []
+        holds = accept_offer(checkout, offer) if offer else []
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id
         write([checkout, *holds])  # the lifecycle trigger allows one transition per statement
@@ -105,7 +105,7 @@ def place_free_order(request: Completion, claim: Claim) -> ActionResponse:
             order, "create", origin=origin, to_status=Order.Status.CREATED, preconditions=PASSED
         )
         entry.mutation_id = entry_id
-        response = done(order_document(order))
+        response = success_response(order_document(order))
         return keys.Change(rows=[entry, *rows], answer=response, result_id=order.id)
 
     while True:
@@ -115,11 +115,11 @@ def place_free_order(request: Completion, claim: Claim) -> ActionResponse:
         except ServiceError as error:
             withdraw_quote(claim, error, quoter)
             order_id = error.members.get("order_id") or ""
-            keys.note_checkout_refusal(
+            keys.record_checkout_rejection(
                 claim, error, mutation_type="create", order_id=order_id, now=now
             )
             raise
         except IntegrityError as error:
             # Another checkout has just taken the merchant's order; the next pass reads it.
-            if violated_rule(error) != ONE_PAYMENT:
+            if violated_constraint(error) != ONE_PAYMENT:
                 raise

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any
 
 from orders.checkouts.repeats import AGENT, Purchaser
-from orders.checkouts.seen_totals import Seen
+from orders.checkouts.seen_totals import TotalSnapshot
 from orders.core.charge_details import Payment
 
 
@@ -16,7 +16,9 @@ class Completion:
     payment: Payment | None  # a total of zero needs none
     now: datetime
     expected_amount_total: int | None = None  # the total that the request names
-    last_seen: Seen | None = None  # the checkout as the caller knew it when the request arrived
+    last_seen: TotalSnapshot | None = (
+        None  # the checkout as the caller knew it when the request arrived
+    )
     buyer: dict[str, Any] | None = None
     purchaser: Purchaser = AGENT
     base_url: str = ""  # replaces `SARVEX_URL` in a hand-off's link

@@ -9,9 +9,9 @@ from typing import Any
 from django.conf import settings
 from django.db import IntegrityError
 
-from idempotency.claims import answered, first_record, unused_key
+from idempotency.claims import first_record, set_response, unused_key
 from idempotency.responses import ActionResponse, Claim
-from idempotency.rows import later, run_write
+from idempotency.rows import run_write, write_time
 from idempotency.statements import fetch_row
 from orders.base.locales import supported_locale
 from orders.checkouts.repeats import with_repeat_warning
@@ -19,7 +19,7 @@ from orders.core import audit_entries
 from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import with_buyer_url
 from orders.core.responses import CheckoutResponder, created
-from orders.currencies import refusal_for
+from orders.currencies import amount_limit_error
 from orders.errors import Invalid
 from orders.handlers.registry import amounts_of, configured_handlers
 from orders.models import CheckoutSession
@@ -80,7 +80,7 @@ def create_checkout(
         AmountNotChargeable: the total is too large, or not a multiple of the currency's step.
         KeyReused: the key was used for a different request.
     """
-    refuse_unchargeable(claim.merchant, basket.total, basket.currency)
+    require_chargeable(claim.merchant, basket.total, basket.currency)
     if not (claim.key and fetch_row(_READ_KEY, [claim.merchant, claim.key])[0]):
         change = _open(claim, basket, base_url=base_url, now=now)
         if response := insert_unlocked(claim, change, now=now):
@@ -100,8 +100,8 @@ def insert_unlocked(claim: Claim, change: Change, *, now: datetime) -> ActionRes
             run_write(change.rows)
             return change.answer
         record = first_record(claim, unused_key(claim, operation_id="", now=now))
-        record.first_seen_at = later()
-        answered(record, change.answer, change.result_id, settings.SARVEX_REPLAY_WINDOW)
+        record.first_seen_at = write_time()
+        set_response(record, change.answer, change.result_id, settings.SARVEX_REPLAY_WINDOW)
         run_write([record, *change.rows])
     except IntegrityError:
         return None
@@ -154,9 +154,9 @@ def open_checkout(
     return Change(rows=[checkout, entry], answer=response, result_id=checkout.id)
 
 
-def refuse_unchargeable(merchant_id: str, total: int, currency: str) -> None:
+def require_chargeable(merchant_id: str, total: int, currency: str) -> None:
     """Raise `AmountNotChargeable` for a total outside the default and every handler's limits."""
-    reason = refusal_for(total, currency) if total else None
+    reason = amount_limit_error(total, currency) if total else None
     rules = map(amounts_of, configured_handlers(merchant_id) if reason else ())
     if reason and all(rule.refusal(total, currency) for rule in rules):
         raise AmountNotChargeable(

@@ -16,7 +16,7 @@ from django.db.models import Q
 from idempotency.guarded import NeedsLocks
 from orders.base.actor_names import GUESTS, is_guest
 from orders.base.cart_texts import cart_text
-from orders.base.client_address import subscriber_address
+from orders.base.client_address import subscriber_network
 from orders.checkouts.offers import Offer
 from orders.core.charge_details import Payment
 from orders.errors import RateLimited
@@ -62,7 +62,7 @@ def with_guest_limit(offer: Offer, checkout: CheckoutSession, payment: Payment) 
     for sku, quantity in wanted.items():
         if reason := _why_too_many(names[sku], quantity, own[sku], held[sku], free[sku]):
             error = GuestHoldExceeded(cart_text("payment_not_sent", reason=reason))
-            return replace(offer, objection=error)
+            return replace(offer, blocking_error=error)
     return offer
 
 
@@ -106,6 +106,6 @@ def _held_by_guests(
     held, own = Counter[str](), Counter[str]()
     for sku, quantity, address in holds:
         held[sku] += quantity
-        if address and subscriber_address(address) == subscriber_address(ip_address):
+        if address and subscriber_network(address) == subscriber_network(ip_address):
             own[sku] += quantity
     return held, own

@@ -20,7 +20,7 @@ from orders.checkouts.quoter import DatedQuote, Quoter, StoreNotReached
 from orders.clock import database_now
 from orders.core import locks
 from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.currencies import format_amount
 from orders.errors import ServiceError
 from orders.models import CheckoutSession
@@ -50,7 +50,7 @@ class Offer:
     available: dict[str, int]
     email: str | None = None
     is_locked: bool = True
-    objection: ServiceError | None = None  # to holding the stock
+    blocking_error: ServiceError | None = None  # to holding the stock
 
 
 def new_quoter() -> Quoter:
@@ -70,13 +70,13 @@ def read_offer(
     `buyer` is the one that the completion names. Without `lock`, the store must be the catalogue.
 
     Raises:
-        AskFirst, StoreNotReached, CheckoutNotReady
+        NeedsPrerequisite, StoreNotReached, CheckoutNotReady
         NeedsLocks: without `lock`, if a discount code has a limited number of uses.
         ClosedAfterRestore: its own lost payment may be what took the stock or used the code.
     """
     if checkout.pricing is None or checkout.status_at(now) != CheckoutSession.Status.OPEN:
         return None
-    refuse_after_restore(checkout.merchant)
+    reject_after_restore(checkout.merchant)
     cart, email = pricing.cart_of(checkout), _other_email(checkout, buyer)
     if email is not None:
         cart = _for_email(checkout, cart, email)
@@ -112,7 +112,7 @@ def read_offer(
     return Offer(dated=dated, available=available, email=email)
 
 
-def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
+def accept_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
     """Keep the current quote in the checkout, and return the holds on its stock and codes.
 
     A different price is never accepted here: a retry would then charge a total that the caller
@@ -136,8 +136,8 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
             amount_total=quote.total,
             expected_amount_total=checkout.amount_total,
         )
-    if offer.objection:
-        raise offer.objection
+    if offer.blocking_error:
+        raise offer.blocking_error
     cart = pricing.cart_of(checkout)
     checkout.pricing = checkout.pricing | pricing.pricing_of(
         cart,

@@ -13,7 +13,7 @@ from orders.clock import database_now
 from orders.core.rules.checkout_rules import CheckoutInProgress
 from orders.errors import ServiceError
 from orders.models import Merchant, StockHold, Store
-from orders.payments.plans import AskFirst
+from orders.payments.plans import NeedsPrerequisite
 from orders.stores.allowance import count_store_call
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.catalogue.snapshots import Snapshot, read_snapshot
@@ -71,7 +71,7 @@ class Quoter:
         """Return the price at the merchant's current store, with any obstacle to delivery.
 
         Raises:
-            AskFirst: the transaction must end, and start again once the store has been asked.
+            NeedsPrerequisite: the transaction must end, and start again once the store has been asked.
             UnknownProducts, StoreNotReached, CheckoutInProgress
         """
         if merchant.store_id is None:
@@ -110,7 +110,7 @@ class Quoter:
         self._results.append((store.id, cart, result))
 
 
-class _QuoteNeeded(AskFirst):
+class _QuoteNeeded(NeedsPrerequisite):
     def __init__(self, quoter: Quoter, store: Store, cart: Cart, now: datetime) -> None:
         super().__init__()
         self._quoter, self._arguments = quoter, (store, cart, now)

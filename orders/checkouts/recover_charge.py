@@ -17,22 +17,22 @@ from idempotency.guarded import NeedsLocks
 from idempotency.responses import ActionResponse, Claim
 from orders.checkouts.charge import Charge, ChargeSnapshot
 from orders.core.charge_details import Payment
-from orders.core.rules.checkout_rules import refuse_other_amount
+from orders.core.rules.checkout_rules import check_expected_amount
 from orders.core.rules.mandate_rules import may_use
 from orders.models import Operation, OrphanCharge
 from orders.payments.accept import accept, move_money
 from orders.payments.orphans import (
+    get_held_orphan,
     is_paid_by,
     lost_charge,
     lost_order_id,
-    orphan_to_take_up,
 )
 from orders.payments.plans import AttemptContext, Intent, Plan
 from orders.payments.retries.keyless import complete_without_key
 from orders.payments.submit import submit
 
 # The prefix of internal keys, used when the charge's own key is lost or has a final response.
-TAKEN_UP = "sarvex:taken-up:"
+RECOVERY_KEY_PREFIX = "sarvex:taken-up:"
 ROUTE = "complete_checkout"
 
 
@@ -40,7 +40,7 @@ ROUTE = "complete_checkout"
 class RecoverySnapshot(ChargeSnapshot):
     """`is_recovery` means that the charge `earlier`, and nothing else, holds the checkout."""
 
-    takes_up: bool
+    is_recovery: bool
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -50,7 +50,7 @@ class RecoveringCharge(Charge):
     `late_charge` or `orphan` names that payment when it is recovered under a different key.
     """
 
-    stray: Operation | None = None
+    late_charge: Operation | None = None
     orphan: OrphanCharge | None = None
 
     def read_unlocked(self, claim: Claim, operation_id: str) -> NoReturn:
@@ -63,7 +63,7 @@ class RecoveringCharge(Charge):
         Raises:
             KeyReused, CheckoutInProgress: an orphan blocks this request and cannot be adopted.
         """
-        snapshot = super().read(replace(turn, earlier=turn.earlier or self.stray))
+        snapshot = super().read(replace(turn, earlier=turn.earlier or self.late_charge))
         checkout, earlier = snapshot.checkout.checkout, snapshot.earlier
         if not (earlier and earlier.contradicted_by):
             earlier = lost_charge(turn, earlier, checkout, orphan=self.orphan)
@@ -74,14 +74,14 @@ class RecoveringCharge(Charge):
         has_paid = earlier is not None and bool(earlier.contradicted_by)
         offer = None if has_paid else self._read_offer(checkout)
         snapshot = replace(snapshot, offer=offer)
-        return RecoverySnapshot(**vars(snapshot), takes_up=is_paid_by(earlier, checkout))
+        return RecoverySnapshot(**vars(snapshot), is_recovery=is_paid_by(earlier, checkout))
 
     def decide(self, seen: ChargeSnapshot) -> Plan:
         """Continue a checkout that the payment already holds, even if it has expired since."""
-        if not (isinstance(seen, RecoverySnapshot) and seen.takes_up):
+        if not (isinstance(seen, RecoverySnapshot) and seen.is_recovery):
             return super().decide(seen)
         checkout, mandate = seen.checkout.checkout, seen.mandate
-        refuse_other_amount(checkout, self.expected_amount_total)
+        check_expected_amount(checkout, self.expected_amount_total)
         # No mandate can stop money that has moved, but only the caller's own can count it.
         counts = mandate and may_use(mandate, seen.actor) and mandate.currency == checkout.currency
         return self._plan(replace(seen, mandate=mandate if counts else None), [])
@@ -94,7 +94,7 @@ def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> Acti
     return pay(claim) if claim.key else complete_without_key(claim, pay, now=now)
 
 
-def take_up_charge(operation_id: str, *, actor: str, now: datetime) -> None:
+def recover_late_charge(operation_id: str, *, actor: str, now: datetime) -> None:
     """Create the order for a late charge, as a retry of its request would.
 
     Does nothing while another attempt is in progress.
@@ -108,7 +108,7 @@ def take_up_charge(operation_id: str, *, actor: str, now: datetime) -> None:
         payment=Payment(handler=late_charge.handler, token=late_charge.handler_request["token"]),
         buyer=late_charge.handler_request.get("buyer"),
         mandate_id=late_charge.mandate_id or "",
-        stray=late_charge,
+        late_charge=late_charge,
         now=now,
     )
     intent = accept(charge, _rebuild_claim(late_charge), now=now)
@@ -116,7 +116,7 @@ def take_up_charge(operation_id: str, *, actor: str, now: datetime) -> None:
         submit(intent, actor=actor)
 
 
-def take_up_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> ActionResponse:
+def recover_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> ActionResponse:
     """Create the order for an orphan at the request of staff; 200 with the order.
 
     Raises:
@@ -124,10 +124,10 @@ def take_up_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> ActionResp
         OrphanNotHeld: it has its order, or was released.
         CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutInProgress
     """
-    orphan = orphan_to_take_up(merchant_id=claim.merchant, orphan_id=orphan_id)
+    orphan = get_held_orphan(merchant_id=claim.merchant, orphan_id=orphan_id)
     recovery_claim = Claim(
         merchant=claim.merchant,
-        key=f"{TAKEN_UP}{orphan.operation_name}",
+        key=f"{RECOVERY_KEY_PREFIX}{orphan.operation_name}",
         actor=claim.actor,
         fingerprint=fingerprint(
             method="POST", route=ROUTE, path={"orphan": orphan.reference}, actor="", body={}
@@ -149,7 +149,7 @@ def _rebuild_claim(operation: Operation) -> Claim:
     has_response = record.state == State.ANSWERED
     return Claim(
         merchant=record.merchant,
-        key=f"{TAKEN_UP}{operation.id}" if has_response else record.key,
+        key=f"{RECOVERY_KEY_PREFIX}{operation.id}" if has_response else record.key,
         actor=record.actor,
         fingerprint=record.fingerprint,
         route=record.route,

@@ -17,7 +17,7 @@ from django.db import transaction
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.accounting.line_items import line_name
-from orders.base.actor_names import CONNECTIONS, GUESTS, PEOPLE, connection_id_of
+from orders.base.actor_names import CONNECTIONS, GUESTS, USER_SUFFIX, connection_id_of
 from orders.base.geography.places import Street
 from orders.checkouts.repeat_search import Candidate, Search
 from orders.checkouts.saved_payment import REPEAT_LIMIT, BuyerRequired
@@ -177,7 +177,7 @@ def keep_email(claim: Claim, email: str) -> None:
         write([checkout])
 
 
-def note_page_changes(
+def record_page_changes(
     checkout: CheckoutSession, *, email: str, address: dict[str, str] | None, is_typed: bool
 ) -> None:
     """Compare a changed cart with its previous email and address.
@@ -209,7 +209,9 @@ def _search(
     is_named = is_api and bool(purchaser.repeat_of)
     # A merchant's server tells its own orders apart by their numbers.
     is_numbered = not actor.startswith("agent:") and checkout.merchant_order_id
-    is_by_key = not actor.endswith((CONNECTIONS, GUESTS, PEOPLE)) and (is_named or not is_numbered)
+    is_by_key = not actor.endswith((CONNECTIONS, GUESTS, USER_SUFFIX)) and (
+        is_named or not is_numbered
+    )
     email = _agents_email(checkout, buyer if is_api else None) if is_by_key else ""
     lacks_email = is_by_key and is_api and not (email or checkout.buyer.get("email"))
     is_anonymous = lacks_email and (checkout.pricing is not None or is_named)

@@ -15,7 +15,7 @@ from orders.core import access, locks
 from orders.core.access import Principal
 from orders.core.checkouts import checkout_for_reader, read_checkout
 from orders.core.responses import CheckoutResponder
-from orders.core.rules.checkout_rules import refuse_unless_open
+from orders.core.rules.checkout_rules import require_open
 from orders.models import ApiKey, CheckoutSession
 from orders.payments.retries import keys
 
@@ -23,22 +23,22 @@ ANY_CALLER = "*"
 PAYABLE = (CheckoutSession.Status.OPEN, CheckoutSession.Status.COMPLETING)
 
 
-class Seen(NamedTuple):
+class TotalSnapshot(NamedTuple):
     """A checkout as it was given to a caller."""
 
     total: int
     version: int
 
     @classmethod
-    def of(cls, checkout: CheckoutSession) -> Seen:
+    def of(cls, checkout: CheckoutSession) -> TotalSnapshot:
         return cls(checkout.amount_total, checkout.version)
 
 
-OUTDATED = Seen(total=-1, version=0)
+OUTDATED = TotalSnapshot(total=-1, version=0)
 
 
 def seen_totals(checkout: CheckoutSession) -> dict[str, list[int]]:
-    """Return each actor's `Seen` in its stored form."""
+    """Return each actor's `TotalSnapshot` in its stored form."""
     pricing = checkout.pricing
     if pricing is None:
         return {}
@@ -46,20 +46,20 @@ def seen_totals(checkout: CheckoutSession) -> dict[str, list[int]]:
         return pricing["seen_totals"]
     # Release 0.3.0 did not record readers, so any caller may have seen any version of its carts.
     if checkout.version == 1:
-        return {ANY_CALLER: [*Seen.of(checkout)]}
-    return {ANY_CALLER: [*OUTDATED], pricing.get("updated_by", ""): [*Seen.of(checkout)]}
+        return {ANY_CALLER: [*TotalSnapshot.of(checkout)]}
+    return {ANY_CALLER: [*OUTDATED], pricing.get("updated_by", ""): [*TotalSnapshot.of(checkout)]}
 
 
-def seen_by(checkout: CheckoutSession, actor: str) -> Seen | None:
+def seen_by(checkout: CheckoutSession, actor: str) -> TotalSnapshot | None:
     totals = seen_totals(checkout)
     stored = totals.get(actor, totals.get(ANY_CALLER))
-    return Seen(*stored) if stored else None
+    return TotalSnapshot(*stored) if stored else None
 
 
-def mark_seen(checkout: CheckoutSession, *, actor: str, seen: Seen | None = None) -> None:
+def mark_seen(checkout: CheckoutSession, *, actor: str, seen: TotalSnapshot | None = None) -> None:
     """Record on a locked checkout that the actor was given it, by default as it is now."""
     if checkout.pricing is not None:
-        totals = seen_totals(checkout) | {actor: [*(seen or Seen.of(checkout))]}
+        totals = seen_totals(checkout) | {actor: [*(seen or TotalSnapshot.of(checkout))]}
         checkout.pricing = checkout.pricing | {"seen_totals": totals}
 
 
@@ -69,12 +69,12 @@ def record_seen(checkout: CheckoutSession, principal: Principal, *, now: datetim
         checkout.pricing is None
         or principal.role == ApiKey.Role.OPERATOR
         or checkout.status_at(now) not in PAYABLE
-        or seen_by(checkout, principal.actor) == Seen.of(checkout)
+        or seen_by(checkout, principal.actor) == TotalSnapshot.of(checkout)
     ):
         return
     with transaction.atomic(durable=True):
         if locked := locks.checkout(merchant_id=checkout.merchant_id, checkout_id=checkout.id):
-            mark_seen(locked, actor=principal.actor, seen=Seen.of(checkout))
+            mark_seen(locked, actor=principal.actor, seen=TotalSnapshot.of(checkout))
             write([locked])
 
 
@@ -95,7 +95,7 @@ def show_new_total(*, claim: Claim, respond: CheckoutResponder, now: datetime) -
 
     def show(key: ClaimedKey | None) -> keys.Change:
         checkout = access.locked_checkout(claim)
-        refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
+        require_open(read_checkout(checkout), actor=claim.actor, now=now)
         mark_seen(checkout, actor=claim.actor)
         return keys.Change(rows=[checkout], answer=respond(checkout), result_id=checkout.id)
 

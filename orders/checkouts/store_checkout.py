@@ -24,18 +24,18 @@ from orders.checkouts.create_checkout import (
     KEY_IS_USED,
     insert_unlocked,
     open_checkout,
-    refuse_unchargeable,
+    require_chargeable,
 )
 from orders.checkouts.delivery import cheaper_delivery, store_cart
 from orders.checkouts.limited_codes import quote_cart
 from orders.checkouts.quoter import Quoter
-from orders.checkouts.repeats import note_page_changes, with_repeat_warning
+from orders.checkouts.repeats import record_page_changes, with_repeat_warning
 from orders.checkouts.seen_totals import mark_seen, seen_totals
 from orders.core import access, audit_entries
-from orders.core.checkouts import checkout_as_it_stands, read_checkout, with_buyer_url
-from orders.core.responses import CheckoutResponder, done
-from orders.core.rules.checkout_rules import NotYourCart, refuse_unless_open
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.checkouts import current_checkout_document, read_checkout, with_buyer_url
+from orders.core.responses import CheckoutResponder, success_response
+from orders.core.rules.checkout_rules import NotYourCart, require_open
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import Invalid, NotFound, ServiceError
 from orders.models import CheckoutSession, Merchant
 from orders.models.compiled import column_list, next_object
@@ -163,7 +163,7 @@ def update_checkout(
         checkout.pricing["updated_by"] = "" if by_buyer else claim.actor  # read by 0.3.0
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
             checkout.pricing["is_shared"] = True
-        note_page_changes(
+        record_page_changes(
             checkout, email=previous.email, address=previous.address, is_typed=by_buyer
         )
         checkout.locale = supported_locale(changes.get("locale", checkout.locale) or "")
@@ -192,15 +192,17 @@ def update_checkout(
         if respond:
             response = respond(checkout)
         else:
-            document = checkout_as_it_stands(checkout, actor=claim.actor, now=now)
+            document = current_checkout_document(checkout, actor=claim.actor, now=now)
             document = with_repeat_warning(document, checkout, actor=claim.actor, now=now)
-            response = done(with_buyer_url(document, actor=claim.actor, base_url=base_url))
+            response = success_response(
+                with_buyer_url(document, actor=claim.actor, base_url=base_url)
+            )
         return Change(rows=rows, answer=response, result_id=checkout.id)
 
     try:
         response = keys.change_once(claim, update, now=now)
     except ServiceError as error:
-        keys.note_checkout_refusal(claim, error, mutation_type="update_checkout", now=now)
+        keys.record_checkout_rejection(claim, error, mutation_type="update_checkout", now=now)
         raise
     return keys.finish(claim, response, now=now)
 
@@ -223,8 +225,8 @@ def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
             "This checkout is for the merchant's own order or customer, so only an API key with"
             " the merchant role can change it."
         )
-    refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
-    refuse_after_restore(checkout.merchant)
+    require_open(read_checkout(checkout), actor=claim.actor, now=now)
+    reject_after_restore(checkout.merchant)
     if checkout.orders.exists():  # whose amounts and quote are read from it
         raise Invalid("This checkout has had an order, so it cannot be changed. Create a new one.")
     return checkout
@@ -271,7 +273,7 @@ def _price(
     if checkout.currency not in ("", quote.currency):
         message = f"The store's prices are in {quote.currency}, not in {checkout.currency}."
         raise Invalid(message, errors={"currency": [message]})
-    refuse_unchargeable(merchant.id, quote.total, quote.currency)
+    require_chargeable(merchant.id, quote.total, quote.currency)
     totals = seen_totals(checkout)  # before the amounts change
     counts = pricing.stock_counts(quote)
     for name, value in pricing.priced_fields(quote).items():

@@ -15,11 +15,11 @@ from idempotency.rows import write
 from idempotency.statements import fetch_row
 from orders.checkouts.completions import Completion
 from orders.checkouts.saved_payment import read_saved_payment
-from orders.checkouts.seen_totals import Seen, seen_by
+from orders.checkouts.seen_totals import TotalSnapshot, seen_by
 from orders.core import access
 from orders.core.access import Principal
 from orders.core.charge_details import SAVED
-from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
+from orders.core.rules.checkout_rules import AmountChanged, check_expected_amount
 from orders.core.spending.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
 from orders.currencies import format_amount
 from orders.errors import NotFound, ServiceError, ServiceUnavailable
@@ -58,7 +58,9 @@ def decide_terms(
     if checkout := defaults_from:
         request = replace(
             request,
-            last_seen=request.last_seen or seen_by(checkout, principal.actor) or Seen.of(checkout),
+            last_seen=request.last_seen
+            or seen_by(checkout, principal.actor)
+            or TotalSnapshot.of(checkout),
             mandate_id=request.mandate_id or default_mandate(checkout, principal, now=request.now),
             buyer=checkout.buyer | request.buyer if request.buyer else None,
         )
@@ -150,8 +152,8 @@ def _save_unprocessed_mandate(claim: Claim, mandate_id: str) -> None:
         rows.update(last_mandates=saved | {claim.actor: "" if claim.actor in saved else mandate_id})
 
 
-def refuse_other_total(
-    checkout: CheckoutSession, *, actor: str, expected: int | None, seen: Seen | None
+def check_expected_total(
+    checkout: CheckoutSession, *, actor: str, expected: int | None, seen: TotalSnapshot | None
 ) -> None:
     """Raise `AmountChanged` unless the caller names the total, was given it, or never saw one.
 
@@ -161,12 +163,12 @@ def refuse_other_total(
     The error itself does not count as giving the total: its response can be lost, and the retry
     would then pay.
     """
-    _refuse_unread_buyer_change(checkout, seen or seen_by(checkout, actor))
+    _reject_unread_buyer_change(checkout, seen or seen_by(checkout, actor))
     if expected is not None:
-        refuse_other_amount(checkout, expected)
+        check_expected_amount(checkout, expected)
         return
     if seen is not None:
-        has_changed = seen != Seen.of(checkout)
+        has_changed = seen != TotalSnapshot.of(checkout)
     else:
         seen = seen_by(checkout, actor) if actor.startswith("agent:") else None
         has_changed = seen is not None and seen.total != checkout.amount_total
@@ -180,7 +182,7 @@ def refuse_other_total(
         )
 
 
-def _refuse_unread_buyer_change(checkout: CheckoutSession, snapshot: Seen | None) -> None:
+def _reject_unread_buyer_change(checkout: CheckoutSession, snapshot: TotalSnapshot | None) -> None:
     """Anyone with the link can change the address, so naming the total is not enough."""
     if snapshot and snapshot.version < (checkout.pricing or {}).get("buyer_version", 0):
         raise TotalNotSeen(

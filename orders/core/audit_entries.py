@@ -8,9 +8,9 @@ from typing import Any
 
 from audit.masking import mask_emails
 from audit.models import MutationAttempt
-from audit.record import line_at_once, new_mutation_id
+from audit.record import new_mutation_id, single_phase_entry
 from idempotency.responses import Claim
-from orders.base.operation_types import VERBS
+from orders.base.operation_types import ACTION_LABELS
 from orders.core.api_objects.operation_documents import spending_ids
 from orders.core.rules.mandate_rules import MandateError
 from orders.models import ApiKey, ExternalMovement, Operation, Order
@@ -39,7 +39,7 @@ def _operation_entry(operation: Operation, **facts: Any) -> MutationAttempt:
         facts["handler_response"] = facts.get("handler_response", {}) | ids
     return MutationAttempt(
         mutation_id=operation.mutation_id,
-        mutation_type=VERBS[operation.type].trail,
+        mutation_type=ACTION_LABELS[operation.type].trail,
         merchant_id=operation.merchant_id,
         checkout_session_id=operation.checkout_id or "",
         order_id=operation.planned_order_id,
@@ -187,7 +187,7 @@ def captured_externally(order: Order, *, known_before: int, origin: Origin) -> M
 
 def of_order(order: Order, mutation_type: str, *, origin: Origin, **facts: Any) -> MutationAttempt:
     """Build the entry for an order change that no operation records."""
-    return line_at_once(
+    return single_phase_entry(
         mutation_type,
         now=origin.now,
         merchant_id=order.merchant_id,
@@ -207,16 +207,18 @@ def of_checkout(
 ) -> MutationAttempt:
     """Build the entry for a checkout change that moves no money, such as a cancellation."""
     facts = {"checkout_session_id": claim.subject, "to_status": to_status}
-    return line_at_once(mutation_type, now=now, **_claim_fields(claim), **facts)
+    return single_phase_entry(mutation_type, now=now, **_claim_fields(claim), **facts)
 
 
 def of_api_key(key: ApiKey, mutation_type: str, *, actor: str, now: datetime) -> MutationAttempt:
     """Build the entry for a created or revoked API key. It never contains the secret."""
     facts = {"api_key": key.prefix, "role": key.role, "name": key.name}
-    return noted(mutation_type, actor=actor, now=now, facts=facts, merchant_id=key.merchant_id)
+    return change_entry(
+        mutation_type, actor=actor, now=now, facts=facts, merchant_id=key.merchant_id
+    )
 
 
-def refused(
+def rejected(
     claim: Claim,
     *,
     mutation_type: str,
@@ -234,7 +236,7 @@ def refused(
     if operation is not None:
         checkout_session_id, order_id = operation.checkout_id or "", operation.planned_order_id
     claim_checkout_id = claim.subject if claim.subject.startswith("cs_") else ""
-    return line_at_once(
+    return single_phase_entry(
         mutation_type,
         now=now,
         **_claim_fields(claim),
@@ -254,7 +256,7 @@ def denied_by_mandate(
     claim: Claim, error: MandateError, *, mutation_type: str, now: datetime
 ) -> MutationAttempt:
     """Build the entry for a spend that a mandate denied, or that lacked a required mandate."""
-    entry = refused(
+    entry = rejected(
         claim,
         mutation_type=mutation_type,
         code=error.code,
@@ -280,7 +282,7 @@ def decided(
 ) -> MutationAttempt:
     """Build the entry for an administrative request. `facts` must not contain secrets."""
     subject = order or operation
-    return line_at_once(
+    return single_phase_entry(
         mutation_type,
         now=now,
         **_claim_fields(claim),
@@ -294,7 +296,7 @@ def decided(
     )
 
 
-def noted(
+def change_entry(
     mutation_type: str,
     *,
     actor: str,
@@ -306,7 +308,7 @@ def noted(
 
     `facts` must not contain secrets.
     """
-    return line_at_once(
+    return single_phase_entry(
         mutation_type, now=now, merchant_id=merchant_id, actor=actor, handler_response=facts
     )
 

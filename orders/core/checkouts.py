@@ -11,16 +11,16 @@ from orders.core.access import Principal
 from orders.core.api_objects.checkout_documents import CompleteAttemptDocument, checkout_document
 from orders.core.buyers.buyer_links import short_buyer_url
 from orders.core.request_log import first_request
-from orders.core.rules.checkout_rules import CheckoutSeen
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.checkout_rules import CheckoutSnapshot
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.core.sent_keys import sender_fields
 from orders.models import CheckoutSession, Operation
 
-MOST_ATTEMPTS = 200
-COMPLETING = "complete_checkout"
+MAX_ATTEMPTS = 200
+COMPLETE_ROUTE = "complete_checkout"
 
 
-def read_checkout(checkout: CheckoutSession) -> CheckoutSeen:
+def read_checkout(checkout: CheckoutSession) -> CheckoutSnapshot:
     """Return a checkout with the order or charge that blocks completing or cancelling it."""
     order_id = operation = None
     if checkout.status == CheckoutSession.Status.COMPLETED:
@@ -28,13 +28,13 @@ def read_checkout(checkout: CheckoutSession) -> CheckoutSeen:
         # latest order.
         order_id = checkout.orders.order_by("-created_at").values_list("id", flat=True).first()
     elif checkout.status == CheckoutSession.Status.COMPLETING:
-        operation = Operation.speaking_for(checkout).first()
+        operation = Operation.ranked_charges(checkout).first()
     elif checkout.status == CheckoutSession.Status.CANCELED:
-        operation = Operation.stray_charges().filter(checkout=checkout).first()
-    return CheckoutSeen(checkout=checkout, order_id=order_id, operation=operation)
+        operation = Operation.late_charges().filter(checkout=checkout).first()
+    return CheckoutSnapshot(checkout=checkout, order_id=order_id, operation=operation)
 
 
-def checkout_as_seen_by(principal: Principal, checkout_id: str, *, now: datetime) -> dict[str, Any]:
+def retrieve_checkout(principal: Principal, checkout_id: str, *, now: datetime) -> dict[str, Any]:
     """Render a checkout with its order or operation.
 
     An agent sees only its own operation. Other roles also see the completion attempts.
@@ -48,20 +48,20 @@ def checkout_as_seen_by(principal: Principal, checkout_id: str, *, now: datetime
 def checkout_for_reader(
     principal: Principal, checkout: CheckoutSession, *, now: datetime
 ) -> dict[str, Any]:
-    """Render a checkout from `access.checkout`, as `checkout_as_seen_by` does."""
+    """Render a checkout from `access.checkout`, as `retrieve_checkout` does."""
     if checkout.status == CheckoutSession.Status.OPEN:
-        refuse_after_restore(checkout.merchant)
-    document = checkout_as_it_stands(checkout, actor=principal.actor, now=now)
+        reject_after_restore(checkout.merchant)
+    document = current_checkout_document(checkout, actor=principal.actor, now=now)
     if not principal.is_agent:
         document["complete_attempts"] = complete_attempts(principal.merchant_id, checkout.id)
     return document
 
 
-def checkout_as_it_stands(
+def current_checkout_document(
     checkout: CheckoutSession, *, actor: str, now: datetime
 ) -> dict[str, Any]:
     """Render a checkout's current state. An agent sees only its own order or operation."""
-    operation = Operation.speaking_for(checkout).first()
+    operation = Operation.ranked_charges(checkout).first()
     is_agent = actor.startswith("agent:")
     if operation is not None and is_agent and operation.actor != actor:
         operation = None
@@ -87,12 +87,12 @@ def complete_attempts(merchant_id: str, checkout_id: str) -> list[dict[str, Any]
     A key's first request comes from its idempotency record, and the rest from the request log.
     """
     records = IdempotencyRecord.objects.filter(
-        merchant=merchant_id, subject=checkout_id, route=COMPLETING
-    ).order_by("id")[:MOST_ATTEMPTS]
+        merchant=merchant_id, subject=checkout_id, route=COMPLETE_ROUTE
+    ).order_by("id")[:MAX_ATTEMPTS]
     # Older log entries have no route. Include them so that no attempt is missed.
     logged_requests = Arrival.objects.filter(
-        merchant=merchant_id, subject=checkout_id, route__in=[COMPLETING, ""]
+        merchant=merchant_id, subject=checkout_id, route__in=[COMPLETE_ROUTE, ""]
     ).order_by("id")
-    requests = [*map(first_request, records), *logged_requests[:MOST_ATTEMPTS]]
+    requests = [*map(first_request, records), *logged_requests[:MAX_ATTEMPTS]]
     requests.sort(key=lambda request: request.arrived_at)
     return [CompleteAttemptDocument.of(request, **sender_fields(request)) for request in requests]

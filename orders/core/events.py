@@ -13,7 +13,7 @@ from django.conf import settings
 from django.db.models import Max
 
 from idempotency.models import OutboxEvent, new_event_id
-from idempotency.rows import Rows, deferred, later
+from idempotency.rows import Rows, deferred, write_time
 from orders.accounting.shipping_holds import shipping_holds
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.api_objects.order_documents import order_document
@@ -69,7 +69,7 @@ def _event(
         subject=subject,
         sequence=sequence,
         payload=deferred(lambda: {**payload(), "sequence": sequence}),
-        due_at=later(due_in),
+        due_at=write_time(due_in),
         traceparent=traceparent,
     )
 

@@ -8,7 +8,7 @@ from typing import Any
 from django.conf import settings
 
 from idempotency.models import URGENT, OutboxEvent, new_event_id
-from idempotency.rows import Rows, later
+from idempotency.rows import Rows, write_time
 from orders.base.order_items import PENDING, Parcel
 from orders.core.rules.address_request_rules import needs_buyer
 from orders.models import (
@@ -234,7 +234,7 @@ def _event(merchant: str, payload: dict[str, Any], *, due_in: timedelta, tracepa
         subject=event_id,
         sequence=1,
         payload=payload,
-        due_at=later(due_in),
+        due_at=write_time(due_in),
         traceparent=traceparent,
     )
     return [event]

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from django.db.models import Sum
 
 from orders.core.pending import IS_UNKNOWN, amounts_unfunded
-from orders.core.rules.order_rules import settling
+from orders.core.rules.order_rules import pending_capture_or_void
 from orders.models import ExternalMovement, Operation, Order
 
 
@@ -58,7 +58,10 @@ def money_position(order: Order) -> MoneyPosition:
 
 def is_settling(order: Order) -> bool:
     """Whether an authorised order has an unresolved capture or void."""
-    return order.payment_status == Order.Payment.AUTHORIZED and settling(order) is not None
+    return (
+        order.payment_status == Order.Payment.AUTHORIZED
+        and pending_capture_or_void(order) is not None
+    )
 
 
 def _held_by_refunds(order: Order) -> tuple[int, int]:
@@ -77,6 +80,6 @@ def _held_by_refunds(order: Order) -> tuple[int, int]:
 
 def _pending_external_refunds(order: Order) -> int:
     """Return the sum of dashboard refunds that the bank has not confirmed yet."""
-    pending = ExternalMovement.on_their_way(order).filter(currency=order.currency, amount__gt=0)
+    pending = ExternalMovement.pending_refunds(order).filter(currency=order.currency, amount__gt=0)
     total: int = pending.aggregate(total=Sum("amount", default=0))["total"]
     return total

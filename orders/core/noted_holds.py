@@ -29,21 +29,21 @@ def announce_later(orders: QuerySet[Order]) -> None:
     orders.filter(status__in=Order.UNSHIPPED).update(noted_holds=marked)
 
 
-def note_holds(order: Order, codes: Iterable[str], *, origin: Origin) -> Rows:
+def record_holds(order: Order, codes: Iterable[str], *, origin: Origin) -> Rows:
     """Replace the noted codes. Return the order, with an event if its holds have changed."""
     before = None if UNANNOUNCED in (order.noted_holds or ()) else shipping_holds(order)
     order.noted_holds = sorted(str(code) for code in codes if code != UNANNOUNCED) or None
     return [order] if shipping_holds(order) == before else order_updated(order, origin=origin)
 
 
-def note_request(
+def update_request_holds(
     request: OrderRequest, *, others: Sequence[OrderRequest] = (), origin: Origin
 ) -> Rows:
     """Update the holds for a request that is new or decided. `others` are still pending."""
     codes = set(request.order.noted_holds or ())
     codes.discard(_hold_of(request, OrderRequest.Status.PENDING))
     codes.update(filter(None, (_hold_of(row, row.status) for row in (request, *others))))
-    return note_holds(request.order, codes, origin=origin)
+    return record_holds(request.order, codes, origin=origin)
 
 
 def _hold_of(request: OrderRequest, status: str) -> Code | None:
@@ -54,16 +54,16 @@ def _hold_of(request: OrderRequest, status: str) -> Code | None:
     return REQUEST_HOLDS.get((request.type, status))
 
 
-def note_refund_request(order: Order, *, is_waiting: bool, origin: Origin) -> Rows:
+def update_refund_request_holds(order: Order, *, is_waiting: bool, origin: Origin) -> Rows:
     """Update the holds for a refund request that is new or has just been decided."""
     codes = set(order.noted_holds or ()) - {Code.REFUND_TO_APPROVE}
     if is_waiting and order.status in Order.UNSHIPPED:
         codes.add(Code.REFUND_TO_APPROVE)
-    return note_holds(order, codes, origin=origin)
+    return record_holds(order, codes, origin=origin)
 
 
-def note_failed_refund(order: Order, amount: int, *, origin: Origin) -> Rows:
+def hold_for_failed_refund(order: Order, amount: int, *, origin: Origin) -> Rows:
     """Hold the order at once, or the failure's own event would say that everything can ship."""
     if not may_be_for_goods(order, amount):
         return []
-    return note_holds(order, {*(order.noted_holds or ()), Code.REFUND_FAILED}, origin=origin)
+    return record_holds(order, {*(order.noted_holds or ()), Code.REFUND_FAILED}, origin=origin)

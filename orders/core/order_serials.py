@@ -9,13 +9,13 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
-from idempotency.statements import Called, fetch_row
+from idempotency.statements import FunctionCall, fetch_row
 from orders.models import Order
 
 MIN_SKIPPED = 1000
 
 
-class _NextSerial(Called):
+class _NextSerial(FunctionCall):
     function = "next_order_serial"
 
 

@@ -18,7 +18,7 @@ from django.db.models import Model, Q, QuerySet
 
 from orders.errors import Invalid
 
-DEFAULT_LIMIT, MOST = 20, 100
+DEFAULT_LIMIT, MAX_LIMIT = 20, 100
 Row = TypeVar("Row", bound=Model)
 
 
@@ -33,10 +33,10 @@ def page_of(
         rows = rows_after(rows, after, order)
     fetched = list(rows.order_by(*order)[: size + 1])
     page_rows = fetched[:size]
-    return page_rows, place_of(page_rows[-1], order) if len(fetched) > size else []
+    return page_rows, position_of(page_rows[-1], order) if len(fetched) > size else []
 
 
-def place_of(row: Model, order: tuple[str, ...]) -> list[str]:
+def position_of(row: Model, order: tuple[str, ...]) -> list[str]:
     values = [getattr(row, name.lstrip("-")) for name in order]
     return [value.isoformat() if isinstance(value, datetime) else str(value) for value in values]
 
@@ -44,7 +44,7 @@ def place_of(row: Model, order: tuple[str, ...]) -> list[str]:
 def rows_after(rows: QuerySet[Row], place: Sequence[str], order: tuple[str, ...]) -> QuerySet[Row]:
     """Return the rows after a position in this order. Raises `Invalid`."""
     names = [name.lstrip("-") for name in order]
-    with own_cursors_only():
+    with translate_cursor_errors():
         values = [
             _parse_cursor_value(rows.model, name, text)
             for name, text in zip(names, place, strict=True)
@@ -75,7 +75,7 @@ def in_utc(moment: datetime) -> datetime:
 
 
 @contextmanager
-def own_cursors_only() -> Iterator[None]:
+def translate_cursor_errors() -> Iterator[None]:
     """Convert errors from parsing a cursor to `Invalid`."""
     try:
         yield
@@ -99,11 +99,11 @@ def page(
     """
     size, cursor = limit_of(parameters), parameters.get("cursor")
     list_name = str(rows.model._meta.model_name)
-    after = read_cursor(list_name, cursor) if cursor else ()
+    after = decode_cursor(list_name, cursor) if cursor else ()
     page_rows, end = page_of(rows, order=order, size=size, after=after)
     return {
         "data": [document(row) for row in page_rows],
-        "next_cursor": spell_cursor(list_name, end) if end else None,
+        "next_cursor": encode_cursor(list_name, end) if end else None,
     }
 
 
@@ -112,21 +112,22 @@ def limit_of(parameters: dict[str, str]) -> int:
     text = parameters.get("limit")
     if text is None:
         return DEFAULT_LIMIT
-    if not (text.isascii() and text.isdigit() and len(text) < 5 and 1 <= int(text) <= MOST):
+    if not (text.isascii() and text.isdigit() and len(text) < 5 and 1 <= int(text) <= MAX_LIMIT):
         raise Invalid(
-            f"The limit must be from 1 to {MOST}.", errors={"limit": [f"Must be from 1 to {MOST}."]}
+            f"The limit must be from 1 to {MAX_LIMIT}.",
+            errors={"limit": [f"Must be from 1 to {MAX_LIMIT}."]},
         )
     return int(text)
 
 
-def spell_cursor(list_name: str, place: list[str]) -> str:
+def encode_cursor(list_name: str, place: list[str]) -> str:
     """Encode a list's name and a position in it as a cursor."""
     return encoded(orjson.dumps([list_name, *place]))
 
 
-def read_cursor(list_name: str, cursor: str) -> list[str]:
+def decode_cursor(list_name: str, cursor: str) -> list[str]:
     """Decode a cursor's position. Raises `Invalid` if it is malformed or for another list."""
-    with own_cursors_only():
+    with translate_cursor_errors():
         cursor_list, *position = orjson.loads(decoded(cursor))
         if (
             cursor_list != list_name

@@ -28,7 +28,7 @@ log = structlog.get_logger(__name__)
 
 Result = TypeVar("Result")
 
-REFUSED = Counter("sarvex_rate_limited_total", "Requests refused with 429.", ["limit"])
+RATE_LIMITED = Counter("sarvex_rate_limited_total", "Requests refused with 429.", ["limit"])
 
 MAX_SUBJECTS = 10_000
 # A process takes allowance in batches, so that most requests need no round trip. A batch is at most

@@ -8,7 +8,7 @@ from django.db.models import Count
 
 from idempotency.models import Arrival, IdempotencyRecord
 
-MOST = 500
+MAX_REQUESTS = 500
 # The route of a record that only holds the response to another record's request.
 STORED_RESPONSE = "store_response"
 
@@ -52,11 +52,11 @@ class Requests:
 def requests_about(merchant_id: str, **filters: str) -> Requests:
     """Return the requests with a `key`, or about a `subject`, oldest first."""
     rows = IdempotencyRecord.objects.filter(merchant=merchant_id, **filters)
-    records = list(rows.defer("answer_body", "answer_headers").order_by("id")[:MOST])
+    records = list(rows.defer("answer_body", "answer_headers").order_by("id")[:MAX_REQUESTS])
     logged_requests = Arrival.objects.filter(merchant=merchant_id, **filters)
     counts = dict(logged_requests.order_by().values_list("outcome").annotate(Count("id")))
     first = [first_request(record) for record in records]
-    later = list(logged_requests.order_by("-id")[:MOST])
+    later = list(logged_requests.order_by("-id")[:MAX_REQUESTS])
     return Requests(
         records=records,
         shown=sorted([*first, *later], key=lambda request: request.arrived_at),

@@ -262,7 +262,7 @@ def pending_requests() -> QuerySet[OrderRequest]:
     return OrderRequest.objects.filter(status=Inline(Status.PENDING))
 
 
-def overtaken(pending: QuerySet[OrderRequest]) -> Iterator[OrderRequest]:
+def obsolete_requests(pending: QuerySet[OrderRequest]) -> Iterator[OrderRequest]:
     """Yield the pending requests that a change of their order has closed."""
     changed = pending.filter(order__updated_at__gte=F("created_at") - CLOCK_MARGIN)
     return filter(closure_of, changed.select_related("order").defer("order__search"))

@@ -10,7 +10,7 @@ import orjson
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import ActionResponse
 from orders.base.decline_codes import visible_code
-from orders.base.operation_types import VERBS
+from orders.base.operation_types import ACTION_LABELS
 from orders.core.api_objects.operation_documents import (
     operation_and_order_document,
     operation_document,
@@ -28,14 +28,14 @@ from orders.handlers.base import (
 from orders.models import CheckoutSession, Operation, Order
 
 JSON_TYPE = "application/json"
-RETRY_AFTER_A_PERSON = "3600"
+RETRY_AFTER_REVIEW = "3600"
 RETRY_AFTER = "5"  # seconds; about when an unknown outcome is first looked up
 
 # Builds a custom response to a checkout change, which is stored instead of the default response.
 CheckoutResponder = Callable[[CheckoutSession], ActionResponse]
 
 
-def done(document: dict[str, Any], *, status: int = 200) -> ActionResponse:
+def success_response(document: dict[str, Any], *, status: int = 200) -> ActionResponse:
     """Return a success response. It becomes final once it is stored."""
     return ActionResponse(
         status=status, body=orjson.dumps(document), headers={"Content-Type": JSON_TYPE}
@@ -48,7 +48,7 @@ def created(document: dict[str, Any], *, location: str) -> ActionResponse:
     return ActionResponse(status=201, body=orjson.dumps(document), headers=headers)
 
 
-def answer_of(operation: Operation) -> ActionResponse:
+def current_response(operation: Operation) -> ActionResponse:
     """Return the response to a retry, given the operation's current state."""
     record = operation.record
     if record.state == IdempotencyRecord.State.ANSWERED and record.operation_id == operation.id:
@@ -61,11 +61,11 @@ def answer_of(operation: Operation) -> ActionResponse:
             expires_at=record.expires_at,
         )
     if operation.status == Operation.Status.FAILED and not operation.contradicted_by:
-        return nothing_was_sent(operation)
-    return under_way(operation, order=operation.order)
+        return not_sent_response(operation)
+    return pending_response(operation, order=operation.order)
 
 
-def under_way(operation: Operation, *, order: Order | None = None) -> ActionResponse:
+def pending_response(operation: Operation, *, order: Order | None = None) -> ActionResponse:
     """Return a 202 with the URL to poll for the outcome. This response is never stored.
 
     The response for a capture, void or refund includes the order. `order` defaults to the one
@@ -90,7 +90,7 @@ def _manual_resolution_response(operation: Operation) -> ActionResponse:
     """Return the 409 for an operation that retrying cannot resolve."""
     is_charge = operation.type == Operation.Type.CHARGE
     code = "checkout_in_progress" if is_charge else "operation_in_progress"
-    summary = f"Nothing was {VERBS[operation.type].money} by this request."
+    summary = f"Nothing was {ACTION_LABELS[operation.type].money} by this request."
     return ActionResponse(
         status=ERROR_TYPES[code].status,
         body=problem(
@@ -100,7 +100,7 @@ def _manual_resolution_response(operation: Operation) -> ActionResponse:
             request_id=operation.request_id,
             operation=operation_document(operation),
         ),
-        headers={"Content-Type": PROBLEM_TYPE, "Retry-After": RETRY_AFTER_A_PERSON},
+        headers={"Content-Type": PROBLEM_TYPE, "Retry-After": RETRY_AFTER_REVIEW},
     )
 
 
@@ -138,13 +138,13 @@ def declined(operation: Operation, outcome: Outcome) -> ActionResponse:
     )
 
 
-def why_nothing_was_sent(operation: Operation) -> str:
+def not_sent_message(operation: Operation) -> str:
     """Explain why the operation had no effect and how to retry it."""
-    summary = f"Nothing was {VERBS[operation.type].money}"
+    summary = f"Nothing was {ACTION_LABELS[operation.type].money}"
     return f"{operation.error_message} {summary}. Retry the request with the same Idempotency-Key."
 
 
-def nothing_was_sent(operation: Operation) -> ActionResponse:
+def not_sent_response(operation: Operation) -> ActionResponse:
     """Return the retryable error for an operation that had no effect."""
     code = "payment_handler_unavailable"
     if operation.misconfigured:
@@ -156,7 +156,7 @@ def nothing_was_sent(operation: Operation) -> ActionResponse:
         status=kind.status,
         body=problem(
             code,
-            why_nothing_was_sent(operation),
+            not_sent_message(operation),
             request_id=operation.request_id,
             operation=operation_document(operation),
         ),

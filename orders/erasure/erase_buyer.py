@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 
 from django.db import connection, transaction
 
-from audit.record import line_at_once, record
+from audit.record import record, single_phase_entry
 from idempotency import replay_cache
 from idempotency.responses import Claim
 from orders.base.emails import is_same_email
@@ -44,7 +44,7 @@ STATEMENT_TIMEOUT = timedelta(minutes=10)
 Progress = Callable[[str], None]
 
 
-class ErasureRefused(Exception):
+class ErasureRejected(Exception):
     """The buyer's data is still needed. Nothing was changed."""
 
     def __init__(self, found: list[Obstacle]) -> None:
@@ -101,7 +101,7 @@ def erase_buyer(
     audit entries have its key, and the merchant's managers are notified.
 
     Raises:
-        NotFound, ErasureRefused, CacheUnavailable
+        NotFound, ErasureRejected, CacheUnavailable
     """
     if not Merchant.objects.filter(id=selection.merchant_id).exists():
         raise NotFound(f"There is no merchant {selection.merchant_id}.")
@@ -117,7 +117,7 @@ def erase_buyer(
         )
         transaction.set_rollback(dry_run)
     if not dry_run:
-        erasure.is_cache_cleared = replay_cache.forget(
+        erasure.is_cache_cleared = replay_cache.evict(
             merchant=selection.merchant_id, keys=erasure.cached_keys
         )
     return erasure
@@ -149,7 +149,7 @@ def _erase(
         _Group(shared, shared_copies, Redactor(selection.emails, only_email=selection.email)),
     ]
     groups = [group for group in groups if group.purchases.checkouts]
-    waived = _refuse_if_needed(own, groups, force=force, now=now)
+    waived = _check_obstacles(own, groups, force=force, now=now)
     names = {*values, *identifying_values(list(documents_of(shared)))}
     erasure = Erasure(
         checkout_ids=own.checkout_ids,
@@ -207,10 +207,10 @@ def _lock(selection: Selection) -> tuple[Accounts, Purchases, Purchases]:
     return accounts, replace(own, budget_ids=budget_ids), purchases.only(shared)
 
 
-def _refuse_if_needed(
+def _check_obstacles(
     own: Purchases, groups: list[_Group], *, force: bool | Collection[str], now: datetime
 ) -> list[Obstacle]:
-    """Return the obstacles that `force` overrides. Raises `ErasureRefused` for the others."""
+    """Return the obstacles that `force` overrides. Raises `ErasureRejected` for the others."""
     found: list[Obstacle] = []
     for group in groups:
         found += obstacles.unresolved_payments(group.purchases)
@@ -220,7 +220,7 @@ def _refuse_if_needed(
         is_waived = force if isinstance(force, bool) else obstacle.id in force
         (waived if is_waived else found).append(obstacle)
     if found:
-        raise ErasureRefused(found)
+        raise ErasureRejected(found)
     return waived
 
 
@@ -228,7 +228,7 @@ def _cancel_open_checkouts(purchases: Purchases, *, actor: str, now: datetime) -
     status = CheckoutSession.Status
     ids = [row.id for row in purchases.checkouts if row.status_at(now) == status.OPEN]
     record(
-        line_at_once(
+        single_phase_entry(
             "cancel_checkout",
             merchant_id=purchases.merchant_id,
             checkout_session_id=checkout_id,
@@ -257,7 +257,7 @@ def _record(
         order_of |= {order.checkout_id: order.id for order in group.purchases.orders}
     buyer_ids = [buyer.id for buyer in accounts.buyers]
     record(
-        line_at_once(
+        single_phase_entry(
             MUTATION_TYPE,
             merchant_id=merchant_id,
             checkout_session_id=checkout_id,

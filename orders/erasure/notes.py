@@ -9,7 +9,7 @@ from urllib.parse import parse_qsl
 
 from django.db.models import Model, Q, QuerySet
 
-from orders.base.actor_names import PEOPLE
+from orders.base.actor_names import USER_SUFFIX
 from orders.base.emails import is_same_email
 from orders.base.erased import ERASED
 from orders.erasure.purchases import Purchases, locked, rewrite
@@ -96,7 +96,7 @@ def erase_mentions(
 
     members = Member.objects.filter(merchant=merchant_id)
     users = [
-        f"merchant:{name}{PEOPLE}" for name in members.values_list("user__username", flat=True)
+        f"merchant:{name}{USER_SUFFIX}" for name in members.values_list("user__username", flat=True)
     ]
     views = SavedView.objects.filter(Q(owner__in=users) | Q(owner__startswith="staff:"))
     searches = [view.id for view in views if _searches_for(view, merchant_id, redactor)]

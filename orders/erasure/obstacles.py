@@ -44,7 +44,7 @@ def unresolved_payments(purchases: Purchases) -> Iterator[Obstacle]:
     """Yield the payments that may still be sent, create an order or need a decision."""
     if Merchant.objects.filter(id=purchases.merchant_id, restored_since__isnull=False).exists():
         yield Obstacle("The merchant is closed after a restore. Finish after_restore first.")
-    late_charges = Operation.stray_charges().filter(checkout__in=purchases.checkout_ids)
+    late_charges = Operation.late_charges().filter(checkout__in=purchases.checkout_ids)
     unresolved = [*(row for row in purchases.operations if not row.is_final), *late_charges]
     for operation in unresolved:
         state = "was charged without an order" if operation.is_final else f"is {operation.status}"
@@ -54,7 +54,7 @@ def unresolved_payments(purchases: Purchases) -> Iterator[Obstacle]:
         if checkout.status == CheckoutSession.Status.COMPLETING and checkout.id not in explained:
             yield Obstacle(f"A payment holds checkout {checkout.id}. Resolve it first.")
     waiting = RefundRequest.objects.filter(status=RefundRequest.Status.WAITING)
-    for requests in (waiting, RefundRequest.to_send_again()):
+    for requests in (waiting, RefundRequest.needing_resend()):
         for request in requests.filter(order__in=purchases.order_ids):
             yield Obstacle(f"Refund request {request.id} is open. Approve or reject it first.")
 

@@ -17,7 +17,7 @@ from orders.base.inline import Inline
 from orders.clock import Stopwatch
 from orders.core import locks
 from orders.core.audit_entries import Origin
-from orders.core.noted_holds import note_holds
+from orders.core.noted_holds import record_holds
 from orders.models import Order
 from orders.search.merchant_scope import is_among
 
@@ -55,4 +55,4 @@ def _candidates() -> set[str]:
 def _announce(order_id: str) -> None:
     order = locks.order(order_id)
     origin = Origin(actor=ACTOR, request_id="", traceparent="", now=timezone.now())
-    write(note_holds(order, find_holds([order])[order.id], origin=origin))
+    write(record_holds(order, find_holds([order])[order.id], origin=origin))

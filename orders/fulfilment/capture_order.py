@@ -8,7 +8,11 @@ from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.store_changes import CANCELLED, is_cancelled_in_store
 from orders.core.rules.item_rules import ItemChoice, amount_to_capture
-from orders.core.rules.order_rules import InvalidTransition, all_reserved, refuse_unless_allowed
+from orders.core.rules.order_rules import (
+    InvalidTransition,
+    amount_to_capture_or_void,
+    require_allowed,
+)
 from orders.models import Operation, Order
 from orders.payments.accept import move_money
 from orders.payments.modify import Modification
@@ -37,7 +41,7 @@ def capture_order(
     """
 
     def hold(order: Order, earlier: Operation | None) -> tuple[int, Rows]:
-        refuse_unless_allowed(order, "capture")
+        require_allowed(order, "capture")
         if is_cancelled_in_store(order) and not (earlier and earlier.contradicted_by):
             violation = f"{CANCELLED} Void it, or reopen it in the store."
             raise InvalidTransition(
@@ -47,7 +51,7 @@ def capture_order(
                 violations=[violation],
             )
         total = amount_to_capture(order, items, amount) if items else amount
-        return all_reserved(order, earlier, verb="capture", amount=total)
+        return amount_to_capture_or_void(order, earlier, verb="capture", amount=total)
 
     capture = Modification(
         type=Operation.Type.CAPTURE,

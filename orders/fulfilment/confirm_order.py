@@ -9,12 +9,12 @@ from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
 from orders.accounting.shipping_holds import shipping_holds
 from orders.core.api_objects.order_documents import order_document
-from orders.core.responses import done
-from orders.core.rules.order_rules import refuse_unless_allowed, refuse_while_settling
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.responses import success_response
+from orders.core.rules.order_rules import reject_while_settling, require_allowed
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import ServiceError
 from orders.payments.effects import balance
-from orders.payments.modify import note_refusal, order_of
+from orders.payments.modify import order_of, record_order_rejection
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 
@@ -35,24 +35,24 @@ def confirm_order(
 
     def confirm(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
-        refuse_after_restore(order.merchant)
+        reject_after_restore(order.merchant)
         if stock_available is not None:
             order.stock_available = stock_available
         if not order.amount_captured:
-            refuse_while_settling(order)
-        refuse_unless_allowed(order, "confirm")
+            reject_while_settling(order)
+        require_allowed(order, "confirm")
         rows = balance.confirm(order, origin=keys.origin(claim, key, now=now))
         document = order_document(order, holds=shipping_holds(order))
-        return Change(rows=rows, answer=done(document), result_id=order.id)
+        return Change(rows=rows, answer=success_response(document), result_id=order.id)
 
     def save_stock() -> None:
         if stock_available is not None:
             origin = keys.origin(claim, None, now=now)
-            write(balance.tell_stock(order_of(claim), stock_available, origin=origin))
+            write(balance.set_stock_available(order_of(claim), stock_available, origin=origin))
 
     try:
         response = keys.change_once(claim, confirm, now=now)
     except ServiceError as error:
-        note_refusal(claim, error, verb="confirm", also_write=save_stock, now=now)
+        record_order_rejection(claim, error, verb="confirm", also_write=save_stock, now=now)
         raise
     return keys.finish(claim, response, now=now)

@@ -18,7 +18,7 @@ PAYMENT_HOLDS = {
 }
 
 
-def refuse_if_held(
+def reject_if_held(
     order: Order, holds: Sequence[Hold], *, despite: Collection[str], is_by_user: bool = False
 ) -> None:
     """Raise `InvalidTransition`, or `BeingRefunded`, for the holds that are not overridden.

@@ -8,7 +8,7 @@ from orders.accounting.line_items import line_name
 from orders.accounting.order_units import units_of
 from orders.accounting.owed_units import is_only_owed, owed_units
 from orders.core.rules.item_rules import require_lines
-from orders.core.rules.order_rules import BeingRefunded, InvalidTransition, OrderRefusal
+from orders.core.rules.order_rules import BeingRefunded, InvalidTransition, OrderStateError
 from orders.errors import Invalid
 from orders.models import Order
 
@@ -77,8 +77,8 @@ def require_units(order: Order, quantities: Mapping[int, int] | None) -> None:
 
 
 def shipping_error(
-    order: Order, violation: str, kind: type[OrderRefusal] = InvalidTransition
-) -> OrderRefusal:
+    order: Order, violation: str, kind: type[OrderStateError] = InvalidTransition
+) -> OrderStateError:
     return kind(
         f"The order cannot be shipped. {violation}",
         order=order,

@@ -17,22 +17,22 @@ from orders.base.tracking_links import carrier_link
 from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_entries import Origin
 from orders.core.hold_overrides import override_entries
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.order_rules import (
-    refuse_other_disputed,
-    refuse_unless_allowed,
+    check_expected_disputed,
+    require_allowed,
 )
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import ServiceError
-from orders.fulfilment.overrides import refuse_if_held
+from orders.fulfilment.overrides import reject_if_held
 from orders.fulfilment.parcel_contents import CHANGED, left_to_ship, parcel_contents, shipping_error
 from orders.fulfilment.replacement_contents import replacement_contents
 from orders.fulfilment.replacement_holds import replacement_holds
-from orders.fulfilment.tracking_numbers import refuse_damaged
+from orders.fulfilment.tracking_numbers import check_tracking_number
 from orders.models import Order
 from orders.payments.effects import balance
-from orders.payments.modify import note_refusal, order_of
+from orders.payments.modify import order_of, record_order_rejection
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 
@@ -88,16 +88,16 @@ def ship_order(
 
     def ship(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
-        refuse_damaged(tracking_number)
-        refuse_after_restore(order.merchant)
+        check_tracking_number(tracking_number)
+        reject_after_restore(order.merchant)
         if not (replaces or parcels) or order.status != Order.Status.SHIPPED or order.is_excluded:
-            refuse_unless_allowed(order, "ship")
-        refuse_other_disputed(order, expected_amount_disputed)
+            require_allowed(order, "ship")
+        check_expected_disputed(order, expected_amount_disputed)
         resent = (
             replacement_contents(order, replaces, quantities, tracking_number) if replaces else {}
         )
         holds = replacement_holds(order, resent) if resent else _holds(order, quantities)
-        refuse_if_held(order, holds, despite=despite, is_by_user=is_by_user)
+        reject_if_held(order, holds, despite=despite, is_by_user=is_by_user)
         if is_as_seen and not is_as_seen(order):
             raise shipping_error(order, CHANGED)
         origin = keys.origin(claim, key, now=now)
@@ -115,12 +115,12 @@ def ship_order(
                 origin=origin,
             )
         document = order_document(order, holds=shipping_holds(order))
-        return Change(rows=rows, answer=done(document), result_id=order.id)
+        return Change(rows=rows, answer=success_response(document), result_id=order.id)
 
     try:
         response = keys.change_once(claim, ship, now=now)
     except ServiceError as error:
-        note_refusal(claim, error, verb="ship", now=now)
+        record_order_rejection(claim, error, verb="ship", now=now)
         raise
     return keys.finish(claim, response, now=now)
 

@@ -19,7 +19,7 @@ def tracking_warning(tracking_number: str) -> str:
     return ""
 
 
-def refuse_damaged(tracking_number: str | None) -> None:
+def check_tracking_number(tracking_number: str | None) -> None:
     """Raise `Invalid` for a tracking number that a spreadsheet has damaged."""
     if message := tracking_error(tracking_number or ""):
         raise Invalid(message, errors={"tracking_number": [message]})

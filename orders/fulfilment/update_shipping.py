@@ -17,7 +17,7 @@ from orders.core import audit_entries
 from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_entries import Origin
 from orders.core.buyers.address_books import correct_address, redirect_address
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.order_rules import InvalidTransition
 from orders.errors import Invalid, ServiceError
 from orders.fulfilment.corrections import (
@@ -27,7 +27,7 @@ from orders.fulfilment.corrections import (
     parcel_values,
     require_valid_address,
 )
-from orders.fulfilment.tracking_numbers import refuse_damaged
+from orders.fulfilment.tracking_numbers import check_tracking_number
 from orders.models import Order, ShippingCorrection
 from orders.payments.effects.shipping_corrections import (
     PARCEL_FIELDS,
@@ -62,7 +62,7 @@ def update_shipping(
         if not changes.keys() - {"shipment_id"}:
             message = f"Send at least one of {', '.join(SHIPMENT_FIELDS)} and shipping_address."
             raise Invalid(message, errors={"body": [message]})
-        refuse_damaged(changes.get("tracking_number"))
+        check_tracking_number(changes.get("tracking_number"))
         parcel, values = named_parcel(order, changes), parcel_values(order, changes, now=now)
         corrected = parcel and corrected_parcel(parcel, values)
         old: dict[str, Any] = {**(parcel or {}), "shipping_address": order.shipping_address}
@@ -70,9 +70,11 @@ def update_shipping(
         new["shipping_address"] = changes.get("shipping_address") or None
         names = [name for name in (*SHIPMENT_FIELDS, "shipping_address") if name in changes]
         changed = {name: new[name] for name in names if new[name] != old.get(name)}
-        _refuse(order, "status", shipping_obstacles(order, changed))
+        _raise_violations(order, "status", shipping_obstacles(order, changed))
         if changed and expected_version not in ("", shipping_version(order)):
-            _refuse(order, "shipping_as_expected", ["They changed after you opened this form."])
+            _raise_violations(
+                order, "shipping_as_expected", ["They changed after you opened this form."]
+            )
         if "shipping_address" in changed:
             _set_address(order, changed["shipping_address"], now=now)
         previous = {name: old.get(name) for name in changed}
@@ -83,7 +85,7 @@ def update_shipping(
         origin = keys.origin(claim, key, now=now)
         rows = record_correction(order, previous, changed, origin=origin) if changed else []
         document = order_document(order, holds=shipping_holds(order))
-        return Change(rows=rows, answer=done(document), result_id=order.id)
+        return Change(rows=rows, answer=success_response(document), result_id=order.id)
 
     try:
         response = keys.change_once(claim, update, now=now)
@@ -97,7 +99,7 @@ def change_address(order: Order, address: dict[str, str], *, origin: Origin) -> 
     """Correct a locked order's address, and return the rows to write. Raises as above."""
     if address == order.shipping_address:
         return []
-    _refuse(order, "status", shipping_obstacles(order))
+    _raise_violations(order, "status", shipping_obstacles(order))
     previous = {"shipping_address": order.shipping_address}
     require_valid_address(order, address)
     redirect_address(order, address, now=origin.now)
@@ -122,7 +124,7 @@ def shipping_version(order: Order) -> str:
     return sha256(json.dumps(values, sort_keys=True).encode()).hexdigest()[:32]
 
 
-def _refuse(order: Order, precondition: str, violations: list[str]) -> None:
+def _raise_violations(order: Order, precondition: str, violations: list[str]) -> None:
     if violations:
         raise InvalidTransition(
             f"The shipping details cannot be updated. {violations[0]}",
@@ -141,7 +143,7 @@ def _set_address(order: Order, address: dict[str, str] | None, *, now: datetime)
 def _record_error(claim: Claim, error: ServiceError, *, now: datetime) -> None:
     entry = None
     if isinstance(error, InvalidTransition):
-        entry = audit_entries.refused(
+        entry = audit_entries.rejected(
             claim,
             mutation_type=ShippingCorrection.MUTATION_TYPE,
             code=error.code,
@@ -152,4 +154,4 @@ def _record_error(claim: Claim, error: ServiceError, *, now: datetime) -> None:
             from_status=error.order.status,
             now=now,
         )
-    keys.note_refusal(claim, error, entry, now=now)
+    keys.record_rejection(claim, error, entry, now=now)

@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import partial
 
 from idempotency.responses import ActionResponse, Claim
-from orders.core.rules.order_rules import all_reserved
+from orders.core.rules.order_rules import amount_to_capture_or_void
 from orders.models import Operation
 from orders.payments.accept import move_money
 from orders.payments.modify import Modification
@@ -23,5 +23,7 @@ def void_order(*, claim: Claim, respond_async: bool = False, now: datetime) -> A
         OperationInProgress: another void or capture is in progress.
         NotFound, KeyReused, RequestInProgress
     """
-    void = Modification(type=Operation.Type.VOID, hold=partial(all_reserved, verb="void"), now=now)
+    void = Modification(
+        type=Operation.Type.VOID, hold=partial(amount_to_capture_or_void, verb="void"), now=now
+    )
     return move_money(void, claim, respond_async=respond_async, now=now)

@@ -34,15 +34,15 @@ class AmountRules:
         """Return why the provider cannot move this amount, or None."""
         if self.currencies is not None and currency not in self.currencies:
             return f"The payment provider does not support {currency.upper()}."
-        row = currencies.row_of(currency)
+        row = currencies.get_currency(currency)
         step = self.step(currency)
         minimum = max(self.minimums.get(currency, 1), step)
-        maximum = self.maximums.get(currency, currencies.MOST)
+        maximum = self.maximums.get(currency, currencies.DEFAULT_MAXIMUM)
         return replace(row, step=step, least=minimum, most=maximum).refusal(amount, charge=charge)
 
     def step(self, currency: str) -> int:
         """Return the number that every amount must be a multiple of."""
-        row = currencies.row_of(currency)
+        row = currencies.get_currency(currency)
         decimals = min(self.exponents.get(currency, row.decimals), row.decimals)
         return max(self.steps.get(currency, 1), int(10 ** (row.exponent - decimals)))
 
@@ -68,13 +68,15 @@ class AmountRules:
         """Convert from decimal text in major units. Raises `InexactAmount`."""
         if not (isinstance(text, str) and DECIMAL.fullmatch(text)):
             raise InexactAmount("The amount is not a decimal number.")
-        return _whole(Fraction(text) * 10 ** currencies.row_of(currency).exponent)
+        return _whole(Fraction(text) * 10 ** currencies.get_currency(currency).exponent)
 
     def _exponent(self, currency: str) -> int:
         return self.exponents.get(currency, currencies.iso_exponent(currency))
 
     def _scale(self, currency: str) -> Fraction:
-        return Fraction(10) ** (self._exponent(currency) - currencies.row_of(currency).exponent)
+        return Fraction(10) ** (
+            self._exponent(currency) - currencies.get_currency(currency).exponent
+        )
 
 
 def _whole(amount: Fraction) -> int:
@@ -85,8 +87,8 @@ def _whole(amount: Fraction) -> int:
 
 # Earlier releases applied these to every handler, so they hold for handlers that declare none.
 DEFAULT_AMOUNTS = AmountRules(
-    exponents=currencies.UNIT_AT_STRIPE,
-    minimums=currencies.LEAST,
+    exponents=currencies.STRIPE_EXPONENTS,
+    minimums=currencies.MINIMUMS,
     maximums=currencies.MAXIMUMS,
     steps={code: row.step for code, row in currencies.TABLE.items()},
 )

@@ -55,8 +55,8 @@ KEY_TAKEN = "key_taken"
 
 # Codes that only Sarvex sets.
 KEY_TAKEN_ELSEWHERE = "key_taken_elsewhere"  # `key_taken`, and no listed payment matches
-KEYS_TAKEN = (KEY_TAKEN, KEY_TAKEN_ELSEWHERE)
-BY_HAND = "settled_by_hand"
+KEY_TAKEN_CODES = (KEY_TAKEN, KEY_TAKEN_ELSEWHERE)
+SETTLED_MANUALLY = "settled_by_hand"
 AMOUNT_MISMATCH = "amount_mismatch"  # the provider moved a different amount; staff must review
 
 # A `pending_reason`: the merchant's balance at the provider does not cover the refund.
@@ -232,7 +232,7 @@ class ProviderPayment(Storable):
         return self.status in ("authorized", "captured") or self.is_undecided
 
     @property
-    def is_all_back(self) -> bool:
+    def is_fully_reversed(self) -> bool:
         """Whether it is voided or fully refunded."""
         is_refunded = self.status == "captured" and self.refunded_amount >= self.captured_amount
         return is_refunded or self.status == "voided"
@@ -246,7 +246,7 @@ class ProviderPayment(Storable):
         was_lost = any(
             reversal.kind == "dispute" and reversal.status == "lost" for reversal in self.reversals
         )
-        return self.may_have_money and not (self.is_all_back or was_lost)
+        return self.may_have_money and not (self.is_fully_reversed or was_lost)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

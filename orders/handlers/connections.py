@@ -35,13 +35,13 @@ from urllib3.connection import HTTPConnection, HTTPSConnection
 from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 
 # Maximum idle time. The large cloud providers' gateways drop connections idle for 240 s or more.
-FRESH = 30.0  # seconds
+MAX_IDLE_TIME = 30.0  # seconds
 
 # Pool size per host. Extra connections are opened on demand and closed after use.
-MOST_KEPT = 256
+MAX_POOL_SIZE = 256
 
 _CONNECT_NOTE = "Raised while connecting: no byte of the request was sent."
-_of_thread = threading.local()
+_thread_local = threading.local()
 
 
 class FinalResponse(HTTPResponse):
@@ -64,24 +64,24 @@ class ResponseTooLong(OSError):
 @contextmanager
 def begun_within(limit: timedelta) -> Iterator[None]:
     """Abort any request in this block that has not started sending within `limit`."""
-    _of_thread.until = time.monotonic() + limit.total_seconds()
+    _thread_local.until = time.monotonic() + limit.total_seconds()
     try:
         yield
     finally:
-        _of_thread.until = None
+        _thread_local.until = None
 
 
 @contextmanager
-def answer_within(seconds: float, *, most: float = math.inf) -> Iterator[None]:
+def response_deadline(seconds: float, *, most: float = math.inf) -> Iterator[None]:
     """Abort any response in this block that is not complete within `seconds`.
 
     `most` limits each response's size in bytes. It includes headers, which can be unbounded too.
     """
-    _of_thread.response_until, _of_thread.max_bytes = time.monotonic() + seconds, most
+    _thread_local.response_until, _thread_local.max_bytes = time.monotonic() + seconds, most
     try:
         yield
     finally:
-        _of_thread.response_until = None
+        _thread_local.response_until = None
 
 
 def failed_to_connect(error: BaseException) -> bool:
@@ -139,9 +139,9 @@ class _DeadlineResponse(FinalResponse):
 
     def __init__(self, sock: Any, *args: Any, **kwargs: Any) -> None:
         super().__init__(sock, *args, **kwargs)
-        deadline = getattr(_of_thread, "response_until", None)
+        deadline = getattr(_thread_local, "response_until", None)
         if deadline is not None:
-            max_bytes = _of_thread.max_bytes
+            max_bytes = _thread_local.max_bytes
             raw = _DeadlineReader(self.fp.detach(), sock, deadline=deadline, max_bytes=max_bytes)
             self.fp = io.BufferedReader(raw)
 
@@ -159,7 +159,7 @@ class _DeadlineHttp(HTTPConnection):
 
         Gateways drop idle connections silently, and a request sent on one has an unknown outcome.
         """
-        return super().is_connected and time.monotonic() - self._used_at <= FRESH
+        return super().is_connected and time.monotonic() - self._used_at <= MAX_IDLE_TIME
 
     def connect(self) -> None:
         """Connect, and mark a failure: urllib3 reports a handshake timeout as a read timeout."""
@@ -174,7 +174,7 @@ class _DeadlineHttp(HTTPConnection):
         if self.sock is None:
             self.connect()
         self._used_at = time.monotonic()
-        deadlines = (getattr(_of_thread, name, None) for name in ("until", "response_until"))
+        deadlines = (getattr(_thread_local, name, None) for name in ("until", "response_until"))
         if any(deadline is not None and self._used_at > deadline for deadline in deadlines):
             raise ConnectedTooLate("connected after the deadline; nothing was sent")
         super().putrequest(*args, **kwargs)
@@ -195,14 +195,14 @@ class _DeadlineHttpsPool(HTTPSConnectionPool):
 POOLS = {"http": _DeadlineHttpPool, "https": _DeadlineHttpsPool}
 
 
-def punctual_pools(address: str, *, ca_bundle: str) -> urllib3.PoolManager:
+def deadline_pools(address: str, *, ca_bundle: str) -> urllib3.PoolManager:
     """Return a thread-safe pool of deadline-aware connections for a base URL.
 
     Proxy settings are read from the environment once. `.netrc` is ignored, because it could replace
     the API key.
     """
     options: dict[str, Any] = {
-        "maxsize": MOST_KEPT,
+        "maxsize": MAX_POOL_SIZE,
         "socket_options": socket_options(),
         "cert_reqs": "CERT_REQUIRED",
         "ca_certs": ca_bundle,

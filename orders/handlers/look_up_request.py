@@ -12,7 +12,7 @@ from orders.clock import Stopwatch
 # The maximum error of our estimate of the provider's time.
 CLOCK_SLACK = timedelta(minutes=5)
 # The maximum delay between sending a request and its arrival.
-LATEST_ARRIVAL = timedelta(minutes=10)
+MAX_TRANSIT_TIME = timedelta(minutes=10)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,7 +62,7 @@ class LookUpRequest:
     at: Stopwatch = field(default_factory=Stopwatch.now, compare=False)
 
 
-def joined(spans: Iterable[Span]) -> tuple[Span, ...]:
+def merge_spans(spans: Iterable[Span]) -> tuple[Span, ...]:
     """Merge overlapping spans, and return them newest first."""
     merged: list[Span] = []
     for span in sorted(spans, key=lambda span: span.begin):

@@ -17,7 +17,7 @@ def deadline(seconds: float) -> AbstractContextManager[None]:
     return begun_within(timedelta(seconds=seconds))
 
 
-class PunctualAdapter(HTTPAdapter):
+class DeadlineAdapter(HTTPAdapter):
     """An adapter that starts no request after the thread's deadline."""
 
     def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:
@@ -37,6 +37,6 @@ def session_for(address: str) -> requests.Session:
     session = requests.Session()
     session.trust_env = False
     session.proxies = requests.utils.get_environ_proxies(address)
-    session.mount("http://", PunctualAdapter())
-    session.mount("https://", PunctualAdapter())
+    session.mount("http://", DeadlineAdapter())
+    session.mount("https://", DeadlineAdapter())
     return session

@@ -15,9 +15,9 @@ from django.conf import settings
 
 from orders.clock import RemoteClock, Stopwatch
 from orders.handlers.base import Outcome, Result
-from orders.handlers.connections import MOST_KEPT, answer_within, failed_to_connect
+from orders.handlers.connections import MAX_POOL_SIZE, failed_to_connect, response_deadline
 from orders.handlers.exchanges import begin_exchange
-from orders.handlers.sessions import PunctualAdapter
+from orders.handlers.sessions import DeadlineAdapter
 
 CONNECT_TIMEOUT = 2.0  # seconds; a slower connection is treated as refused
 # Failures after which it is certain that no byte of the request was sent.
@@ -45,7 +45,7 @@ class ProviderSession(requests.Session):
         self.trust_env = False  # `.netrc` could replace the credentials
         self.cookies.set_policy(DefaultCookiePolicy(allowed_domains=[]))
         for scheme in ("http://", "https://"):
-            self.mount(scheme, PunctualAdapter(pool_maxsize=MOST_KEPT))
+            self.mount(scheme, DeadlineAdapter(pool_maxsize=MAX_POOL_SIZE))
         self._address = address
         self._proxies = requests.utils.get_environ_proxies(address)
 
@@ -75,7 +75,7 @@ class ProviderSession(requests.Session):
     def _send(self, request: requests.PreparedRequest, *, seconds: float) -> requests.Response:
         exchange = begin_exchange(request.method or "", request.url or "", request.body)
         sent_at = Stopwatch.now()
-        with answer_within(seconds):
+        with response_deadline(seconds):
             response = super().send(
                 request,
                 timeout=(CONNECT_TIMEOUT, seconds),

@@ -9,8 +9,8 @@ from django.contrib.auth.models import User
 from django.utils.translation import gettext as _
 
 from idempotency.rows import write
-from orders.mails.notice_letter import notice_letter
-from orders.mails.write import Letter, write_mail
+from orders.mails.notice_letter import notice_content
+from orders.mails.write import MailContent, write_mail
 from orders.models import Beneficiary, Invitation, Mail, Merchant
 from orders.models.secrets import encrypt
 
@@ -24,7 +24,7 @@ def queue_invitation(invitation: Invitation, *, url: str, inviter: str) -> str:
     """Queue the email in the caller's transaction and return its ID."""
     merchant = invitation.merchant
     days = (invitation.expires_at - invitation.created_at).days
-    content = notice_letter(
+    content = notice_content(
         Mail.Kind.INVITATION,
         f"You are invited to join {merchant.name} on Sarvex",
         f"{inviter} invited you to join {merchant.name} on Sarvex as a {invitation.role}.",
@@ -41,7 +41,7 @@ def queue_invitation(invitation: Invitation, *, url: str, inviter: str) -> str:
 def queue_password_reset(user: User, merchant: Merchant | None, *, url: str, actor: str) -> None:
     """Queue the email in the caller's transaction."""
     account = f"at {merchant.name}" if merchant else "in the back office"
-    content = notice_letter(
+    content = notice_content(
         Mail.Kind.PASSWORD_RESET,
         "Reset your Sarvex password",
         f"We received a request to reset the password for {user.username} {account}.",
@@ -59,7 +59,7 @@ def queue_sign_in_code(
     merchant: Merchant, email: str, *, code: str, valid_for: timedelta, actor: str
 ) -> None:
     """Queue the email in the caller's transaction. The subject is stored in plain text."""
-    content = Letter(
+    content = MailContent(
         kind=Mail.Kind.SIGN_IN_CODE,
         subject=_("Your sign-in code for %(shop)s") % {"shop": merchant.name},
         template="sign_in_code",
@@ -73,7 +73,7 @@ def queue_onboarding_renewal(
 ) -> None:
     """Queue the email in the caller's transaction."""
     merchant, minutes = beneficiary.merchant, valid_for // timedelta(minutes=1)
-    content = notice_letter(
+    content = notice_content(
         Mail.Kind.INVITATION,
         f"Continue your payout setup for {merchant.name}",
         f"Use this link to set up payouts from {merchant.name} to {beneficiary.name}.",
@@ -87,7 +87,7 @@ def queue_onboarding_renewal(
     _queue(content, email, merchant, actor=actor)
 
 
-def _queue(content: Letter, recipient: str, merchant: Merchant | None, *, actor: str) -> str:
+def _queue(content: MailContent, recipient: str, merchant: Merchant | None, *, actor: str) -> str:
     rows = write_mail(content, recipients=[recipient], merchant=merchant, requested_by=actor)
     [mail] = (row for row in rows if isinstance(row, Mail))
     mail.text, mail.html, mail.is_encrypted = encrypt(mail.text), encrypt(mail.html), True

@@ -7,9 +7,9 @@ from zoneinfo import ZoneInfo
 from idempotency.rows import Rows
 from orders.clock import database_now
 from orders.currencies import format_amount
-from orders.mails.notice_letter import notice_letter
+from orders.mails.notice_letter import notice_content
 from orders.mails.notices import manager_emails
-from orders.mails.write import Letter, link, write_mail
+from orders.mails.write import MailContent, link, write_mail
 from orders.models import Beneficiary, ConfirmationIntent, Mail, Mandate
 from orders.models.confirmations import APPROVAL_PATH
 
@@ -22,7 +22,7 @@ def approval_requested(intent_id: str, *, traceparent: str) -> Rows:
     if intent.status_at(database_now()) != ConfirmationIntent.Status.PENDING:
         return []
     return write_mail(
-        _letter(intent),
+        _content(intent),
         recipients=manager_emails(intent.merchant_id),
         merchant=intent.merchant,
         requested_by=intent.actor,
@@ -31,7 +31,7 @@ def approval_requested(intent_id: str, *, traceparent: str) -> Rows:
     )
 
 
-def _letter(intent: ConfirmationIntent) -> Letter:
+def _content(intent: ConfirmationIntent) -> MailContent:
     body, merchant = intent.body, intent.merchant
     mandate = Mandate.objects.get(id=intent.subject)
     amount = format_amount(body["amount"], body["currency"])
@@ -43,7 +43,7 @@ def _letter(intent: ConfirmationIntent) -> Letter:
     else:
         payee = merchant.name
     deadline = intent.expires_at.astimezone(ZoneInfo(merchant.time_zone))
-    return notice_letter(
+    return notice_content(
         Mail.Kind.APPROVAL_REQUESTED,
         f"{payment} needs approval ({merchant.name})",
         (

@@ -25,7 +25,7 @@ from orders.mails.held_payments import held_payment
 from orders.mails.notices import manager_emails
 from orders.mails.order_facts import awaits_number
 from orders.mails.order_links import with_order_links
-from orders.mails.write import ACTOR, Letter, buyer_language, write_mail
+from orders.mails.write import ACTOR, MailContent, buyer_language, write_mail
 from orders.models import Buyer, Consent, ExternalMovement, Mail, Operation, Order
 from orders.payments.movements.card_status import lock_card
 
@@ -142,7 +142,7 @@ def _write_card_notice(event: OutboxEvent) -> None:
     write(rows)
 
 
-def _notice(payload: dict[str, Any], order: Order) -> Letter | None:
+def _notice(payload: dict[str, Any], order: Order) -> MailContent | None:
     if payload["kind"] == Kind.NEW_ORDER:
         return order_notices.new_order(order)
     if payload["kind"] == Kind.ORDER_REQUEST:

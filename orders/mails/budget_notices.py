@@ -14,18 +14,18 @@ from orders.core.messages.operation_messages import saved_method_name
 from orders.core.spending.mandate_usage import amount_left, read_usage
 from orders.currencies import local_amount
 from orders.mails.receipts import receipt
-from orders.mails.write import Letter, link
+from orders.mails.write import MailContent, link
 from orders.models import Consent, Mail, Mandate, Order
 
 
-def granted(consent: Consent) -> Letter:
+def granted(consent: Consent) -> MailContent:
     merchant = consent.checkout.merchant
     limit = local_amount(consent.max_per_month, consent.currency)
     given_at = consent.given_at.astimezone(ZoneInfo(merchant.time_zone))
     assert consent.mandate is not None, "only a consent with a budget was granted"
     replaced = Consent.objects.filter(mandate=consent.replaces).first()
     earlier = Consent.objects.filter(mandate=consent.mandate_id, given_at__lt=consent.given_at)
-    return Letter(
+    return MailContent(
         kind=Mail.Kind.BUDGET_GRANTED,
         subject=_("Your assistant can spend up to %(limit)s a month at %(shop)s")
         % {"limit": limit, "shop": merchant.name},
@@ -45,7 +45,7 @@ def granted(consent: Consent) -> Letter:
     )
 
 
-def purchase(order: Order, consent: Consent, *, is_tap: bool = False) -> Letter:
+def purchase(order: Order, consent: Consent, *, is_tap: bool = False) -> MailContent:
     """Return the order's receipt with the assistant and the state of the budget."""
     assert consent.mandate is not None, "only a consent with a budget can pay"
     content, merchant = receipt(order), order.merchant

@@ -22,13 +22,13 @@ from orders.mails.order_facts import store_kind
 from orders.mails.order_links import with_order_links
 from orders.mails.receipts import receipt
 from orders.mails.shop_profile import stored_profile
-from orders.mails.write import Letter, buyer_language, was_written
+from orders.mails.write import MailContent, buyer_language, was_written
 from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
 
 Kind = Mail.Kind
 STORE_WAIT = timedelta(minutes=10)
 # An email's content and deduplication key. A buyer gets one email per key.
-Due = tuple[Letter, str]
+Due = tuple[MailContent, str]
 
 
 def buyer_mail(payload: dict[str, Any], order: Order) -> Due | None:
@@ -147,7 +147,7 @@ def _new_tracking(order: Order, payload: dict[str, Any]) -> Due | None:
 
 def _refund(order: Order, refund: Operation) -> Due | None:
     """A restore that lost the refund has also lost the record of its email, so none is sent."""
-    if refund.reversed_at or refund.takes_up_a_lost_one:
+    if refund.reversed_at or refund.recovers_lost_operation:
         return None
     items = _items_of(order, refund.root_id)
     content = order_updates.refunded(order, refund.amount, refund.currency, items)

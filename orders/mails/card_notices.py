@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from django.urls import reverse
 
-from orders.mails.notice_letter import notice_letter
-from orders.mails.write import Letter, link
+from orders.mails.notice_letter import notice_content
+from orders.mails.write import MailContent, link
 from orders.models import Card, Mail
 
 Reason = Card.FrozenReason
@@ -20,11 +20,11 @@ EXPLANATIONS: dict[str, str] = {
 }
 
 
-def card_frozen(card: Card, *, reason: str, detail: str) -> Letter:
+def card_frozen(card: Card, *, reason: str, detail: str) -> MailContent:
     """Return the notice of a freeze. `detail` describes the payment that caused it, if any."""
     name = f"ending in {card.last4}" if card.last4 else card.id
     summary = f"Sarvex froze the card {name}, which the agent {card.mandate.agent} uses."
-    return notice_letter(
+    return notice_content(
         Mail.Kind.CARD_FROZEN,
         f"Card {name} was frozen ({card.merchant.name})",
         *filter(None, [summary, detail, EXPLANATIONS[reason]]),

@@ -14,7 +14,7 @@ from orders.clock import database_now
 from orders.core import locks
 from orders.handlers.payment_forms import FormUnavailable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
-from orders.mails.notice_letter import notice_letter
+from orders.mails.notice_letter import notice_content
 from orders.mails.notices import manager_emails
 from orders.mails.write import ACTOR, link, write_mail
 from orders.models import Mail, Merchant, Operation
@@ -48,7 +48,7 @@ def _daily(merchant: Merchant, cause: str, subject: str, paragraphs: list[str]) 
     """Return an email for each manager who has had none for this cause today, in UTC."""
     cause = f"{cause}:{database_now():%F}"
     locks.named(cause)
-    content = notice_letter(
+    content = notice_content(
         Mail.Kind.MISSING_CREDENTIALS,
         f"{subject} ({merchant.name})",
         *filter(None, paragraphs),

@@ -16,7 +16,7 @@ from idempotency.models import OutboxEvent
 from idempotency.traces import span
 from orders.mails.claims import Claim, claim_next, record_sent
 from orders.mails.replies import NotSent
-from orders.mails.send import hand_over
+from orders.mails.send import submit_mail
 from orders.mails.session import Session
 from orders.mails.write import MAIL_QUEUED
 
@@ -26,10 +26,10 @@ IDLE = 1.0  # seconds between polls of the queue
 # Emails that are not urgent wait this long, so that they are written in batches.
 BATCH_DELAY = timedelta(seconds=1)
 # Seconds to finish the current email at shutdown. An interrupted send has an unknown outcome.
-LAST_PATIENCE = 5.0
+SHUTDOWN_TIMEOUT = 5.0
 
 
-class Postman:
+class Mailer:
     """Sends queued emails until stopped or, with `once`, until none is due."""
 
     def __init__(
@@ -45,7 +45,7 @@ class Postman:
     def finish(self) -> None:
         """Wait for the current email or, with `once`, for all that are due."""
         if settings.SENDS_MAIL:
-            self._thread.join(None if self._once else LAST_PATIENCE)
+            self._thread.join(None if self._once else SHUTDOWN_TIMEOUT)
 
     def _run(self) -> None:
         session = Session()
@@ -83,7 +83,7 @@ def _deliver(claim: Claim, session: Session) -> bool:
         name, email = claim.shop_name, claim.support_email
         try:
             with span(f"deliver {MAIL_QUEUED}", SpanKind.CONSUMER, traceparent=claim.traceparent):
-                if hand_over(mail, session, shop_name=name, support_email=email):
+                if submit_mail(mail, session, shop_name=name, support_email=email):
                     return True
         except NotSent as error:
             log.warning("mail_not_sent", mail=mail.id, reason=str(error))

@@ -14,9 +14,9 @@ from orders.core import locks, mail_events
 from orders.core.messages.wording import provider_name
 from orders.currencies import format_amount
 from orders.mails.notices import manager_emails
-from orders.mails.write import ACTOR, Letter, link, write_mail
+from orders.mails.write import ACTOR, MailContent, link, write_mail
 from orders.models import Mail, Operation
-from orders.payments.outcomes.unresolved import NEEDS_PERSON
+from orders.payments.outcomes.unresolved import NEEDS_REVIEW
 
 # Any other cause, such as an outage at the provider, has this long to resolve automatically.
 MAX_WAIT = timedelta(hours=4)
@@ -34,13 +34,13 @@ def held_payment(event: OutboxEvent) -> Rows:
     if operation.status != Operation.Status.INDETERMINATE or operation.is_waiting:
         return []
     age = database_now() - (operation.submitted_at or operation.created_at)
-    if operation.error_code not in NEEDS_PERSON and age < MAX_WAIT:
+    if operation.error_code not in NEEDS_REVIEW and age < MAX_WAIT:
         delay = delay_by_age(age, shortest=mail_events.HOLD_GRACE, longest=timedelta(minutes=30))
         return mail_events.postponed(event, delay)
     cause = f"held:{operation.root_id}"
     locks.named(cause)
     return write_mail(
-        _letter(operation),
+        _content(operation),
         recipients=manager_emails(operation.merchant_id),
         merchant=operation.merchant,
         checkout_id=operation.checkout_id,
@@ -50,7 +50,7 @@ def held_payment(event: OutboxEvent) -> Rows:
     )
 
 
-def _letter(operation: Operation) -> Letter:
+def _content(operation: Operation) -> MailContent:
     provider, order = provider_name(operation.handler), operation.order
     label = f"{NOUNS[operation.type]} of {format_amount(operation.amount, operation.currency)}"
     label += f" for order {order.name}" if order else ""
@@ -62,7 +62,7 @@ def _letter(operation: Operation) -> Letter:
             " and then resolve it on the purchase's page."
         ),
     ]
-    return Letter(
+    return MailContent(
         kind=Mail.Kind.HELD_PAYMENT,
         subject=f"{label[0].upper()}{label[1:]} needs your attention ({operation.merchant.name})",
         is_test=(order or operation).livemode is False,

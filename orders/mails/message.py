@@ -19,7 +19,7 @@ from django.core.mail import EmailMultiAlternatives
 from django.core.mail.message import sanitize_address
 
 from orders.base.emails import ascii_email
-from orders.mails.replies import Refused
+from orders.mails.replies import MailRejected
 from orders.models import Mail
 from orders.models.secrets import SecretUnreadable
 
@@ -67,7 +67,7 @@ class Message:
 
 
 def message_of(mail: Mail, *, shop_name: str, support_email: str) -> Message:
-    """Raises `Refused` if the email cannot be read or addressed."""
+    """Raises `MailRejected` if the email cannot be read or addressed."""
     is_from_shop = mail.kind in Mail.TO_BUYERS
     try:
         text, html = mail.bodies()
@@ -75,9 +75,9 @@ def message_of(mail: Mail, *, shop_name: str, support_email: str) -> Message:
             settings.DEFAULT_FROM_EMAIL, shop_name if is_from_shop else ""
         )
     except SecretUnreadable as error:
-        raise Refused("The email cannot be decrypted.") from error
+        raise MailRejected("The email cannot be decrypted.") from error
     except ValueError as error:
-        raise Refused("DEFAULT_FROM_EMAIL is not a valid address.") from error
+        raise MailRejected("DEFAULT_FROM_EMAIL is not a valid address.") from error
     headers = {
         "From": author,
         "Message-ID": f"<{mail.id}@{sender.rpartition('@')[2]}>",
@@ -110,7 +110,7 @@ def _ascii(address: str) -> str:
     try:
         return address if _PLAIN_ADDRESS.fullmatch(address) else ascii_email(address)
     except ValidationError as error:
-        raise Refused(error.messages[0]) from error
+        raise MailRejected(error.messages[0]) from error
 
 
 def _subject(text: str) -> str:

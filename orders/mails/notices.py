@@ -10,8 +10,8 @@ from django.urls import reverse
 
 from idempotency.rows import Rows
 from orders.currencies import format_amount
-from orders.mails.notice_letter import notice_letter
-from orders.mails.write import Letter, link, write_mail
+from orders.mails.notice_letter import notice_content
+from orders.mails.write import MailContent, link, write_mail
 from orders.models import Mail, Member, Order, RefundRequest, WebhookEndpoint
 
 STAFF = "staff:"
@@ -19,7 +19,9 @@ MODEL_BACKEND = "django.contrib.auth.backends.ModelBackend"
 SENT_TO_PROVIDER = (
     "The refund is being sent to the payment provider. The order's page shows whether it succeeded."
 )
-WHAT_TO_DO = "Fix the endpoint, then enable it again. Sarvex will send the missed events first."
+ENDPOINT_ADVICE = (
+    "Fix the endpoint, then enable it again. Sarvex will send the missed events first."
+)
 
 
 def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
@@ -30,7 +32,7 @@ def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
     others = approvers.filter(is_staff=True).exclude(username=_username(request.asked_by))
     money = format_amount(request.amount, request.currency)
     username, order_label = _username(request.asked_by), _order_of(request)
-    content = notice_letter(
+    content = notice_content(
         Mail.Kind.REFUND_REQUESTED,
         f"Refund of {money} needs approval",
         f"{username} requested a refund of {money} for {order_label}.",
@@ -52,7 +54,7 @@ def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
         decision, result = "approved", [SENT_TO_PROVIDER]
     else:
         decision, result = "rejected", [f"Reason: {request.note}", "Nothing was refunded."]
-    content = notice_letter(
+    content = notice_content(
         Mail.Kind.REFUND_DECIDED,
         f"Your refund request for {money} was {decision}",
         f"{username} {decision} your request to refund {money} for {order_label}.",
@@ -68,11 +70,11 @@ def webhook_disabled(endpoint: WebhookEndpoint, *, by: str) -> Rows:
     """Notify a merchant's managers that a webhook endpoint was disabled."""
     is_gone = endpoint.disabled_reason == WebhookEndpoint.DisabledReason.GONE
     reason = "It returned 410 Gone." if is_gone else "Every delivery has failed for about a day."
-    content = notice_letter(
+    content = notice_content(
         Mail.Kind.WEBHOOK_DISABLED,
         f"{endpoint.merchant.name}: a webhook endpoint was disabled",
         f"Sarvex stopped sending events to {endpoint.url}. {reason}",
-        WHAT_TO_DO,
+        ENDPOINT_ADVICE,
         url=link(reverse("pages:webhook", args=[endpoint.id])),
         label="View endpoint",
     )
@@ -93,7 +95,12 @@ def name_of(order: Order) -> str:
 
 
 def _request_mail(
-    request: RefundRequest, content: Letter, users: Iterable[User], *, by: str, traceparent: str
+    request: RefundRequest,
+    content: MailContent,
+    users: Iterable[User],
+    *,
+    by: str,
+    traceparent: str,
 ) -> Rows:
     return write_mail(
         replace(content, is_test=request.order.livemode is False),

@@ -7,14 +7,14 @@ from dataclasses import replace
 from orders.core.buyers.buyer_links import buyer_url
 from orders.core.buyers.eu_purchases import withdrawal_path
 from orders.mails.shop_profile import stored_profile
-from orders.mails.write import Letter, link
+from orders.mails.write import MailContent, link
 from orders.models import Mail, Order
 
 Kind = Mail.Kind
 _WITH_WITHDRAWAL = (Kind.RECEIPT, Kind.ORDER_PLACED, Kind.BUDGET_PURCHASE, Kind.SHIPMENT)
 
 
-def with_order_links(content: Letter, order: Order) -> Letter:
+def with_order_links(content: MailContent, order: Order) -> MailContent:
     links = {"order_url": link(buyer_url(order.checkout_id, actor=order.actor, base_url=""))}
     if content.kind in _WITH_WITHDRAWAL:
         path = withdrawal_path(order, stored_profile(order.merchant).get("sells_to_eu"))

@@ -5,11 +5,11 @@ from __future__ import annotations
 from orders.accounting.price_rows import price_rows
 from orders.core.request_results import RequestResult
 from orders.mails.payment_notices import order_notice
-from orders.mails.write import Letter
+from orders.mails.write import MailContent
 from orders.models import Mail, Order, OrderRequest
 
 
-def new_order(order: Order) -> Letter:
+def new_order(order: Order) -> MailContent:
     prices = price_rows(order.checkout)
     subject = f"New order {order.name} for {prices.total.text}"
     paragraphs = [f"{subject}.", *(f"{line.quantity} × {line.name}" for line in prices.lines)]
@@ -18,7 +18,7 @@ def new_order(order: Order) -> Letter:
     return order_notice(Mail.Kind.NEW_ORDER, order, subject, paragraphs)
 
 
-def new_request(order: Order, request: OrderRequest) -> Letter | None:
+def new_request(order: Order, request: OrderRequest) -> MailContent | None:
     """Return the notice of a request; None if it has been decided meanwhile."""
     if request.status != OrderRequest.Status.PENDING or request.approved_at:
         return None

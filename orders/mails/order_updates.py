@@ -15,7 +15,7 @@ from orders.accounting.shipments import is_pickup, item_names
 from orders.base.order_items import RELEASED, ItemQuantity, ItemRefund, Parcel, price_of
 from orders.currencies import local_amount
 from orders.mails.receipts import receipt
-from orders.mails.write import Letter
+from orders.mails.write import MailContent
 from orders.models import Mail, Order
 
 _PARCEL_SUBJECTS = {
@@ -53,7 +53,7 @@ _PARCEL_SUBJECTS = {
 }
 
 
-def placed(order: Order) -> Letter:
+def placed(order: Order) -> MailContent:
     """Return the confirmation of an order whose payment is only authorised."""
     content = receipt(order)
     return replace(
@@ -65,14 +65,14 @@ def placed(order: Order) -> Letter:
     )
 
 
-def placed_in_store(order: Order) -> Letter:
+def placed_in_store(order: Order) -> MailContent:
     """Return the email that carries the links of an order whose store sends the receipt."""
     subject = _fill(_("Your order %(number)s from %(shop)s"), order)
     summary = _("Keep this email. Its links let you view your order or withdraw from the contract.")
-    return _letter(Mail.Kind.ORDER_PLACED, order, subject, summary=summary)
+    return _content(Mail.Kind.ORDER_PLACED, order, subject, summary=summary)
 
 
-def shipped(order: Order, parcel: Parcel) -> Letter:
+def shipped(order: Order, parcel: Parcel) -> MailContent:
     lines, digital = units_of(order), digital_lines(order)
     goods, owed = [line for line in lines if line.index not in digital] or lines, owed_units(order)
     packed = [p["id"] for p in parcels_of(order) if p["line_items"] and "replaces" not in p]
@@ -95,7 +95,7 @@ def shipped(order: Order, parcel: Parcel) -> Letter:
     return _parcel_email(order, parcel, subject, f"{subject}. {note}".rstrip())
 
 
-def new_tracking(order: Order, parcel: Parcel) -> Letter:
+def new_tracking(order: Order, parcel: Parcel) -> MailContent:
     subject = _fill(_("New tracking details for your order %(number)s from %(shop)s"), order)
     summary = _fill(
         _("%(shop)s has updated the tracking details for a parcel of your order %(number)s."), order
@@ -103,9 +103,9 @@ def new_tracking(order: Order, parcel: Parcel) -> Letter:
     return _parcel_email(order, parcel, subject, summary)
 
 
-def _parcel_email(order: Order, parcel: Parcel, subject: str, summary: str) -> Letter:
+def _parcel_email(order: Order, parcel: Parcel, subject: str, summary: str) -> MailContent:
     details = {_("Carrier"): parcel["carrier"], _("Tracking number"): parcel["tracking_number"]}
-    return _letter(
+    return _content(
         Mail.Kind.SHIPMENT,
         order,
         subject,
@@ -116,10 +116,10 @@ def _parcel_email(order: Order, parcel: Parcel, subject: str, summary: str) -> L
     )
 
 
-def refunded(order: Order, amount: int, currency: str, items: ItemRefund | None) -> Letter:
+def refunded(order: Order, amount: int, currency: str, items: ItemRefund | None) -> MailContent:
     """Return the notice of a refund. The merchant's reason is internal, and is left out."""
     money = local_amount(amount, currency)
-    return _letter(
+    return _content(
         Mail.Kind.REFUND,
         order,
         _fill(_("Refund of %(amount)s for your order %(number)s from %(shop)s"), order, money),
@@ -133,10 +133,10 @@ def refunded(order: Order, amount: int, currency: str, items: ItemRefund | None)
     )
 
 
-def refund_reversed(order: Order, amount: int, currency: str) -> Letter:
+def refund_reversed(order: Order, amount: int, currency: str) -> MailContent:
     """Return the notice of a failed refund. Its reason can mention the merchant's balance."""
     money = local_amount(amount, currency)
-    return _letter(
+    return _content(
         Mail.Kind.REFUND_REVERSED,
         order,
         _fill(
@@ -151,7 +151,7 @@ def refund_reversed(order: Order, amount: int, currency: str) -> Letter:
     )
 
 
-def items_removed(order: Order, items: ItemRefund) -> Letter:
+def items_removed(order: Order, items: ItemRefund) -> MailContent:
     units = [
         ItemQuantity(index=line["index"], quantity=line["unshipped"])
         for line in items["lines"]
@@ -164,7 +164,7 @@ def items_removed(order: Order, items: ItemRefund) -> Letter:
         if items["status"] == RELEASED
         else _("%(amount)s has already been refunded for this. There is no new refund.")
     )
-    return _letter(
+    return _content(
         Mail.Kind.ITEMS_REMOVED,
         order,
         _fill(_("A change to your order %(number)s from %(shop)s"), order),
@@ -192,8 +192,8 @@ def _fill(message: str, order: Order, amount: str = "") -> str:
     return message % {"number": order.name, "shop": order.merchant.name, "amount": amount}
 
 
-def _letter(kind: Mail.Kind, order: Order, subject: str, **context: Any) -> Letter:
-    return Letter(
+def _content(kind: Mail.Kind, order: Order, subject: str, **context: Any) -> MailContent:
+    return MailContent(
         kind=kind,
         subject=subject,
         template="order_update",

@@ -14,9 +14,9 @@ from orders.base.locales import use_locale
 from orders.core.buyers.buyer_links import account_path
 from orders.core.messages.operation_messages import saved_method_name
 from orders.core.spending.budget_pauses import explain_pauses
-from orders.mails.notice_letter import notice_letter
+from orders.mails.notice_letter import notice_content
 from orders.mails.notices import manager_emails
-from orders.mails.write import ACTOR, Letter, link, write_mail
+from orders.mails.write import ACTOR, MailContent, link, write_mail
 from orders.models import Consent, Mail, Mandate, Order
 
 DISPUTED = gettext_noop("The payment for order %(number)s was disputed as fraud or not recognised.")
@@ -74,7 +74,7 @@ def _language(consent: Consent) -> AbstractContextManager[None]:
 
 def _to_managers(budget: Mandate, paragraphs: list[str], *, is_test: bool) -> Rows:
     merchant = budget.merchant
-    content = notice_letter(
+    content = notice_content(
         Mail.Kind.DISPUTE,
         f"A buyer's budget was paused after a dispute ({merchant.name})",
         *paragraphs,
@@ -88,7 +88,7 @@ def _to_managers(budget: Mandate, paragraphs: list[str], *, is_test: bool) -> Ro
 
 def _to_buyer(consent: Consent, paragraphs: list[str], *, checkout_id: str) -> Rows:
     buyer = consent.connection.buyer
-    content = Letter(
+    content = MailContent(
         kind=Mail.Kind.BUDGET_PAUSED,
         subject=_("Your assistant's budget at %(shop)s is paused") % {"shop": buyer.merchant.name},
         template="budget_paused",

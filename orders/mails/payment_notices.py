@@ -12,14 +12,14 @@ from orders.accounting.shipping_holds import Code, shipping_holds
 from orders.core.messages.refund_failures import failure_reason
 from orders.core.messages.wording import provider_name
 from orders.currencies import format_amount
-from orders.mails.notice_letter import notice_letter
-from orders.mails.write import Letter, link
+from orders.mails.notice_letter import notice_content
+from orders.mails.write import MailContent, link
 from orders.models import ExternalMovement, Mail, Operation, Order
 
 Status = ExternalMovement.Status
 
 
-def dispute_opened(dispute: ExternalMovement, order: Order, *, status: str) -> Letter:
+def dispute_opened(dispute: ExternalMovement, order: Order, *, status: str) -> MailContent:
     """Return the notice of a dispute that was first seen in `status`; the advice is current."""
     money, number = format_amount(dispute.amount, dispute.currency), order.name
     if status == Status.INQUIRY:
@@ -52,11 +52,11 @@ def _dispute_advice(dispute: ExternalMovement, order: Order) -> str:
     return f"Respond in your {provider_name(dispute.handler)} dashboard{due}."
 
 
-def refund_failed(refund: Operation | ExternalMovement, order: Order) -> Letter | None:
+def refund_failed(refund: Operation | ExternalMovement, order: Order) -> MailContent | None:
     """Return the notice of a failed refund; None for an unsent one that was retried or replaced."""
     owed = amounts_owed([order.id])[order.id]
     if isinstance(refund, Operation) and refund.status == Operation.Status.FAILED:
-        is_superseded = refund.newest_try().id != refund.id or not owed
+        is_superseded = refund.latest_attempt().id != refund.id or not owed
         if refund.contradicted_by or (refund.error_code == "not_sent" and is_superseded):
             return None
     money, number = format_amount(refund.amount, refund.currency), order.name
@@ -77,9 +77,9 @@ def refund_failed(refund: Operation | ExternalMovement, order: Order) -> Letter 
     return order_notice(Mail.Kind.REFUND_FAILED, order, subject, paragraphs)
 
 
-def order_notice(kind: Mail.Kind, order: Order, subject: str, paragraphs: list[str]) -> Letter:
+def order_notice(kind: Mail.Kind, order: Order, subject: str, paragraphs: list[str]) -> MailContent:
     """Return a notice to managers that links to the order."""
-    return notice_letter(
+    return notice_content(
         kind,
         f"{subject} ({order.merchant.name})",
         *paragraphs,

@@ -17,11 +17,11 @@ from orders.core.money import money_position
 from orders.core.purchase_status.labels import FREE_ORDER
 from orders.currencies import local_amount
 from orders.mails.order_facts import payment_method
-from orders.mails.write import Letter
+from orders.mails.write import MailContent
 from orders.models import CheckoutSession, Mail, Order
 
 
-def receipt(order: Order) -> Letter:
+def receipt(order: Order) -> MailContent:
     """Return the receipt of a captured order, with its current amounts."""
 
     def money(amount: int) -> str:
@@ -38,7 +38,7 @@ def receipt(order: Order) -> Letter:
         (_("Refund being checked"), -position.held_by_unknown_refunds),
     ]
     bought_at = order.created_at.astimezone(ZoneInfo(order.merchant.time_zone))
-    return Letter(
+    return MailContent(
         kind=Mail.Kind.RECEIPT,
         subject=_("Your receipt from %(shop)s, order %(number)s")
         % {"shop": order.merchant.name, "number": order.name},

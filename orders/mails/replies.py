@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from typing import Literal
 
-Step = Literal["MAIL", "RCPT", "DATA"]
+SmtpCommand = Literal["MAIL", "RCPT", "DATA"]
 
 _ADDRESS_OR_URL = re.compile(r"[^\s<>]*@[^\s<>]*|https?://\S+")
 _SENDER = re.compile(r"sender (address|verif)|from address|storedrv\.submission|^5\.1\.[78]\b")
@@ -31,20 +31,20 @@ class NotSent(Exception):
     """A temporary failure. The email was not accepted and is safe to retry."""
 
 
-class Refused(Exception):
+class MailRejected(Exception):
     """A permanent failure. The email was not accepted."""
 
 
-def rejection(step: Step, code: int, reply: bytes | str) -> NotSent | Refused:
+def rejection(step: SmtpCommand, code: int, reply: bytes | str) -> NotSent | MailRejected:
     """Return the error for an SMTP reply. Addresses are masked, because logs cannot be erased."""
     text = reply.decode(errors="replace") if isinstance(reply, bytes) else reply
     text = " ".join(text[:1000].replace("\0", "").split())
     masked = _ADDRESS_OR_URL.sub(lambda match: "[address]" if "@" in match[0] else match[0], text)
     is_permanent = _is_permanent(step, code, _ADDRESS_OR_URL.sub("", text).lower())
-    return (Refused if is_permanent else NotSent)(f"The mail server said {code} {masked}")
+    return (MailRejected if is_permanent else NotSent)(f"The mail server said {code} {masked}")
 
 
-def _is_permanent(command: Step, code: int, text: str) -> bool:
+def _is_permanent(command: SmtpCommand, code: int, text: str) -> bool:
     is_session_error = code in (503, 530, 534, 535, 538)
     if code < 500 or command == "MAIL" or is_session_error or _SENDER.search(text):
         return False

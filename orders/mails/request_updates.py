@@ -9,7 +9,7 @@ from django.utils.translation import gettext_noop
 
 from orders.core.buyers.address_confirmations import can_email_link, confirmation_path
 from orders.core.request_results import RequestResult
-from orders.mails.write import Letter, link
+from orders.mails.write import MailContent, link
 from orders.models import Mail, OrderRequest
 
 # By `RequestResult.stage`.
@@ -27,12 +27,12 @@ SUMMARIES = {
 }
 
 
-def address_to_confirm(request: OrderRequest) -> Letter | None:
+def address_to_confirm(request: OrderRequest) -> MailContent | None:
     order, result = request.order, RequestResult(request)
     if result.waiting_for != "buyer" or not can_email_link(order):
         return None
     names = {"shop": order.merchant.name, "order": order.name}
-    return _letter(
+    return _content(
         request,
         _("Confirm the new address for your order %(order)s") % names,
         summary=_("%(shop)s was asked to send your order %(order)s to this address:") % names,
@@ -44,7 +44,7 @@ def address_to_confirm(request: OrderRequest) -> Letter | None:
     )
 
 
-def decided(request: OrderRequest) -> Letter:
+def decided(request: OrderRequest) -> MailContent:
     """Return the notice of a decision, of a closure, or of a return's approval."""
     order, result = request.order, RequestResult(request)
     names = {"shop": order.merchant.name, "order": order.name, "request": result.subject}
@@ -59,7 +59,7 @@ def decided(request: OrderRequest) -> Letter:
         result.shortfall_message,
         f"{heading}\n{request.message}" if request.message else "",
     ]
-    return _letter(
+    return _content(
         request,
         subject % names,
         summary=f"{summary} {result.closure_message}".strip(),
@@ -68,8 +68,8 @@ def decided(request: OrderRequest) -> Letter:
     )
 
 
-def _letter(request: OrderRequest, subject: str, **context: Any) -> Letter:
-    return Letter(
+def _content(request: OrderRequest, subject: str, **context: Any) -> MailContent:
+    return MailContent(
         kind=Mail.Kind.REQUEST_DECIDED,
         subject=subject,
         template="order_update",

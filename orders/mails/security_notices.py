@@ -14,9 +14,9 @@ from django.urls import reverse
 
 from idempotency.responses import Claim
 from idempotency.rows import Rows, write
-from orders.base.actor_names import PEOPLE
+from orders.base.actor_names import USER_SUFFIX
 from orders.mails.notices import manager_emails
-from orders.mails.write import Letter, link, write_mail
+from orders.mails.write import MailContent, link, write_mail
 from orders.models import Mail, Merchant
 
 IF_UNEXPECTED = (
@@ -41,7 +41,7 @@ def security_notice(
     name, zone = (merchant.name, merchant.time_zone) if merchant else ("Sarvex", "UTC")
     summary = " ".join(f"{_actor_label(actor)} {change}".split())
     time = f"{now.astimezone(ZoneInfo(zone)):%d %b %Y, %H:%M:%S} ({zone})"
-    content = Letter(
+    content = MailContent(
         kind=Mail.Kind.SECURITY,
         subject=f"Security notice for {name}: {summary}",
         context={
@@ -71,7 +71,7 @@ def spending_notice(claim: Claim, change: str, *, now: datetime) -> Rows:
 
     An API key causes none, because a server may create these for every purchase.
     """
-    if not claim.actor.endswith(PEOPLE):
+    if not claim.actor.endswith(USER_SUFFIX):
         return []
     return security_notice(claim.merchant, change, actor=claim.actor, now=now)
 
@@ -84,4 +84,4 @@ def _actor_label(actor: str) -> str:
         return "A recipient of payouts"
     if kind not in ("merchant", "agent", "operator"):
         return "A command on the Sarvex server"
-    return name.removesuffix(PEOPLE) if name.endswith(PEOPLE) else f"The API key “{name}”"
+    return name.removesuffix(USER_SUFFIX) if name.endswith(USER_SUFFIX) else f"The API key “{name}”"

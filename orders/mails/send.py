@@ -12,7 +12,7 @@ from django.db.models.functions import Now
 
 from audit.masking import error_line, mask
 from orders.mails.message import message_of
-from orders.mails.replies import NotSent, Refused
+from orders.mails.replies import MailRejected, NotSent
 from orders.mails.session import Session
 from orders.models import Mail
 
@@ -40,18 +40,18 @@ def send_mail(mail_id: str) -> None:
     shop = mail.merchant
     name, email = (shop.name, shop.support_email) if shop else ("", "")
     with closing(Session()) as session:
-        if hand_over(mail, session, shop_name=name, support_email=email):
+        if submit_mail(mail, session, shop_name=name, support_email=email):
             _end(mail, Status.SENT)
 
 
-def hand_over(mail: Mail, session: Session, *, shop_name: str, support_email: str) -> bool:
+def submit_mail(mail: Mail, session: Session, *, shop_name: str, support_email: str) -> bool:
     """Send a `sending` mail and record a failure. On True, the caller must record it as sent.
 
     Raises:
         NotSent: it is queued again, and can be sent later.
     """
     if not settings.SENDS_MAIL:
-        _end(mail, Status.REFUSED, Refused("Email is not configured."))
+        _end(mail, Status.REFUSED, MailRejected("Email is not configured."))
         return False
     try:
         session.send(message_of(mail, shop_name=shop_name, support_email=support_email))
@@ -60,8 +60,8 @@ def hand_over(mail: Mail, session: Session, *, shop_name: str, support_email: st
         if recent.update(status=Status.QUEUED, error=_text(error)):
             raise
         log.error("mail_given_up", mail=mail.id)  # noqa: TRY400
-        _end(mail, Status.REFUSED, Refused(f"{GAVE_UP}{error}"))
-    except Refused as error:
+        _end(mail, Status.REFUSED, MailRejected(f"{GAVE_UP}{error}"))
+    except MailRejected as error:
         _end(mail, Status.REFUSED, error)
     except Exception as error:
         # The server may have accepted the email, so it is not retried automatically.
@@ -85,5 +85,5 @@ def _end(mail: Mail, status: Mail.Status, error: Exception | None = None) -> Non
 
 def _text(error: Exception) -> str:
     """Return a masked error message that is safe to show to users."""
-    is_ours = isinstance(error, NotSent | Refused)
+    is_ours = isinstance(error, NotSent | MailRejected)
     return (mask(str(error)) if is_ours else error_line(error))[:500]

@@ -11,7 +11,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from orders.base.emails import validate_email
 from orders.core import audit_entries
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import Invalid, ServiceError
 from orders.mails.order_links import with_order_links
 from orders.mails.receipts import receipt
@@ -75,10 +75,12 @@ def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> ActionRespon
         entry = audit_entries.decided(
             claim, "send_receipt", order=order, facts={"mail": mail.id}, now=now
         )
-        return Change(rows=[*rows, entry], answer=done({"mail_id": mail.id}), result_id=mail.id)
+        return Change(
+            rows=[*rows, entry], answer=success_response({"mail_id": mail.id}), result_id=mail.id
+        )
 
     try:
         return keys.change_once(claim, send, now=now)
     except ServiceError as error:
-        keys.note_refusal(claim, error, None, now=now)
+        keys.record_rejection(claim, error, None, now=now)
         raise

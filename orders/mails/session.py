@@ -10,7 +10,7 @@ from django.core.mail.backends.smtp import EmailBackend
 
 from audit.masking import error_line
 from orders.mails.message import Message
-from orders.mails.replies import NotSent, Step, rejection
+from orders.mails.replies import NotSent, SmtpCommand, rejection
 
 
 class Session:
@@ -62,7 +62,7 @@ class Session:
         self._open()
         smtp = backend.connection
         assert smtp is not None
-        commands: tuple[tuple[Step, str, int], ...] = (
+        commands: tuple[tuple[SmtpCommand, str, int], ...] = (
             ("MAIL", f"FROM:<{message.sender}>", 2),
             ("RCPT", f"TO:<{message.recipient}>", 2),
             ("DATA", "", 3),

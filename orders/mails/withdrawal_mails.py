@@ -9,7 +9,7 @@ from orders.core.audit_entries import Origin
 from orders.core.buyers.address_confirmations import confirmation_email
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.request_results import RequestResult
-from orders.mails.write import Letter, link, write_mail
+from orders.mails.write import MailContent, link, write_mail
 from orders.models import Mail, OrderRequest
 
 # For each order: whoever has its link can enter any address.
@@ -44,7 +44,7 @@ def acknowledge(request: OrderRequest, email: str, *, origin: Origin) -> Rows:
     rows: Rows = []
     for recipient in recipients:
         rows += write_mail(
-            _letter(request, has_link=recipient == own),
+            _content(request, has_link=recipient == own),
             recipients=[recipient],
             merchant=order.merchant,
             checkout_id=order.checkout_id,
@@ -55,12 +55,12 @@ def acknowledge(request: OrderRequest, email: str, *, origin: Origin) -> Rows:
     return rows
 
 
-def _letter(request: OrderRequest, *, has_link: bool) -> Letter:
+def _content(request: OrderRequest, *, has_link: bool) -> MailContent:
     """The link opens the order, so an address that may be mistyped does not get it."""
     order = request.order
     names = {"shop": order.merchant.name, "order": order.name}
     path = BuyerLink.of(order.checkout_id, order.actor).path
-    return Letter(
+    return MailContent(
         kind=Mail.Kind.WITHDRAWAL,
         subject=_("Your withdrawal from order %(order)s was received") % names,
         template="order_update",

@@ -13,7 +13,7 @@ from django.template import Context, Engine
 from django.utils.translation import gettext as _
 
 from idempotency.models import URGENT, OutboxEvent, new_event_id
-from idempotency.rows import Rows, later
+from idempotency.rows import Rows, write_time
 from orders.base.locales import active_locale, use_locale
 from orders.core.buyers.connection_buyers import buyer_locale_of
 from orders.mails.shop_profile import shop_profile
@@ -25,7 +25,7 @@ ACTOR = "system:mailer"  # the actor of automatic emails
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Letter:
+class MailContent:
     """An email's content. `template` names its text and HTML files in `templates/mails/`."""
 
     kind: Mail.Kind
@@ -43,7 +43,7 @@ def buyer_language(order: Order) -> AbstractContextManager[None]:
 
 
 def write_mail(
-    letter: Letter,
+    letter: MailContent,
     *,
     recipients: list[str],
     merchant: Merchant | None,
@@ -84,7 +84,7 @@ def write_mail(
     return rows
 
 
-def _render(content: Letter, merchant: Merchant | None) -> tuple[str, str, str]:
+def _render(content: MailContent, merchant: Merchant | None) -> tuple[str, str, str]:
     """Return the subject, text and HTML. A buyer's email ends with the shop's contact."""
     # A line break would begin another header.
     subject = " ".join(content.subject.split())
@@ -124,7 +124,7 @@ def _event(mail: Mail, *, is_urgent: bool, traceparent: str) -> OutboxEvent:
         subject=mail.id,
         sequence=1,
         payload={"mail_id": mail.id, **({URGENT: True} if is_urgent else {})},
-        due_at=later(),
+        due_at=write_time(),
         traceparent=traceparent,
     )
 

@@ -20,10 +20,10 @@ from orders.sandbox.client import SandboxControl
 
 FOLLOW_UPS = ("same key", "new key", "nobody")
 CARD = "pm_card_visa"
-PAUSE = 0.3  # seconds between two polls
+POLL_INTERVAL = 0.3  # seconds between two polls
 
 
-class NotAtRest(Exception):
+class NotSettled(Exception):
     """A test case could not start, or did not settle before its timeout."""
 
 
@@ -39,7 +39,7 @@ class Stack:
     kill_web: list[str]
     kill_worker: list[str]
     only: str
-    patience: float
+    timeout: float
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -55,7 +55,7 @@ class Run:
     why: str = ""
 
 
-def steps(stack: Stack) -> dict[str, dict[str, Any]]:
+def select_scenarios(stack: Stack) -> dict[str, dict[str, Any]]:
     """Return the selected scenarios, each with its fault or kill command."""
     faults: dict[str, dict[str, Any]] = {
         "answer lost before the provider acted": {"fault": "drop_before"},
@@ -79,9 +79,9 @@ def steps(stack: Stack) -> dict[str, dict[str, Any]]:
     return {scenario: fault for scenario, fault in faults.items() if stack.only in scenario}
 
 
-def rehearse(stack: Stack) -> Iterator[Run]:
+def run_scenarios(stack: Stack) -> Iterator[Run]:
     """Run every scenario with every kind of retry, and yield each result."""
-    for scenario, fault in steps(stack).items():
+    for scenario, fault in select_scenarios(stack).items():
         for follow_up in FOLLOW_UPS:
             yield _TestCase(stack, scenario, fault, follow_up).run()
 
@@ -102,7 +102,7 @@ class _TestCase:
             if self.follow_up != "nobody":
                 outcome = self._retry_until_final()
             session = self._wait_until_settled()
-        except NotAtRest as error:
+        except NotSettled as error:
             return self._result(outcome, orders=0, failure=str(error))
         return self._result(outcome, orders=1 if session["order_id"] else 0)
 
@@ -130,7 +130,7 @@ class _TestCase:
         }
         response = self._call("POST", "/checkout", self.stack.merchant_key, checkout)
         if response is None or response.status_code != 201:
-            raise NotAtRest(f"could not create a checkout: {response and response.text}")
+            raise NotSettled(f"could not create a checkout: {response and response.text}")
         return str(response.json()["id"])
 
     def _complete_with_fault(self) -> None:
@@ -146,33 +146,33 @@ class _TestCase:
         self.control.gate(gate, when=self.fault["gate"], method="POST", metadata=metadata, times=1)
         with ThreadPoolExecutor(1) as pool:
             completion = pool.submit(self._complete, headers)
-            self.control.waiting_at(gate, at_least=1, timeout=self.stack.patience)
+            self.control.waiting_at(gate, at_least=1, timeout=self.stack.timeout)
             subprocess.run(self.fault["kill"], check=False, stdin=subprocess.DEVNULL)
             self.control.open_gate(gate)
             completion.result()
 
     def _retry_until_final(self) -> str:
         key = self.key if self.follow_up == "same key" else f"{self.key}-other"
-        deadline = time.monotonic() + self.stack.patience
+        deadline = time.monotonic() + self.stack.timeout
         while time.monotonic() < deadline:
             response = self._complete({"Idempotency-Key": key})
             if response is not None and response.status_code != 202:
                 document = response.json()
                 if not document.get("retryable"):
                     return f"{response.status_code} {document.get('code', 'order')}"
-            time.sleep(PAUSE)
-        raise NotAtRest("no final response before the timeout")
+            time.sleep(POLL_INTERVAL)
+        raise NotSettled("no final response before the timeout")
 
     def _wait_until_settled(self) -> dict[str, Any]:
-        deadline = time.monotonic() + self.stack.patience
+        deadline = time.monotonic() + self.stack.timeout
         while time.monotonic() < deadline:
             response = self._call("GET", f"/checkout/{self.checkout_id}", self.stack.merchant_key)
             if response is not None and response.status_code == 200:
                 session: dict[str, Any] = response.json()
                 if session["status"] != "completing":
                     return session
-            time.sleep(PAUSE)
-        raise NotAtRest("the checkout is still being completed")
+            time.sleep(POLL_INTERVAL)
+        raise NotSettled("the checkout is still being completed")
 
     def _operations(self) -> list[str]:
         path = f"/merchants/{self.stack.merchant_id}/operations?idempotency_key="
@@ -203,7 +203,7 @@ class _TestCase:
         url = self.stack.url + path
         try:
             return requests.request(
-                method, url, json=body, headers=headers, timeout=self.stack.patience
+                method, url, json=body, headers=headers, timeout=self.stack.timeout
             )
         except requests.RequestException:
             return None

@@ -20,7 +20,7 @@ from orders.cards.backstop import follow_limits
 from orders.clock import database_now
 from orders.core import audit_entries, events, locks
 from orders.core.api_objects.mandate_documents import mandate_document
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.spending.confirmations import Confirmation, use_confirmation
 from orders.core.spending.mandate_usage import Usage, limits_of, read_usage
@@ -68,7 +68,7 @@ def change_limits(
             raise CannotChange(f"{reason} Create a new one.", violations=[reason])
         changed = {name: value for name, value in limits.items() if value != before[name]}
         if seen is not None:
-            refuse_if_stale(mandate, {name: seen[name] for name in changed})
+            reject_if_stale(mandate, {name: seen[name] for name in changed})
         is_widened = any(is_wider(value, than=before[name]) for name, value in changed.items())
         if is_widened and mandate.owner_id:
             raise CannotChange(OWNER_ONLY, violations=[OWNER_ONLY])
@@ -80,7 +80,9 @@ def change_limits(
         if changed:
             apply_limits(mandate, changed, usage, claim, now=now)
         # A request that changes nothing uses its key too, so its retry cannot undo a later change.
-        return keys.Change(answer=done(mandate_document(mandate, usage)), result_id=mandate.id)
+        return keys.Change(
+            answer=success_response(mandate_document(mandate, usage)), result_id=mandate.id
+        )
 
     return keys.respond_once(claim, change, mandate_id=claim.subject, now=now)
 
@@ -89,7 +91,7 @@ def current_limits(mandate: Mandate) -> dict[str, int | None]:
     return {name: getattr(mandate, name) for name in CHANGEABLE}
 
 
-def refuse_if_stale(mandate: Mandate, seen: Limits) -> None:
+def reject_if_stale(mandate: Mandate, seen: Limits) -> None:
     """Raise `CannotChange` unless the locked mandate has these limits."""
     if any(getattr(mandate, name) != value for name, value in seen.items()):
         reason = "The limits were changed while this form was open."

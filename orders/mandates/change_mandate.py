@@ -24,7 +24,7 @@ from orders.core import audit_entries, events, locks
 from orders.core.api_objects.mandate_documents import MandateChangeDocument, mandate_document
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.pending import WAITS_FOR_BUYER
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.rules.mandate_rules import why_unusable
 from orders.core.spending.budget_pauses import (
@@ -77,14 +77,14 @@ def change_mandate(
             raise NotFound("No such mandate.")
         if action == RESUME:
             _allow_resume(mandate, claim, confirmation, now=now)
-        return keys.Change(answer=done(apply_change(mandate, action, claim, now=now)))
+        return keys.Change(answer=success_response(apply_change(mandate, action, claim, now=now)))
 
     try:
         response = keys.change_once(claim, change, mandate_id=claim.subject, now=now)
     except ServiceError as error:
         entry = None
         if isinstance(error, CannotResume):
-            entry = audit_entries.refused(
+            entry = audit_entries.rejected(
                 claim,
                 mutation_type="resume_mandate",
                 code=error.code,
@@ -93,7 +93,7 @@ def change_mandate(
                 now=now,
             )
             entry.handler_response["mandate_id"] = claim.subject
-        keys.note_refusal(claim, error, entry, now=now)
+        keys.record_rejection(claim, error, entry, now=now)
         raise
     return keys.finish(claim, response, now=now)
 
@@ -152,7 +152,7 @@ def apply_change(
     with connection.cursor() as cursor:  # so that the sums include the cancellations
         cursor.execute("SET CONSTRAINTS reservations_are_summed IMMEDIATE")
     document = mandate_document(mandate, read_usage(mandate.id, now=changed_at))
-    submitted, spent = _went_through(mandate, since=changed_at - RECENT)
+    submitted, spent = _held_and_spent(mandate, since=changed_at - RECENT)
     lists = {"cancelled": cancelled, "already_submitted": submitted, "recently_spent": spent}
     if is_changed:
         ids = {name: [operation.id for operation in rows] for name, rows in lists.items()}
@@ -211,7 +211,9 @@ def _cancel_queued(mandate: Mandate, *, actor: str, now: datetime) -> list[Opera
     return cancelled
 
 
-def _went_through(mandate: Mandate, *, since: datetime) -> tuple[list[Operation], list[Operation]]:
+def _held_and_spent(
+    mandate: Mandate, *, since: datetime
+) -> tuple[list[Operation], list[Operation]]:
     """Return the operations that still hold money, and those that spent some since that time.
 
     One query reads both, so an operation that settles meanwhile is in one of the lists.

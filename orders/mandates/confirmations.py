@@ -8,9 +8,9 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import track_changes
-from orders.base.actor_names import PEOPLE
+from orders.base.actor_names import USER_SUFFIX
 from orders.core import audit_entries
-from orders.core.responses import created, done
+from orders.core.responses import created, success_response
 from orders.core.spending.confirmations import Confirmation, audit_facts, new_intent
 from orders.core.spending.payment_approvals import deadline_of, why_not_payable
 from orders.errors import Invalid, NotFound, ServiceError
@@ -30,7 +30,7 @@ SUBJECTS: dict[str, type[Mandate | Card | Beneficiary]] = {
 }
 
 
-class NotAPerson(ServiceError):
+class UserRequired(ServiceError):
     """An API key or a system process tried to decide an intent."""
 
     code = "forbidden"
@@ -82,7 +82,7 @@ def approve_confirmation(*, claim: Claim, now: datetime) -> ActionResponse:
     """Approve the intent `claim.subject` and restart its lifetime. A repeat changes nothing.
 
     Raises:
-        NotAPerson, NotFound, KeyReused
+        UserRequired, NotFound, KeyReused
         CannotDecide: the intent has expired or was rejected, or its payment cannot be made.
     """
 
@@ -111,7 +111,7 @@ def reject_confirmation(*, claim: Claim, now: datetime) -> ActionResponse:
     """Reject the intent `claim.subject`, or withdraw its unused approval.
 
     Raises:
-        NotAPerson, NotFound, KeyReused
+        UserRequired, NotFound, KeyReused
         CannotDecide: the approval was already used.
     """
 
@@ -145,9 +145,9 @@ def _check_subject(request: Confirmation, *, merchant_id: str) -> None:
 
 
 def _lock_for_user(claim: Claim) -> ConfirmationIntent:
-    is_member = claim.actor.startswith("merchant:") and claim.actor.endswith(PEOPLE)
+    is_member = claim.actor.startswith("merchant:") and claim.actor.endswith(USER_SUFFIX)
     if not is_member and not claim.actor.startswith("staff:"):
-        raise NotAPerson("Only a signed-in person can approve or reject a request.")
+        raise UserRequired("Only a signed-in person can approve or reject a request.")
     intents = ConfirmationIntent.objects.select_for_update(no_key=True)
     intent = intents.filter(merchant_id=claim.merchant, id=claim.subject).first()
     if intent is None:
@@ -167,9 +167,11 @@ def _decided(
         facts=audit_facts(intent),
         now=now,
     )
-    response = done(confirmation_document(intent, now=now))
+    response = success_response(confirmation_document(intent, now=now))
     return keys.Change(answer=response, result_id=intent.id, rows=[intent, entry])
 
 
 def _unchanged(intent: ConfirmationIntent, *, now: datetime) -> keys.Change:
-    return keys.Change(answer=done(confirmation_document(intent, now=now)), is_nothing=True)
+    return keys.Change(
+        answer=success_response(confirmation_document(intent, now=now)), is_noop=True
+    )

@@ -22,7 +22,7 @@ from orders.core.spending.mandate_usage import Usage, read_usage
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
 from orders.mails.security_notices import spending_notice
-from orders.mandates.change_limits import Limits, refuse_if_stale
+from orders.mandates.change_limits import Limits, reject_if_stale
 from orders.mandates.change_mandate import REVOKE, apply_change
 from orders.models import Beneficiary, Buyer, Mandate, Merchant
 from orders.models.mandates import new_mandate_id
@@ -49,7 +49,7 @@ def create_mandate(
         replaced = locks.mandate(merchant_id=claim.merchant, mandate_id=terms.replaces_id or "")
         check_terms(terms, merchant_id=claim.merchant, now=now)
         if replaced is not None and seen is not None:
-            refuse_if_stale(replaced, seen)
+            reject_if_stale(replaced, seen)
         merchants = Merchant.objects.all()
         if terms.enforce:
             merchants = merchants.select_for_update(no_key=True)

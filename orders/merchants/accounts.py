@@ -8,7 +8,7 @@ from operator import or_
 from django.contrib.auth.models import User
 from django.db.models import Q, QuerySet
 
-from orders.base.actor_names import PEOPLE
+from orders.base.actor_names import USER_SUFFIX
 from orders.base.emails import spellings
 
 
@@ -42,9 +42,9 @@ def username_for(identifier: str, *, is_staff: bool) -> str:
 
 def actor_for(user: User) -> str:
     """Return the user's name in the audit log."""
-    return f"staff:{user.username}" if user.is_staff else f"merchant:{user.username}{PEOPLE}"
+    return f"staff:{user.username}" if user.is_staff else f"merchant:{user.username}{USER_SUFFIX}"
 
 
 def username_of(actor: str) -> str:
     """Return the username in an actor's name."""
-    return actor.partition(":")[2].removesuffix(PEOPLE)
+    return actor.partition(":")[2].removesuffix(USER_SUFFIX)

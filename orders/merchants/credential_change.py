@@ -10,10 +10,10 @@ from datetime import datetime
 from orders.handlers.base import CredentialsRefused, Handler, KeyCheck
 from orders.handlers.registry import handler_for, label_of
 from orders.mails.security_notices import notify_managers
-from orders.merchants.credentials import readable_values, schemas, seal, write_row
+from orders.merchants.credentials import encrypt_values, readable_values, schemas, write_row
 from orders.merchants.provider_spending import read_spending
 from orders.models import Merchant, Operation, ProviderCredential
-from orders.payments.outcomes.accounts import account_of, ask_account, known_account
+from orders.payments.outcomes.accounts import account_of, fetch_account, known_account
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,7 +49,7 @@ class KeyUnusable(NeedsConfirmation):
         super().__init__(" ".join(accounts.key_check.problems), accounts)
 
 
-class KeyReplacedMeanwhile(Exception):
+class ConcurrentKeyChange(Exception):
     """Another user changed the credentials during the check."""
 
 
@@ -70,7 +70,7 @@ class CredentialChange:
         self.fields = sorted(changed)
         kept = {name: value for name, value in stored.sealed.items() if name not in changed}
         self._new = ProviderCredential(
-            merchant_id=merchant.id, handler=stored.handler, sealed=kept | seal(changed)
+            merchant_id=merchant.id, handler=stored.handler, sealed=kept | encrypt_values(changed)
         )
 
     def check(self, *, offline: bool = False) -> Accounts:
@@ -88,7 +88,7 @@ class CredentialChange:
         else:
             old_account, new_account, key_check = (
                 account_of(current),
-                ask_account(new),
+                fetch_account(new),
                 new.check_key(),
             )
         if not self._was_configured:
@@ -111,10 +111,10 @@ class CredentialChange:
         return bool(self.fields) and not digest == self._handler(self._stored).credentials != ""
 
     def store(self) -> None:
-        """Store the values, under the merchant's lock. Raises `KeyReplacedMeanwhile`."""
+        """Store the values, under the merchant's lock. Raises `ConcurrentKeyChange`."""
         merchant_id, handler = self._merchant.id, self._stored.handler
         if ProviderCredential.of(self._merchant, handler).sealed != self._stored.sealed:
-            raise KeyReplacedMeanwhile("the key was changed by another user; try again")
+            raise ConcurrentKeyChange("the key was changed by another user; try again")
         if self.fields:
             write_row(merchant_id, handler, self._new.sealed)
 

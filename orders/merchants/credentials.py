@@ -28,12 +28,12 @@ def save_credentials(*, merchant_id: str, handler: str, values: Mapping[str, obj
         NoSuchMerchant
         ValidationError: the values do not match the handler's schema.
     """
-    encrypted = seal(schemas()[handler].clean(values))
+    encrypted = encrypt_values(schemas()[handler].clean(values))
     find_merchant(merchant_id, lock=True)
     write_row(merchant_id, handler, encrypted)
 
 
-def seal(values: Mapping[str, str]) -> dict[str, str]:
+def encrypt_values(values: Mapping[str, str]) -> dict[str, str]:
     """Encrypt the non-empty values."""
     return {name: encrypt(value) for name, value in values.items() if value}
 

@@ -12,7 +12,7 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from audit.record import record
 from orders.core import locks
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.key_revocation import revoke_locked
 from orders.core.revocation_log import Kind, log_for_user
 from orders.mails.security_notices import notify_managers
@@ -21,7 +21,7 @@ from orders.merchants.invitations import revoke_pending
 from orders.models import ApiKey, Invitation, Member
 
 
-class NoSuchPerson(Exception):
+class NoSuchUser(Exception):
     """No user has this username."""
 
 
@@ -47,7 +47,7 @@ def end_access(*, username: str, keep_keys: bool, actor: str, now: datetime) -> 
     revoke keys that the first one kept.
 
     Raises:
-        NoSuchPerson
+        NoSuchUser
     """
     return close_account(
         User.normalize_username(username), keep_keys=keep_keys, actor=actor, now=now
@@ -62,7 +62,7 @@ def close_account(username: str, *, keep_keys: bool, actor: str, now: datetime) 
         locks.merchant(merchant_id)
     user = User.objects.select_for_update().filter(username=username).first()
     if user is None:
-        raise NoSuchPerson(f"user {username} does not exist")
+        raise NoSuchUser(f"user {username} does not exist")
     if member and user.is_active:  # first, so that a removed manager gets it too
         notify_managers(merchant_id, f"removed {username} from the team", actor=actor, now=now)
     user.is_active = False
@@ -78,7 +78,7 @@ def close_account(username: str, *, keep_keys: bool, actor: str, now: datetime) 
         for key in created_keys:
             revoke_locked(key, actor=actor, now=now)
     facts = {"username": username}
-    record([noted("end_access", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+    record([change_entry("end_access", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
     prefixes = [key.prefix for key in created_keys]
     return EndedAccess(
         revoked=[] if keep_keys else prefixes,

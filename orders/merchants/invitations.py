@@ -12,7 +12,7 @@ from django.urls import reverse
 from django.utils.crypto import salted_hmac
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_revocation, serial_key
 from orders.errors import Invalid
 from orders.mails.account_mails import can_mail_links, queue_invitation
@@ -149,7 +149,13 @@ def revoke_pending(invitations: QuerySet[Invitation], *, actor: str, now: dateti
 
 def audit(invitation: Invitation, action: str, *, actor: str, now: datetime) -> None:
     facts = {"invitation": invitation.id, "email": invitation.email, "role": invitation.role}
-    record([noted(action, actor=actor, now=now, facts=facts, merchant_id=invitation.merchant_id)])
+    record(
+        [
+            change_entry(
+                action, actor=actor, now=now, facts=facts, merchant_id=invitation.merchant_id
+            )
+        ]
+    )
     if invitation.status != Status.PENDING:
         key = serial_key(invitation)
         log_revocation(Kind.END_INVITATION, invitation.merchant_id, invitation=key)

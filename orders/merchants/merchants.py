@@ -14,16 +14,16 @@ from audit.record import record
 from orders.base.actor_names import (
     CONNECTIONS,
     GUESTS,
-    PEOPLE,
-    has_unseen,
+    USER_SUFFIX,
+    has_invisible_chars,
     is_one_line,
-    reads_as_person,
+    looks_like_user,
 )
 from orders.core import audit_entries
 from orders.core.key_revocation import revoke_locked
 from orders.currencies import is_currency
 from orders.mails.security_notices import notify_managers
-from orders.merchants.credentials import seal, write_row
+from orders.merchants.credentials import encrypt_values, write_row
 from orders.merchants.lookup import NoSuchMerchant as NoSuchMerchant
 from orders.merchants.lookup import find_merchant
 from orders.merchants.mandate_requirement import NotAnAgent, apply_requirement, is_required
@@ -31,10 +31,10 @@ from orders.merchants.public_keys import inherits_requirement
 from orders.models import ApiKey, Merchant
 from orders.models.merchants import new_api_key
 
-LONGEST_NAME = 100  # maximum length of an API key's name
+MAX_NAME_LENGTH = 100  # maximum length of an API key's name
 
 
-class AlreadyThere(Exception):
+class MerchantExists(Exception):
     """A merchant with this id already exists."""
 
 
@@ -66,7 +66,7 @@ def create_merchant(
 
     Raises:
         ValidationError: the id or another field is invalid.
-        AlreadyThere: the id is taken. The existing merchant is unchanged.
+        MerchantExists: the id is taken. The existing merchant is unchanged.
     """
     merchant = Merchant(
         id=merchant_id,
@@ -77,7 +77,9 @@ def create_merchant(
         time_zone=time_zone,
         order_payments=order_payments,
     )
-    encrypted = seal({"secret_key": stripe_secret_key, "webhook_secret": stripe_webhook_secret})
+    encrypted = encrypt_values(
+        {"secret_key": stripe_secret_key, "webhook_secret": stripe_webhook_secret}
+    )
     insert_merchant(merchant)
     if encrypted:
         write_row(merchant_id, "stripe", encrypted)
@@ -90,14 +92,14 @@ def create_merchant(
 
 
 def insert_merchant(merchant: Merchant) -> None:
-    """Validate and save a new merchant. Raises `ValidationError`, `AlreadyThere`."""
+    """Validate and save a new merchant. Raises `ValidationError`, `MerchantExists`."""
     check_settings(merchant)
     if Merchant.objects.filter(id=merchant.id).exists():
-        raise AlreadyThere(f"merchant {merchant.id} already exists")
+        raise MerchantExists(f"merchant {merchant.id} already exists")
     try:
         merchant.save(force_insert=True)
     except IntegrityError as error:
-        raise AlreadyThere(f"merchant {merchant.id} already exists") from error
+        raise MerchantExists(f"merchant {merchant.id} already exists") from error
 
 
 def check_settings(merchant: Merchant) -> None:
@@ -153,7 +155,7 @@ def create_api_key(
     merchant = find_merchant(merchant_id, lock=True)
     if requires_mandate and role != ApiKey.Role.AGENT:
         raise NotAnAgent("only an agent key can require a mandate")
-    if name and (reason := refusal_of_name(name)):
+    if name and (reason := client_name_error(name)):
         in_use = merchant.api_keys.filter(role=role, name=name, revoked_at=None)
         if not is_one_line(name) or not in_use.exists():
             raise NameReserved(reason)
@@ -171,14 +173,14 @@ def create_api_key(
     return full_key, key
 
 
-def refusal_of_name(name: str) -> str:
+def client_name_error(name: str) -> str:
     """Return why a new client cannot use the name, or an empty string."""
-    if reads_as_person(name):
-        return f"names that end in {PEOPLE} or a lookalike are reserved for users"
+    if looks_like_user(name):
+        return f"names that end in {USER_SUFFIX} or a lookalike are reserved for users"
     if name.endswith((CONNECTIONS, GUESTS)):
         return f"names that end in {CONNECTIONS} or {GUESTS} are reserved for buyers' assistants"
-    if len(name) > LONGEST_NAME or not is_one_line(name) or has_unseen(name):
-        return f"the key name must be one line of at most {LONGEST_NAME} printable characters"
+    if len(name) > MAX_NAME_LENGTH or not is_one_line(name) or has_invisible_chars(name):
+        return f"the key name must be one line of at most {MAX_NAME_LENGTH} printable characters"
     return ""
 
 

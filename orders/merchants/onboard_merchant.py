@@ -7,9 +7,9 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.merchants.invitations import Invitee, IssuedInvitation, issue, issued_before
-from orders.merchants.merchants import AlreadyThere, insert_merchant
+from orders.merchants.merchants import MerchantExists, insert_merchant
 from orders.models import Merchant
 
 
@@ -22,19 +22,19 @@ def onboard_merchant(
 
     Raises:
         ValidationError: a field is invalid.
-        AlreadyThere: another merchant has the ID.
+        MerchantExists: another merchant has the ID.
     """
     merchant.refuses_repeats = merchant.enforces_all_holds = True
     try:
         with transaction.atomic(durable=True):
             insert_merchant(merchant)
             facts = {name: getattr(merchant, name) for name in ("name", "currency", "time_zone")}
-            entry = noted(
+            entry = change_entry(
                 "create_merchant", actor=actor, now=now, facts=facts, merchant_id=merchant.id
             )
             record([entry])
             return issue(merchant, manager, actor=actor, now=now)
-    except AlreadyThere:
+    except MerchantExists:
         if issued := issued_before(merchant.id, manager, actor=actor):
             return issued
         raise

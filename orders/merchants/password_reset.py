@@ -13,7 +13,7 @@ from django.utils.crypto import salted_hmac
 
 from audit.record import record
 from orders.base.emails import spellings
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.mails.account_mails import queue_password_reset
 from orders.mails.write import link
 from orders.merchants.accounts import actor_for, matches_email
@@ -94,4 +94,4 @@ def _merchant_of(user: User) -> Merchant | None:
 def _audit(user: User, action: str, *, actor: str, now: datetime) -> None:
     merchant = _merchant_of(user)
     merchant_id, facts = merchant.id if merchant else "", {"username": user.username}
-    record([noted(action, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+    record([change_entry(action, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])

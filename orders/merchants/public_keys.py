@@ -15,7 +15,7 @@ from django.db.models import QuerySet
 
 from audit.record import record
 from orders.base.public_keys import from_jwk, parse_public_key, thumbprint, to_jwk
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_revocation, serial_key
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
@@ -126,4 +126,6 @@ def _facts(row: ClientPublicKey) -> dict[str, str]:
 
 def _audit(action: str, api_key: ApiKey, *, actor: str, now: datetime, **facts: Any) -> None:
     facts |= {"role": api_key.role, "name": api_key.name}
-    record([noted(action, actor=actor, now=now, facts=facts, merchant_id=api_key.merchant_id)])
+    record(
+        [change_entry(action, actor=actor, now=now, facts=facts, merchant_id=api_key.merchant_id)]
+    )

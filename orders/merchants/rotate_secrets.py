@@ -12,12 +12,12 @@ from django.core import signing
 from django.db import transaction
 from django.db.models.functions import Now
 
-from audit.chain import seal_trail
-from audit.prune import renew_evidence
+from audit.chain import seal_audit_log
+from audit.prune import renew_signatures
 from audit.record import record
-from audit.verify import needs_former_secret
+from audit.verify import chain_needs_fallback_key
 from orders.core import locks
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.models import (
     Merchant,
     Operation,
@@ -26,9 +26,9 @@ from orders.models import (
     Store,
     WebhookEndpoint,
 )
-from orders.models.secrets import SecretUnreadable, needs_former_key, rotate
+from orders.models.secrets import SecretUnreadable, needs_fallback_key, rotate
 
-SEALED = "_sealed"  # the suffix of encrypted columns
+ENCRYPTED_SUFFIX = "_sealed"  # the suffix of encrypted columns
 
 
 @dataclass(slots=True)
@@ -37,14 +37,14 @@ class Rotation:
 
     merchants: int = 0
     unreadable: list[str] = field(default_factory=list)
-    trail_needs_former_key: bool = False
+    audit_log_needs_former_key: bool = False
     sign_ins: int = 0
     sign_ins_end_at: datetime | None = None
 
     @property
     def is_complete(self) -> bool:
         """Whether the old keys can be removed."""
-        return not (self.unreadable or self.trail_needs_former_key or self.sign_ins)
+        return not (self.unreadable or self.audit_log_needs_former_key or self.sign_ins)
 
 
 def rotate_secrets(*, actor: str, now: datetime) -> Rotation:
@@ -58,10 +58,10 @@ def rotate_secrets(*, actor: str, now: datetime) -> Rotation:
     _reencrypt_hand_offs(rotation)
     with transaction.atomic():
         facts = {"merchants": rotation.merchants, "unreadable": len(rotation.unreadable)}
-        record([noted("rotate_secrets", actor=actor, now=now, facts=facts)])
-    renew_evidence(actor=actor, now=now)
-    seal_trail()
-    rotation.trail_needs_former_key = needs_former_secret()
+        record([change_entry("rotate_secrets", actor=actor, now=now, facts=facts)])
+    renew_signatures(actor=actor, now=now)
+    seal_audit_log()
+    rotation.audit_log_needs_former_key = chain_needs_fallback_key()
     _count_old_sessions(rotation)
     return rotation
 
@@ -97,7 +97,7 @@ def _reencrypt_credentials(
 
     A trigger copies Stripe's to the merchant's columns. `updated_at` stays: no value changes.
     """
-    outdated = [name for name, ciphertext in row.sealed.items() if needs_former_key(ciphertext)]
+    outdated = [name for name, ciphertext in row.sealed.items() if needs_fallback_key(ciphertext)]
     for name in outdated:
         try:
             row.sealed[name] = rotate(row.sealed[name])
@@ -112,13 +112,13 @@ def _reencrypt_row(
     row: WebhookEndpoint | SigningKey | Operation, merchant_id: str, rotation: Rotation
 ) -> bool:
     """Re-encrypt a row's secrets. Return whether any used an old key."""
-    names = [field.name for field in row._meta.fields if field.name.endswith(SEALED)]
-    outdated = [name for name in names if needs_former_key(getattr(row, name))]
+    names = [field.name for field in row._meta.fields if field.name.endswith(ENCRYPTED_SUFFIX)]
+    outdated = [name for name in names if needs_fallback_key(getattr(row, name))]
     for name in outdated:
         try:
             setattr(row, name, rotate(getattr(row, name)))
         except SecretUnreadable:
-            rotation.unreadable.append(f"{merchant_id} ({name.removesuffix(SEALED)})")
+            rotation.unreadable.append(f"{merchant_id} ({name.removesuffix(ENCRYPTED_SUFFIX)})")
     if outdated:
         row.save(update_fields=outdated)
     return bool(outdated)

@@ -12,13 +12,13 @@ from django.db import transaction
 
 from audit.record import record
 from orders.accounting.shipping_holds import LACKS_OPTIONAL_ADDRESS
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.noted_holds import announce_later
-from orders.currencies import row_of
+from orders.currencies import get_currency
 from orders.mails.security_notices import notify_managers
 from orders.merchants.credential_change import Accounts as Accounts
+from orders.merchants.credential_change import ConcurrentKeyChange as ConcurrentKeyChange
 from orders.merchants.credential_change import CredentialChange
-from orders.merchants.credential_change import KeyReplacedMeanwhile as KeyReplacedMeanwhile
 from orders.merchants.credential_change import KeyUnusable as KeyUnusable
 from orders.merchants.credential_change import MayBeAnotherAccount as MayBeAnotherAccount
 from orders.merchants.credential_change import key_problems as key_problems
@@ -85,7 +85,7 @@ def set_merchant(
         CredentialsRefused: the provider rejects the key.
         MayBeAnotherAccount: unless `takes_other_account` is set.
         KeyUnusable: only with `requires_usable_key`.
-        KeyReplacedMeanwhile
+        ConcurrentKeyChange
     """
     for currency, amount in (refund_limits or {}).items():
         check_limit(currency, amount)
@@ -123,7 +123,7 @@ def set_merchant(
                 merchant_id, "stopped requiring spending approvals", actor=actor, now=now
             )
         record(
-            noted(f"set_{name}", actor=actor, now=now, facts=fact, merchant_id=merchant_id)
+            change_entry(f"set_{name}", actor=actor, now=now, facts=fact, merchant_id=merchant_id)
             for name, fact in [*facts.items(), *(("refund_limit", fact) for fact in limit_facts)]
         )
     return accounts
@@ -152,7 +152,7 @@ def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str
 
 def _check_catalogue_units(merchant: Merchant, *, previous: str) -> None:
     """The catalogue's amounts are minor units, so 15.00 USD would become 1,500 JPY."""
-    old, new = row_of(previous), row_of(merchant.currency)
+    old, new = get_currency(previous), get_currency(merchant.currency)
     priced = (merchant.products, merchant.shipping_options, merchant.discount_codes)
     if (old.exponent, old.step) != (new.exponent, new.step) and any(
         rows.exists() for rows in priced

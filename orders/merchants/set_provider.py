@@ -9,7 +9,7 @@ from typing import Any
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.errors import NotFound
 from orders.handlers.registry import label_of
 from orders.mails.security_notices import notify_managers
@@ -61,7 +61,7 @@ def set_provider(
         ValidationError: the values do not match the handler's schema.
         CredentialsRefused: the provider rejects them.
         NeedsConfirmation: unless `confirmed`.
-        KeyReplacedMeanwhile
+        ConcurrentKeyChange
     """
     merchant, schema = find_merchant(merchant_id), schemas()[handler]
     stored = ProviderCredential.of(merchant, handler)
@@ -172,4 +172,4 @@ def set_provider_disabled(
 def _record(
     name: str, facts: dict[str, Any], *, merchant_id: str, actor: str, now: datetime
 ) -> None:
-    record([noted(name, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+    record([change_entry(name, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])

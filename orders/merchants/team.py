@@ -7,7 +7,7 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_for_user
 from orders.errors import Invalid
 from orders.mails.security_notices import notify_managers
@@ -46,7 +46,9 @@ def change_role(member: Member, *, role: str, actor: str, now: datetime) -> None
     member.role = role
     member.save(update_fields=["role"])
     log_for_user(Kind.LIMIT_ROLE, member.user, role=role)
-    record([noted("change_role", actor=actor, now=now, facts=facts, merchant_id=merchant.id)])
+    record(
+        [change_entry("change_role", actor=actor, now=now, facts=facts, merchant_id=merchant.id)]
+    )
     sent = merchant.invitations.filter(invited_by=actor_for(member.user))
     revoke_pending(sent, actor=actor, now=now)
 

@@ -12,16 +12,16 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.record import record
-from orders.base.actor_names import has_unseen
+from orders.base.actor_names import has_invisible_chars
 from orders.base.emails import validate_email
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_for_user
 from orders.mails.security_notices import notify_managers
 from orders.merchants.accounts import username_of
 from orders.merchants.merchants import NoSuchMerchant
 from orders.models import Member, Merchant
 
-WHAT_USERNAMES_HAVE = "a username must be 1 to 150 characters: letters, digits and any of @ . + - _"
+USERNAME_RULES = "a username must be 1 to 150 characters: letters, digits and any of @ . + - _"
 COMMAND = "system:command"
 STAFF_GROUPS = ["support", "finance", "auditor"]
 
@@ -84,10 +84,10 @@ def is_valid_username(username: str) -> bool:
         User._meta.get_field("username").clean(username, None)
     except ValidationError:
         return False
-    return not has_unseen(username)
+    return not has_invisible_chars(username)
 
 
-def hold_account(user: User) -> None:
+def lock_account(user: User) -> None:
     """Lock an account and refresh `is_active` before saving its password.
 
     Saving writes the whole row, so a stale value could reopen an account that was just closed.
@@ -97,7 +97,9 @@ def hold_account(user: User) -> None:
 
 def password_changed(actor: str, *, now: datetime, merchant_id: str = "") -> None:
     """Audit a user's change of their own password, and send the security notice."""
-    record([noted("change_password", actor=actor, now=now, facts={}, merchant_id=merchant_id)])
+    record(
+        [change_entry("change_password", actor=actor, now=now, facts={}, merchant_id=merchant_id)]
+    )
     _notify_account(username_of(actor), "changed their password", actor=actor, now=now)
 
 
@@ -114,12 +116,16 @@ def set_email(user: User, email: str, *, actor: str, now: datetime, merchant_id:
         User.objects.filter(pk=user.pk).update(email=email)
         log_for_user(Kind.END_EMAIL, user)
         facts = {"email": "set" if email else "removed"}
-        record([noted("set_email", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+        record(
+            [change_entry("set_email", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
+        )
 
 
 def second_factor_changed(actor: str, *, now: datetime, to: str) -> None:
     """Audit a user's change of their second factor. `to` is `set up` or `given up`."""
-    record([noted("change_second_factor", actor=actor, now=now, facts={"second_factor": to})])
+    record(
+        [change_entry("change_second_factor", actor=actor, now=now, facts={"second_factor": to})]
+    )
     log_for_user(Kind.END_SECOND_FACTOR, User.objects.get(username=username_of(actor)))
     change = f"turned {'on' if to == 'set up' else 'off'} their two-factor authentication"
     _notify_account(username_of(actor), change, actor=actor, now=now)
@@ -139,7 +145,7 @@ def _notify_account(username: str, change: str, *, actor: str, now: datetime) ->
 
 def _audit_creation(mutation_type: str, facts: dict[str, str], *, merchant_id: str = "") -> None:
     """Attribute the entry to the management command, whose operator is unknown."""
-    entry = noted(
+    entry = change_entry(
         mutation_type,
         actor=COMMAND,
         now=timezone.now(),
@@ -158,7 +164,7 @@ def _new_user(username: str, password: str, email: str, *, is_staff: bool) -> tu
     username = User.normalize_username(username)
     user = User(username=username, email=email, is_staff=is_staff)
     if not is_valid_username(username):
-        raise UsernameUnusable(WHAT_USERNAMES_HAVE)
+        raise UsernameUnusable(USERNAME_RULES)
     if User.objects.filter(username=username).exists():
         raise UsernameTaken(f"user {username} already exists")
     if email:

@@ -64,7 +64,7 @@ class CheckoutSession(QuickTransitions, QuickInit):
         MANUAL = "manual"
 
     # The fields that change when completion begins or the checkout reopens.
-    MOVING = ("status", "pays_merchant_order")
+    STATUS_FIELDS = ("status", "pays_merchant_order")
 
     id = models.CharField(primary_key=True, max_length=40)
     merchant = merchant_foreign_key("checkouts")
@@ -163,7 +163,7 @@ class CheckoutSession(QuickTransitions, QuickInit):
         return self.id
 
     @classmethod
-    def being_paid_for(cls, merchant_id: str, merchant_order_id: str) -> QuerySet[CheckoutSession]:
+    def completing_for(cls, merchant_id: str, merchant_order_id: str) -> QuerySet[CheckoutSession]:
         """Return the checkouts for a merchant order that are being completed.
 
         The result is unordered. Fetch all of it: with `first()`, PostgreSQL may scan every

@@ -56,6 +56,6 @@ class Comment(models.Model):
         return self.id
 
     @property
-    def is_to_follow_up(self) -> bool:
+    def needs_follow_up(self) -> bool:
         """Whether the comment has an outstanding follow-up."""
         return self.follow_up_at is not None and self.followed_up_at is None

@@ -136,7 +136,7 @@ class ExternalMovement(models.Model):
         return refunds.exclude(operation_name="").exclude(status=cls.Status.FAILED)
 
     @classmethod
-    def on_their_way(cls, order: Order) -> QuerySet[ExternalMovement]:
+    def pending_refunds(cls, order: Order) -> QuerySet[ExternalMovement]:
         """Return external refunds that the bank has not confirmed, and that can still fail."""
         return cls.objects.filter(order=order, operation=None, status=cls.Status.PENDING)
 

@@ -12,7 +12,7 @@ from idempotency.quick_init import QuickInit
 from orders.models.merchants import Merchant, merchant_foreign_key
 
 # The retention period of events and their delivery history.
-KEPT = timedelta(days=30)
+EVENT_RETENTION = timedelta(days=30)
 
 
 class MerchantEventStream(models.Model):

@@ -180,7 +180,7 @@ class Merchant(models.Model):
         return livemode is False and self.is_live
 
     @property
-    def confirms_at_once(self) -> bool:
+    def auto_confirms(self) -> bool:
         """Whether an order is confirmed as soon as its payment is captured."""
         return self.confirm == self.Confirm.AUTOMATIC
 

@@ -439,7 +439,7 @@ class Operation(QuickTransitions, QuickInit):
         return f"{self.id} ({self.type} {self.status})"
 
     @classmethod
-    def stray_charges(cls) -> QuerySet[Operation]:
+    def late_charges(cls) -> QuerySet[Operation]:
         """Return unresolved late charges: recorded as failed, but made by the provider.
 
         Excludes charges that a later attempt has recovered, and those fully returned to the buyer.
@@ -453,7 +453,7 @@ class Operation(QuickTransitions, QuickInit):
         return failed_charges.exclude(contradicted_by="").exclude(Exists(later_attempts))
 
     @classmethod
-    def speaking_for(cls, checkout: CheckoutSession) -> QuerySet[Operation]:
+    def ranked_charges(cls, checkout: CheckoutSession) -> QuerySet[Operation]:
         """Return a checkout's charges: the live one, then unreturned late charges, then the rest.
 
         `created_at` only breaks ties, because it comes from the accepting server's clock and those
@@ -467,7 +467,7 @@ class Operation(QuickTransitions, QuickInit):
         return charges.order_by(rank, "-created_at", "-id")
 
     @classmethod
-    def tries_under(cls, merchant_id: str, key: str) -> QuerySet[Operation]:
+    def attempts_for_key(cls, merchant_id: str, key: str) -> QuerySet[Operation]:
         """Return all attempts of a key's operations, including attempts under other keys.
 
         If a key already has a final response, its late charge gets its order under an internal key.
@@ -475,7 +475,7 @@ class Operation(QuickTransitions, QuickInit):
         operations = cls.objects.filter(merchant_id=merchant_id, idempotency_key=key)
         return cls.objects.filter(merchant_id=merchant_id, root_id__in=operations.values("root_id"))
 
-    def newest_try(self) -> Operation:
+    def latest_attempt(self) -> Operation:
         """Return the newest attempt that was not cancelled. It determines the key's outcome."""
         attempts = Operation.objects.filter(root_id=self.root_id).exclude(
             status=self.Status.CANCELLED
@@ -483,7 +483,7 @@ class Operation(QuickTransitions, QuickInit):
         rows = attempts.select_related("record", "checkout", "merchant")
         return rows.order_by("-retry_count").first() or self
 
-    def is_of(self, amount: int | None, currency: str) -> bool:
+    def matches_amount(self, amount: int | None, currency: str) -> bool:
         """Whether the amount and currency match this operation's. True if it has no amount."""
         return not self.amount or (amount, currency) == (self.amount, self.currency)
 
@@ -547,12 +547,12 @@ class Operation(QuickTransitions, QuickInit):
         }
 
     @property
-    def names_itself(self) -> bool:
+    def has_own_reference(self) -> bool:
         """Whether `reference` identifies its own provider object, not the parent payment."""
         return self.type in (self.Type.CHARGE, self.Type.REFUND, *CREATIONS)
 
     @property
-    def takes_up_a_lost_one(self) -> bool:
+    def recovers_lost_operation(self) -> bool:
         """Whether this attempt recovers an operation that was lost from the database."""
         return self.root_id != self.id and not Operation.objects.filter(id=self.root_id).exists()
 
@@ -564,12 +564,14 @@ class Operation(QuickTransitions, QuickInit):
         return bool(self.settled_at - self.submitted_at >= settings.SARVEX_STALE_AFTER)
 
     @property
-    def was_made_before(self) -> bool:
+    def is_recovery(self) -> bool:
         """Whether it recovered a lost operation or an earlier attempt's late success."""
         if self.root_id == self.id:
             return False
         attempts = Operation.objects.filter(root_id=self.root_id).exclude(id=self.id)
-        return attempts.filter(contradicted_by=self.reference).exists() or self.takes_up_a_lost_one
+        return (
+            attempts.filter(contradicted_by=self.reference).exists() or self.recovers_lost_operation
+        )
 
     @property
     def is_waiting(self) -> bool:
@@ -602,7 +604,7 @@ class Operation(QuickTransitions, QuickInit):
         """Record that no money moved: the provider reported a failure, or absence is proven."""
 
     @transition(field=status, source=Status.SUBMITTING, target=Status.INDETERMINATE)
-    def lose_sight(self) -> None:
+    def mark_indeterminate(self) -> None:
         """Record that the outcome is not known yet."""
 
     @transition(field=status, source=Status.ACCEPTED, target=Status.CANCELLED)

@@ -63,7 +63,7 @@ def is_in_stock(order: Any) -> bool:
     return bool(order.stock_available)
 
 
-def all_money_is_back(order: Any) -> bool:
+def is_refunded_in_full(order: Any) -> bool:
     """The captured amount is fully refunded. External refunds can exceed it."""
     return bool(0 < order.amount_captured <= order.amount_refunded)
 
@@ -490,7 +490,7 @@ class Order(QuickTransitions, QuickInit):
         field=status,
         source=[Status.CREATED, Status.CONFIRMED],
         target=Status.REFUNDED,
-        conditions=[all_money_is_back],
+        conditions=[is_refunded_in_full],
     )
     def refund(self) -> None:
         """Close an unshipped order that is fully refunded."""
@@ -501,7 +501,7 @@ CONDITION_NAMES: dict[Callable[[Order], bool], str] = {
     is_captured: "captured",
     is_in_stock: "stock",
     nothing_is_captured: "nothing_captured",
-    all_money_is_back: "all_captured_money_back",
+    is_refunded_in_full: "all_captured_money_back",
 }
 _TRANSITIONS = list(cast("Any", Order._meta.get_field("status")).get_all_transitions(Order))
 # Both are by target status.

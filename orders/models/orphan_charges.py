@@ -13,7 +13,7 @@ from orders.models.merchants import Merchant, merchant_foreign_key
 from orders.models.operations import Operation
 
 # The tolerated clock skew between the provider and the database.
-CLOCK_SLACK = timedelta(hours=1)
+MAX_CLOCK_SKEW = timedelta(hours=1)
 
 
 class OrphanCharge(models.Model):
@@ -110,7 +110,7 @@ class OrphanCharge(models.Model):
             checkout_session_id="",
             amount=checkout.amount_total,
             currency=checkout.currency,
-            made_at__gte=checkout.created_at - CLOCK_SLACK,
+            made_at__gte=checkout.created_at - MAX_CLOCK_SKEW,
         )
         allows_one_payment = checkout.merchant.order_payments == Merchant.OrderPayments.ONE
         if allows_one_payment and checkout.shop_order_digits:

@@ -15,7 +15,7 @@ from orders.models.merchants import merchant_foreign_key
 from orders.models.orders import Order
 
 # How long an unsent refund counts as outstanding. By then, a buyer would have asked again.
-LONGEST_WAIT = timedelta(days=14)
+MAX_UNSENT_AGE = timedelta(days=14)
 # The actor of everything that a sync finds in a store.
 STORE = "system:store"
 
@@ -119,11 +119,11 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
         return cls.objects.filter(Exists(released), status=cls.Status.APPROVED)
 
     @classmethod
-    def to_send_again(cls) -> QuerySet[RefundRequest]:
+    def needing_resend(cls) -> QuerySet[RefundRequest]:
         """Return recent unsent refunds that no others cover, so the buyer may still be waiting."""
         expected_refunded = F("amount_refunded_seen") + F("amount")
         return cls.not_sent().filter(
-            order__amount_refunded__lt=expected_refunded, decided_at__gt=Now() - LONGEST_WAIT
+            order__amount_refunded__lt=expected_refunded, decided_at__gt=Now() - MAX_UNSENT_AGE
         )
 
     @transition(field=status, source=Status.WAITING, target=Status.APPROVED)

@@ -7,7 +7,7 @@ from django.contrib.postgres.indexes import GinIndex
 from django.contrib.postgres.search import SearchVectorField
 from django.db import models
 
-from orders.search_words import LONGEST
+from orders.search_words import MAX_WORD_LENGTH
 
 
 class NameWord(models.Model):
@@ -16,8 +16,8 @@ class NameWord(models.Model):
     `neighbours` holds the word and each variant with one letter deleted.
     """
 
-    word = models.CharField(primary_key=True, max_length=LONGEST)
-    neighbours = ArrayField(models.CharField(max_length=LONGEST))
+    word = models.CharField(primary_key=True, max_length=MAX_WORD_LENGTH)
+    neighbours = ArrayField(models.CharField(max_length=MAX_WORD_LENGTH))
 
     class Meta:
         indexes = [GinIndex(fields=["neighbours"], name="names_by_neighbours")]

@@ -43,7 +43,7 @@ def encrypted_at(sealed: str) -> datetime | None:
         return None
 
 
-def needs_former_key(sealed: str) -> bool:
+def needs_fallback_key(sealed: str) -> bool:
     """Whether the newest key cannot decrypt the secret."""
     try:
         return bool(sealed) and not _keys()[0].decrypt(sealed.encode())

@@ -19,9 +19,9 @@ from orders.core.request_results import (
     latest_operations,
     operation_key,
 )
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.item_rules import ItemChoice
-from orders.core.rules.order_rules import AmountRefundedChanged, all_reserved
+from orders.core.rules.order_rules import AmountRefundedChanged, amount_to_capture_or_void
 from orders.core.rules.request_rules import units_to_return
 from orders.currencies import format_amount
 from orders.errors import Invalid, first_or_404
@@ -34,14 +34,14 @@ from orders.order_requests.acceptance import (
     acceptance_obstacle,
     plan_acceptance,
 )
-from orders.order_requests.records import RequestRefused, origin_of, recorded, request_of
+from orders.order_requests.records import OrderRequestError, origin_of, recorded, request_of
 from orders.payments.accept import move_money
 from orders.payments.effects import balance, refunded_items
 from orders.payments.modify import Modification, Refund, order_of
 from orders.refunds.refund_by_user import MARK, AboveLimit, left_within_limit
 from orders.refunds.refund_order import hold_refund
-from orders.refunds.refund_request_rules import Seen, refuse_unseen_offline_refund
-from orders.refunds.unassigned_rules import doubt_about
+from orders.refunds.refund_request_rules import RefundTotalsSnapshot, reject_unseen_offline_refund
+from orders.refunds.unassigned_rules import double_refund_warning
 
 REFUND, VOID = Operation.Type.REFUND, Operation.Type.VOID
 
@@ -54,7 +54,7 @@ class Decision:
     message: str = ""
     expected_action: str | None = None
     expected_amount: int | None = None
-    seen: Seen | None = None
+    seen: RefundTotalsSnapshot | None = None
     is_limited: bool = False
 
 
@@ -68,7 +68,7 @@ def accept_request(
     If nothing is to be paid back, the response is the request.
 
     Raises:
-        RequestRefused, AmountRefundedChanged, AboveLimit, NotFound, RequestInProgress
+        OrderRequestError, AmountRefundedChanged, AboveLimit, NotFound, RequestInProgress
         Any error of a refund or void. A pending request then stays pending.
     """
     requests = OrderRequest.objects.filter(order=claim.subject, merchant=claim.merchant)
@@ -115,7 +115,7 @@ def _must_choose(request: OrderRequest, plan: Acceptance, decision: Decision) ->
         decision.seen
         or order.merchant.enforces_all_holds
         or _has_later_unassigned(request)
-        or doubt_about(order, plan.items, is_strict=False)
+        or double_refund_warning(order, plan.items, is_strict=False)
     )
 
 
@@ -137,7 +137,7 @@ def _check_deduction(request: OrderRequest, plan: Acceptance, decision: Decision
     if _must_choose(request, plan, decision):
         amounts = (plan.doubtful, plan.if_deducted, plan.in_full)
         doubtful, less, full = (format_amount(amount, order.currency) for amount in amounts)
-        raise RequestRefused(
+        raise OrderRequestError(
             f"{doubtful} that was refunded or not captured may have been for these items. Choose"
             f" whether to deduct it (deduct_unassigned): the refund is {less}, or else {full}.",
             order,
@@ -145,7 +145,7 @@ def _check_deduction(request: OrderRequest, plan: Acceptance, decision: Decision
             amount_in_full=plan.in_full,
         )
     if plan.deducts_pending and not plan.action:  # the buyer would read that nothing is owed
-        raise RequestRefused(ANOTHER_REFUND, order)
+        raise OrderRequestError(ANOTHER_REFUND, order)
 
 
 def _action_of(request: OrderRequest, decision: Decision) -> str:
@@ -165,7 +165,7 @@ def _check_received(request: OrderRequest, options: Options) -> None:
             raise Invalid(message, errors={"line_items": [message]})
     is_authorised = request.order.payment_status == Order.Payment.AUTHORIZED
     if is_authorised and options.received and options.received != expected:
-        raise RequestRefused(
+        raise OrderRequestError(
             "A void releases every item. Capture the payment first.", request.order
         )
 
@@ -192,7 +192,7 @@ class _Accept:
                 origin = origin_of(self.claim, now=self.now)
                 rows = change_address(request.order, address, origin=origin)
             write([*rows, *self._accepted(request, None)])
-        return done(request_document(RequestResult(request)))
+        return success_response(request_document(RequestResult(request)))
 
     def hold(self, order: Order, earlier: Operation | None) -> tuple[int, Rows]:
         request = request_of(order, self.request_id)
@@ -205,7 +205,7 @@ class _Accept:
         else:
             items = plan_acceptance(request, self.decision.options).items
         if self.action == VOID:
-            amount, rows = all_reserved(order, earlier, verb="void")
+            amount, rows = amount_to_capture_or_void(order, earlier, verb="void")
         else:
             snapshot = self.decision.seen
             amount, rows = hold_refund(
@@ -225,7 +225,7 @@ class _Accept:
     def _checked_plan(self, request: OrderRequest, earlier: Operation | None) -> Acceptance:
         order, decision = request.order, self.decision
         if obstacle := acceptance_obstacle(request, latest_operations([request]).get(request.id)):
-            raise RequestRefused(obstacle, order)
+            raise OrderRequestError(obstacle, order)
         if request.status == OrderRequest.Status.PENDING:
             _check_received(request, decision.options)
         plan = plan_acceptance(request, decision.options, earlier=earlier)
@@ -246,7 +246,7 @@ class _Accept:
         if plan.action != REFUND:
             return plan
         if decision.seen:
-            refuse_unseen_offline_refund(order, decision.seen)
+            reject_unseen_offline_refund(order, decision.seen)
         if decision.is_limited and plan.amount > (
             left := left_within_limit(order, trying_again=earlier)
         ):

@@ -18,7 +18,7 @@ from orders.core.rules.item_rules import (
     quantities_of,
     value_of,
 )
-from orders.core.rules.order_rules import settling
+from orders.core.rules.order_rules import pending_capture_or_void
 from orders.core.rules.request_rules import (
     CLOSURE_MESSAGES,
     Closure,
@@ -188,7 +188,7 @@ def _needs_approval(request: OrderRequest) -> bool:
 
 def _payment_obstacle(request: OrderRequest) -> str:
     order = request.order
-    if not order.amount_captured and settling(order):
+    if not order.amount_captured and pending_capture_or_void(order):
         return "A capture or void of this payment is in progress. Wait for its result."
     if _needs_capture(request):
         return CAPTURE_THE_REST

@@ -7,10 +7,10 @@ from datetime import datetime
 from idempotency.responses import ActionResponse, Claim
 from orders.core.api_objects.request_documents import request_document
 from orders.core.request_results import RequestResult
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.withdrawal_rules import units_to_send_back
 from orders.models import OrderRequest
-from orders.order_requests.records import RequestRefused, origin_of, recorded, request_of
+from orders.order_requests.records import OrderRequestError, origin_of, recorded, request_of
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 
@@ -19,7 +19,7 @@ def approve_return(*, claim: Claim, request_id: str, message: str, now: datetime
     """Approve a return of the claim's order; 200 with the request, still pending. Safe to repeat.
 
     Raises:
-        RequestRefused: it is not a pending return, or was approved with another message.
+        OrderRequestError: it is not a pending return, or was approved with another message.
         NotFound, KeyReused
     """
 
@@ -27,13 +27,15 @@ def approve_return(*, claim: Claim, request_id: str, message: str, now: datetime
         request = request_of(order_of(claim), request_id)
         result = RequestResult(request)
         if (result.waiting_for, request.message) == ("items", message):
-            return keys.Change(answer=done(request_document(result)), result_id=request.id)
+            return keys.Change(
+                answer=success_response(request_document(result)), result_id=request.id
+            )
         if obstacle := approval_obstacle(result):
-            raise RequestRefused(obstacle, request.order)
+            raise OrderRequestError(obstacle, request.order)
         request.approved_at, request.message = now, message
         origin = origin_of(claim, now=now)
         return keys.Change(
-            answer=done(request_document(result)),
+            answer=success_response(request_document(result)),
             result_id=request.id,
             rows=recorded(request, mutation_type="approve_return", origin=origin),
         )

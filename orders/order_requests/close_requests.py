@@ -9,7 +9,7 @@ from django.db import transaction
 from idempotency.rows import track_changes, write
 from orders.core import locks
 from orders.core.audit_entries import Origin
-from orders.core.request_results import overtaken, pending_requests
+from orders.core.request_results import obsolete_requests, pending_requests
 from orders.core.rules.request_rules import CLOSED_BY, WITHDRAWN_BY, closure_of
 from orders.models import Order, OrderRequest
 from orders.order_requests.records import recorded
@@ -17,14 +17,14 @@ from orders.order_requests.records import recorded
 ACTOR = "system:requests"
 
 
-def close_overtaken(*, now: datetime) -> None:
+def close_obsolete(*, now: datetime) -> None:
     """Store the closures, and send their events. Readers see them before that."""
-    for request in overtaken(pending_requests()):
+    for request in obsolete_requests(pending_requests()):
         with transaction.atomic(durable=True):
-            close_if_overtaken(locks.order(request.order_id), now=now)
+            close_if_obsolete(locks.order(request.order_id), now=now)
 
 
-def close_if_overtaken(order: Order, *, now: datetime) -> None:
+def close_if_obsolete(order: Order, *, now: datetime) -> None:
     """Close the locked order's pending requests that no longer apply."""
     origin = Origin(actor=ACTOR, request_id="", traceparent="", now=now)
     for request in order.requests.filter(status=OrderRequest.Status.PENDING):

@@ -19,7 +19,7 @@ from orders.core.api_objects.request_documents import request_document
 from orders.core.audit_entries import Origin
 from orders.core.buyers.address_books import buyers_of, read_book
 from orders.core.request_results import RequestResult, results_of
-from orders.core.responses import created, done
+from orders.core.responses import created, success_response
 from orders.core.rules.address_request_rules import address_obstacle, needs_buyer, recipient_of
 from orders.core.rules.item_rules import quantities_of, require_lines
 from orders.core.rules.request_rules import is_open, request_obstacle
@@ -27,13 +27,13 @@ from orders.errors import Invalid
 from orders.fulfilment.corrections import require_valid_address
 from orders.models import Order, OrderRequest
 from orders.models.order_requests import new_order_request_id
-from orders.order_requests.close_requests import close_if_overtaken, withdraw
-from orders.order_requests.records import RequestRefused, recorded
+from orders.order_requests.close_requests import close_if_obsolete, withdraw
+from orders.order_requests.records import OrderRequestError, recorded
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 
 
-class TooManyUnits(RequestRefused):
+class TooManyUnits(OrderRequestError):
     """Keeps its values, so that the buyer's page can translate the message."""
 
     template = gettext_noop("%(limit)s of %(name)s can be returned, not %(quantity)s.")
@@ -64,7 +64,7 @@ def create_request(
     is still pending, or is younger than `retry_window`. Another address replaces a pending one.
 
     Raises:
-        RequestRefused, Invalid, NotFound, KeyReused
+        OrderRequestError, Invalid, NotFound, KeyReused
     """
     if (new.type == OrderRequest.Type.RETURN) != bool(new.quantities):
         message = "Name the items for a return, and none for another request."
@@ -75,7 +75,7 @@ def create_request(
 
     def change(key: ClaimedKey | None) -> keys.Change:
         order, origin = order_of(claim), keys.origin(claim, key, now=now)
-        close_if_overtaken(order, now=now)
+        close_if_obsolete(order, now=now)
         earlier = list(order.requests.order_by("-id"))
         request = OrderRequest(
             id=new_order_request_id(),
@@ -90,10 +90,10 @@ def create_request(
         )
         last = next((row for row in earlier if row.type == new.type and not row.withdrawal), None)
         if last and _repeats(request, new.quantities, last, retry_window):
-            response = done(request_document(results_of([last])[0]))
+            response = success_response(request_document(results_of([last])[0]))
             return keys.Change(answer=response, result_id=last.id)
         if obstacle := request_obstacle(order, new.type, earlier):
-            raise RequestRefused(obstacle, order)
+            raise OrderRequestError(obstacle, order)
         request.line_items = _returned_lines(order, new.quantities)
         if request.shipping_address:
             _check_address(order, request.shipping_address)
@@ -146,14 +146,14 @@ def _is_approved(order: Order, new: NewRequest, actor: str) -> bool:
 
 def _check_address(order: Order, address: dict[str, str]) -> None:
     if obstacle := address_obstacle(order, address):
-        raise RequestRefused(obstacle, order)
+        raise OrderRequestError(obstacle, order)
     require_valid_address(order, address)
     if "line1" not in address:
         raise Invalid(
             "Add the street.", errors={"shipping_address.line1": ["This field is required."]}
         )
     if address == store_address(order.shipping_address or {}):
-        raise RequestRefused(gettext_noop("The order already has this address."), order)
+        raise OrderRequestError(gettext_noop("The order already has this address."), order)
 
 
 def _replace_pending(last: OrderRequest | None, request: OrderRequest, origin: Origin) -> None:
@@ -163,7 +163,7 @@ def _replace_pending(last: OrderRequest | None, request: OrderRequest, origin: O
         message = gettext_noop(
             "The buyer has approved another address. Wait for the merchant's decision."
         )
-        raise RequestRefused(message, request.order)
+        raise OrderRequestError(message, request.order)
     withdraw(last, origin=origin)
 
 

@@ -23,7 +23,7 @@ from orders.core.rules.withdrawal_rules import unrefunded_units, withdrawn_units
 from orders.mails.withdrawal_mails import acknowledge
 from orders.models import Mail, Order, OrderRequest
 from orders.models.order_requests import new_order_request_id
-from orders.order_requests.records import RequestRefused, recorded
+from orders.order_requests.records import OrderRequestError, recorded
 
 MAX_OPEN = 10
 NOTHING_LEFT = gettext_noop("These items are already cancelled or refunded.")
@@ -56,7 +56,7 @@ def receive_withdrawal(*, order_id: str, statement: Statement, origin: Origin) -
     """Store the statement, and queue its acknowledgement in the active language.
 
     A repeat keeps the first statement, and only emails an address that has no copy yet.
-    Raises `RequestRefused`.
+    Raises `OrderRequestError`.
     """
     order = locks.order(order_id)
     earlier = withdrawals_of(order)
@@ -92,10 +92,10 @@ def _new_request(
     available, unrefunded = withdrawable_units(order), unrefunded_units(order)
     units = {i: min(count, available[i]) for i, count in statement.entered if i in available}
     if not units:
-        raise RequestRefused(NOTHING_LEFT, order)
+        raise OrderRequestError(NOTHING_LEFT, order)
     is_whole, lines = units == available, units_of(order)
     if sum(map(is_open, earlier)) >= MAX_OPEN + is_whole:
-        raise RequestRefused(TOO_MANY, order)
+        raise OrderRequestError(TOO_MANY, order)
     # Clients take a cancellation to be for every unshipped unit, and for no other.
     cancels = is_whole and not parcels_of(order)
     return OrderRequest(

@@ -9,7 +9,7 @@ from idempotency.rows import Rows, track_changes
 from orders.core import audit_entries, events, mail_events
 from orders.core.api_objects.request_documents import request_document
 from orders.core.audit_entries import Origin
-from orders.core.noted_holds import note_request
+from orders.core.noted_holds import update_request_holds
 from orders.core.request_results import CLOSED, PaymentAction, RequestResult
 from orders.core.rules.request_rules import Closure, closure_of
 from orders.errors import ServiceError, first_or_404
@@ -22,7 +22,7 @@ MUTATION_TYPES = {
 }
 
 
-class RequestRefused(ServiceError):
+class OrderRequestError(ServiceError):
     """The state of the order or of its requests forbids the action."""
 
     code = "invalid_transition"
@@ -69,7 +69,9 @@ def recorded(
     )
     event = events.request_event(order, request_document(result), traceparent=origin.traceparent)
     pending = order.requests.filter(status=OrderRequest.Status.PENDING).exclude(id=request.id)
-    holds = note_request(request, others=list(pending) if order.noted_holds else [], origin=origin)
+    holds = update_request_holds(
+        request, others=list(pending) if order.noted_holds else [], origin=origin
+    )
     rows: Rows = [request, order, entry, event, *holds]
     if closure_of(request) not in (None, Closure.SHIPPED, Closure.CANCELLED):
         return rows  # a refund has its own email, and the buyer knows of the other closures

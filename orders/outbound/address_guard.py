@@ -22,7 +22,7 @@ CLOUD = [ip_network("192.0.0.0/24"), ip_network("168.63.129.16/32")]
 PUBLIC_IPV6, NAT64 = ip_network("2000::/3"), ip_network("64:ff9b::/96")
 
 
-class AddressRefused(Exception):
+class AddressRejected(Exception):
     """The URL is not an allowed destination. The message is shown to the merchant."""
 
 
@@ -30,20 +30,20 @@ def checked_url(url: str) -> Url:
     """Parse and validate a URL without resolving its hostname.
 
     Raises:
-        AddressRefused
+        AddressRejected
     """
     try:
         parts = parse_url(url)
     except LocationParseError as error:
-        raise AddressRefused("Must be a valid URL.") from error
+        raise AddressRejected("Must be a valid URL.") from error
     if not parts.host or parts.auth or parts.fragment or not url.isascii() or " " in url:
-        raise AddressRefused("Must be a URL with a host, and without credentials or a fragment.")
+        raise AddressRejected("Must be a URL with a host, and without credentials or a fragment.")
     if settings.SARVEX_WEBHOOK_ALLOW_PRIVATE and parts.scheme in {"http", "https"}:
         return parts
     if parts.scheme != "https" or port_of(parts) not in PORTS:
-        raise AddressRefused("Must start with https:// and use port 443 or 8443.")
+        raise AddressRejected("Must start with https:// and use port 443 or 8443.")
     if host_of(parts) == "localhost" or host_of(parts).endswith(".localhost"):
-        raise AddressRefused("Must not point to a private network.")
+        raise AddressRejected("Must not point to a private network.")
     with suppress(socket.gaierror):  # a hostname is resolved and checked on each request
         addresses_of(parts, flags=socket.AI_NUMERICHOST)
     return parts
@@ -53,16 +53,16 @@ def addresses_of(url: Url, *, flags: int = 0) -> list[str]:
     """Resolve the URL's host, and return its IP addresses.
 
     Raises:
-        AddressRefused: an address is not public, or the hostname is invalid.
+        AddressRejected: an address is not public, or the hostname is invalid.
         socket.gaierror: the hostname does not resolve.
     """
     try:
         infos = socket.getaddrinfo(host_of(url), port_of(url), type=socket.SOCK_STREAM, flags=flags)
     except UnicodeError as error:  # part of the name is empty, or longer than 63 characters
-        raise AddressRefused("The hostname is invalid.") from error
+        raise AddressRejected("The hostname is invalid.") from error
     addresses = list(dict.fromkeys(str(sockaddr[0]) for *_, sockaddr in infos))
     if not settings.SARVEX_WEBHOOK_ALLOW_PRIVATE and not all(map(is_public, addresses)):
-        raise AddressRefused("Must not point to a private network.")
+        raise AddressRejected("Must not point to a private network.")
     return addresses
 
 

@@ -14,9 +14,9 @@ import urllib3
 from urllib3.exceptions import ConnectTimeoutError, HTTPError, NewConnectionError, SSLError
 from urllib3.util import Url
 
-from orders.handlers.connections import POOLS, answer_within, failed_to_connect, socket_options
+from orders.handlers.connections import POOLS, failed_to_connect, response_deadline, socket_options
 from orders.outbound.address_guard import (
-    AddressRefused,
+    AddressRejected,
     addresses_of,
     checked_url,
     host_of,
@@ -41,7 +41,7 @@ class RequestFailed(Exception):
 
     def __init__(self, failure: Exception, *, timeout: float) -> None:
         super().__init__(_reason(failure, timeout))
-        is_unsent = isinstance(failure, AddressRefused | socket.gaierror | ConnectTimeoutError)
+        is_unsent = isinstance(failure, AddressRejected | socket.gaierror | ConnectTimeoutError)
         chain = (failure, failure.__cause__, *failure.args)
         self.may_have_arrived = not is_unsent and not any(
             isinstance(error, BaseException) and failed_to_connect(error) for error in chain
@@ -69,7 +69,7 @@ def request(
         RequestFailed
     """
     try:
-        with answer_within(timeout, most=max_bytes):
+        with response_deadline(timeout, most=max_bytes):
             parts = checked_url(url)
             options = {"socket_options": socket_options()} if discard_unsent else {}
             send = partial(_send, method, parts, headers, body, options, timeout=timeout, read=read)
@@ -80,7 +80,7 @@ def request(
                 except (NewConnectionError, ConnectTimeoutError):
                     continue
             return send(address=last)
-    except (AddressRefused, OSError, HTTPError) as failure:
+    except (AddressRejected, OSError, HTTPError) as failure:
         raise RequestFailed(failure, timeout=timeout) from failure
 
 
@@ -122,7 +122,7 @@ def _tls() -> ssl.SSLContext:
 
 
 def _reason(failure: Exception, timeout: float) -> str:
-    if isinstance(failure, AddressRefused):
+    if isinstance(failure, AddressRejected):
         return f"The URL is not allowed. {failure}"
     if isinstance(failure, socket.gaierror):
         return "The hostname could not be resolved."

@@ -24,9 +24,9 @@ from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
 
 # A resubmitted form shows its key again for this long, which covers only a double click.
-SHOWN_AGAIN_FOR = timedelta(minutes=1)
+REPLAY_WINDOW = timedelta(minutes=1)
 
-MAY_DO = {
+ROLE_LABELS = {
     ApiKey.Role.AGENT: "Agent: makes purchases, reads its own orders",
     ApiKey.Role.MERCHANT: "Merchant: full access, including refunds",
     ApiKey.Role.OPERATOR: "Operator: read-only access",
@@ -37,7 +37,8 @@ class KeyForm(forms.Form):
     """The role and name of a new API key."""
 
     role = forms.ChoiceField(
-        label="Role", choices=[("", "Choose a role"), *((r.value, w) for r, w in MAY_DO.items())]
+        label="Role",
+        choices=[("", "Choose a role"), *((r.value, w) for r, w in ROLE_LABELS.items())],
     )
     name = forms.CharField(
         max_length=100,
@@ -117,7 +118,7 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
     except NameReserved as error:
         form.add_error("name", f"Choose another name: {error}.")
         return _list_page(request, member, form, status=400)
-    if key.revoked_at is not None or now - key.created_at > SHOWN_AGAIN_FOR:
+    if key.revoked_at is not None or now - key.created_at > REPLAY_WINDOW:
         messages.info(request, f"This form already created the key {key.prefix}.")
         return redirect("pages:keys")
     context = {"whole": secret, "key": key}

@@ -12,18 +12,20 @@ from orders.errors import ERROR_TYPES
 from orders.pages.rendering import error_page
 from orders.pages.roles import SHIPPERS
 
-WHAT_HAPPENED = "/orders/what-happened"
-CUT_SHORT = "If you pasted an ID, check that it is complete"
-NOT_YOURS = f"There is no page or order at this URL. {CUT_SHORT}, or search for the buyer's name."
-NOT_IN_OFFICE = (
-    f"There is no page at this URL. {CUT_SHORT}, or search for the first eight"
+LOOKUP_PATH = "/orders/what-happened"
+ID_HINT = "If you pasted an ID, check that it is complete"
+PAGE_NOT_FOUND = (
+    f"There is no page or order at this URL. {ID_HINT}, or search for the buyer's name."
+)
+ADMIN_NOT_FOUND = (
+    f"There is no page at this URL. {ID_HINT}, or search for the first eight"
     " characters of the order ID."
 )
 PATHS = ("/orders/", "/admin/")
 ORDERS = {"Go to your orders": "/orders/"}
 
 
-def is_for_people(request: HttpRequest) -> bool:
+def is_web_request(request: HttpRequest) -> bool:
     """Whether the URL belongs to an HTML page."""
     return request.path_info.startswith(PATHS) or request.path_info in {"/orders", "/admin"}
 
@@ -89,12 +91,12 @@ def not_found(request: HttpRequest) -> HttpResponse:
         request,
         404,
         "Page not found",
-        NOT_IN_OFFICE if _is_back_office(request) else NOT_YOURS,
-        links=_navigation_links(request, ORDERS | {"What happened to my request?": WHAT_HAPPENED}),
+        ADMIN_NOT_FOUND if _is_back_office(request) else PAGE_NOT_FOUND,
+        links=_navigation_links(request, ORDERS | {"What happened to my request?": LOOKUP_PATH}),
     )
 
 
-def failed(request: HttpRequest) -> HttpResponse:
+def server_error(request: HttpRequest) -> HttpResponse:
     """Return the 500 page, or 503 if the database is unavailable."""
     error = sys.exc_info()[1]
     if isinstance(error, OperationalError | InterfaceError):

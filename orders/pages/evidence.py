@@ -9,7 +9,7 @@ from django.views.decorators.http import require_safe
 from orders.core import access
 from orders.models import Member
 from orders.pages.permissions import for_members, principal_of
-from orders.reports.export_evidence import give_evidence
+from orders.reports.export_evidence import export_evidence
 from orders.ui.snapshots import writes_on_get
 
 
@@ -19,5 +19,5 @@ from orders.ui.snapshots import writes_on_get
 def evidence(request: HttpRequest, member: Member, order_id: str) -> HttpResponse:
     """Send an order's complete records as one file."""
     order = access.order(principal_of(member), order_id)
-    file = give_evidence(order, now=timezone.now(), as_pdf=request.GET.get("format") == "pdf")
+    file = export_evidence(order, now=timezone.now(), as_pdf=request.GET.get("format") == "pdf")
     return HttpResponse(file.content, content_type=file.content_type, headers=file.headers)

@@ -21,16 +21,16 @@ from orders.models import Invitation
 from orders.pages.token_pages import password_form, token_page
 from orders.ui.sign_in.second_factor import sign_in
 
-ASK_AGAIN = "Ask the person who invited you to send a new one."
+NEW_INVITATION_HINT = "Ask the person who invited you to send a new one."
 # The status code, heading and advice for each reason that a link cannot be used.
 PROBLEMS: dict[str, tuple[int, str, str]] = {
     "unknown": (
         404,
         "This invitation link is not valid",
-        f"Check that you copied the whole link. {ASK_AGAIN}",
+        f"Check that you copied the whole link. {NEW_INVITATION_HINT}",
     ),
-    "expired": (410, "This invitation has expired", ASK_AGAIN),
-    Invitation.Status.REVOKED: (410, "This invitation was revoked", ASK_AGAIN),
+    "expired": (410, "This invitation has expired", NEW_INVITATION_HINT),
+    Invitation.Status.REVOKED: (410, "This invitation was revoked", NEW_INVITATION_HINT),
     Invitation.Status.REPLACED: (
         410,
         "This invitation was replaced",

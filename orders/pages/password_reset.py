@@ -10,7 +10,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
-from orders.base.client_address import counted_address
+from orders.base.client_address import rate_limit_ip
 from orders.mails.account_mails import can_mail_links
 from orders.merchants.password_reset import (
     RATE_WINDOW,
@@ -43,7 +43,7 @@ def forgot_password(request: HttpRequest) -> HttpResponse:
     email = form.cleaned_data["email"]
     try:
         request_password_reset(
-            email=email, ip_address=counted_address(request) or "", now=timezone.now()
+            email=email, ip_address=rate_limit_ip(request) or "", now=timezone.now()
         )
     except TooManyRequests:
         form.add_error("email", "Too many reset requests. Check your inbox, or try in an hour.")

@@ -21,7 +21,7 @@ from orders.pages.roles import MANAGERS as MANAGERS
 from orders.pages.roles import PERMISSIONS
 from orders.ui.sign_in import second_factor
 from orders.ui.snapshots import from_one_snapshot
-from orders.ui.viewer import NO_COPY, SharedView, Viewer
+from orders.ui.viewer import NO_STORE, SharedView, Viewer
 
 View = Callable[..., HttpResponseBase]
 
@@ -47,7 +47,7 @@ def for_members(view: View) -> View:
     @wraps(view)
     def guarded(request: HttpRequest, **kwargs: Any) -> HttpResponseBase:
         # Outside the snapshot, because loading the user can delete an outdated session.
-        if not request.user.is_authenticated or not second_factor.is_shown(request.user):
+        if not request.user.is_authenticated or not second_factor.is_satisfied(request.user):
             return redirect_to_login(request.get_full_path(), reverse("pages:sign-in"))
         return signed_in(request, **kwargs)
 
@@ -109,5 +109,5 @@ def principal_of(member: Member) -> Principal:
 
 def _without_merchant(request: HttpRequest) -> HttpResponse:
     response = render(request, "pages/without_merchant.html", status=403)
-    response.headers["Cache-Control"] = NO_COPY
+    response.headers["Cache-Control"] = NO_STORE
     return response

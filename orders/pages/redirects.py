@@ -9,7 +9,7 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 
 from orders.ui.forms.claims import earlier_request
-from orders.ui.viewer import NO_COPY, Viewer
+from orders.ui.viewer import NO_STORE, Viewer
 
 
 def confirmation(
@@ -24,5 +24,5 @@ def confirmation(
         messages.warning(request, "This form has expired. Check the order before you start again.")
         url = viewer.address("purchase", purchase_id=order.id)
     return HttpResponseRedirect(
-        url, status=HTTPStatus.SEE_OTHER, headers={"Cache-Control": NO_COPY}
+        url, status=HTTPStatus.SEE_OTHER, headers={"Cache-Control": NO_STORE}
     )

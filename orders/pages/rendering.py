@@ -15,7 +15,7 @@ from orders.models.webhooks import SET_UP_BY_MERCHANT
 from orders.pages.setup.notices import notices_context
 from orders.ui.menu import Menu, MenuItem
 from orders.ui.spending.approvals import pending
-from orders.ui.viewer import NO_COPY
+from orders.ui.viewer import NO_STORE
 
 # The URL name and label of each menu item. Subpages use the URL name as their section.
 MENU = {
@@ -53,7 +53,7 @@ def page(
     """Render a page in the merchant layout. `section` selects the active menu item."""
     base_context = {**frame_context(member), "section": section}
     response = render(request, f"pages/{template}", base_context | context, status=status)
-    response.headers["Cache-Control"] = NO_COPY
+    response.headers["Cache-Control"] = NO_STORE
     return response
 
 
@@ -114,4 +114,4 @@ def error_page(
             "links": links if links is not None else {"Go to your orders": "/orders/"},
         },
     )
-    return HttpResponse(body, status=status, headers={"Cache-Control": NO_COPY})
+    return HttpResponse(body, status=status, headers={"Cache-Control": NO_STORE})

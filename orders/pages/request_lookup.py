@@ -6,23 +6,23 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.views.decorators.http import require_safe
 
-from orders.base.id_formats import LONGEST
+from orders.base.id_formats import MAX_TERM_LENGTH
 from orders.models import Member
 from orders.pages.permissions import for_members, viewer_of
 from orders.pages.rendering import page
 from orders.purchases.purchases import purchases_of
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.ui.purchases.customer_page import rows_of
 
 
 @require_safe
 @for_members
-def asked(request: HttpRequest, member: Member) -> HttpResponse:
+def look_up_request(request: HttpRequest, member: Member) -> HttpResponse:
     """Redirect to the matching purchase, or to a list if several match."""
-    text = request.GET.get("q", "").strip()[:LONGEST]
+    text = request.GET.get("q", "").strip()[:MAX_TERM_LENGTH]
     context: dict[str, object] = {"text": text}
     if text:
-        status = what_happened(text, merchant_id=member.merchant_id)
+        status = get_request_status(text, merchant_id=member.merchant_id)
         checkouts = [*([status.checkout] if status.checkout else []), *status.others]
         viewer = viewer_of(member)
         purchases = purchases_of(checkouts, zone=viewer.clock.zone)

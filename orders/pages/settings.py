@@ -18,7 +18,7 @@ from django.views.decorators.http import require_http_methods, require_POST, req
 
 from orders.handlers.registry import configured_handlers, label_of
 from orders.merchants.set_merchant import SWITCHES, set_merchant
-from orders.merchants.users import hold_account, password_changed
+from orders.merchants.users import lock_account, password_changed
 from orders.models import Member
 from orders.pages.permissions import actor_of, for_managers, for_members, viewer_of
 from orders.pages.rendering import page
@@ -153,7 +153,7 @@ def password(request: HttpRequest, member: Member) -> HttpResponse:
     form.fields["old_password"].widget.attrs.pop("autofocus", None)
     if form.is_bound and form.is_valid():
         with transaction.atomic():
-            hold_account(member.user)
+            lock_account(member.user)
             update_session_auth_hash(request, form.save())
             password_changed(actor_of(member), now=timezone.now(), merchant_id=member.merchant_id)
         messages.success(request, "Password changed.")

@@ -12,7 +12,7 @@ from django.shortcuts import redirect
 from orders.ui.sign_in import second_factor
 from orders.ui.sign_in.enrolment import Enrolment
 from orders.ui.sign_in.password import SIGNED_OUT, SignInView
-from orders.ui.sign_in.second_factor import SecondStep
+from orders.ui.sign_in.second_factor import SecondFactorView
 
 
 class SignIn(SignInView):
@@ -25,12 +25,12 @@ class SignIn(SignInView):
 
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
         """Redirect signed-in users, provided that they have verified any second factor."""
-        if request.user.is_authenticated and second_factor.is_shown(request.user):
+        if request.user.is_authenticated and second_factor.is_satisfied(request.user):
             return redirect(self.get_success_url())
         return super().dispatch(request, *args, **kwargs)
 
 
-class ShowCode(SecondStep):
+class VerifyCode(SecondFactorView):
     template_name = "pages/second_step.html"
     first_step = "pages:sign-in"
 
@@ -42,7 +42,7 @@ class SetUpSecondFactor(Enrolment):
 
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
         """Require a signed-in user."""
-        if not request.user.is_authenticated or not second_factor.is_shown(request.user):
+        if not request.user.is_authenticated or not second_factor.is_satisfied(request.user):
             return redirect("pages:sign-in")
         return super().dispatch(request, *args, **kwargs)
 

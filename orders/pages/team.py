@@ -25,7 +25,7 @@ from orders.models import ApiKey, Member
 from orders.pages.permissions import for_managers, for_members, viewer_of
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Action
-from orders.ui.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
+from orders.ui.forms.remove_member import REMOVAL_EFFECTS, RemoveMemberForm, removal_message
 from orders.ui.invitations import (
     InviteForm,
     issued_response,
@@ -159,7 +159,7 @@ class ChangeRole(MemberAction):
 
 
 class RemoveMember(MemberAction):
-    route, form_class = "end_access", EndAccessForm
+    route, form_class = "end_access", RemoveMemberForm
     title, submit_label, is_destructive = "Remove member", "Remove member", True
     effects = [REMOVAL_EFFECTS]
 

@@ -14,7 +14,7 @@ from django.contrib.auth.models import User
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 
-from orders.ui.viewer import NO_COPY
+from orders.ui.viewer import NO_STORE
 
 # With `no-referrer`, browsers send `Origin: null`, which fails the CSRF check.
 REFERRER_POLICY = "strict-origin"
@@ -34,6 +34,6 @@ def token_page(
 ) -> HttpResponse:
     context = {**context, "referrer_policy": REFERRER_POLICY}
     response = render(request, f"pages/{template}", context, status=status)
-    response.headers["Cache-Control"] = NO_COPY
+    response.headers["Cache-Control"] = NO_STORE
     response.headers["Referrer-Policy"] = REFERRER_POLICY
     return response

@@ -26,11 +26,11 @@ from orders.pages.evidence import evidence
 from orders.pages.invitation import invitation_page
 from orders.pages.key_action import RequireMandate, RevokeKey, WaiveMandate
 from orders.pages.permissions import for_viewers
-from orders.pages.request_lookup import asked
+from orders.pages.request_lookup import look_up_request
 from orders.pages.setup import checklist, profile_check, store_views
 from orders.pages.setup.provider_action import connect_provider
 from orders.pages.setup.provider_switch import DisableProvider, EnableProvider, connected_provider
-from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
+from orders.pages.sign_in import SetUpSecondFactor, SignIn, SignOut, VerifyCode
 from orders.pages.store.urls import STORE
 from orders.ui.email import own_email
 from orders.ui.forms.actions import Action, ActionView, Row
@@ -55,7 +55,7 @@ class WebhookDeliveryId(StringConverter):
     regex = "wd_[0-9a-f]{32}"
 
 
-class Verb(StringConverter):
+class ActionName(StringConverter):
     regex = "refund|capture|void|confirm|ship"
 
 
@@ -63,7 +63,7 @@ class Intent(StringConverter):
     regex = INTENT
 
 
-register_converter(Verb, "verb")
+register_converter(ActionName, "verb")
 register_converter(Intent, "intent")
 register_converter(KeyPrefix, "key-prefix")
 register_converter(WebhookEndpointId, "endpoint-id")
@@ -100,7 +100,7 @@ urlpatterns = [
     *(path(route, for_viewers(view), name=name) for route, name, view in STORE),
     *AGENTS,
     path("sign-in", SignIn.as_view(), name="sign-in"),
-    path("sign-in/code", ShowCode.as_view(), name="second-step"),
+    path("sign-in/code", VerifyCode.as_view(), name="second-step"),
     path("second-factor", SetUpSecondFactor.as_view(), name="second-factor"),
     path("sign-out", SignOut.as_view(), name="sign-out"),
     path("invitation", invitation_page, name="invitation"),
@@ -111,7 +111,7 @@ urlpatterns = [
     path("team/invitations", team.invitations, name="invitations"),
     _action(f"{MEMBER}/role", team.ChangeRole, team.find_member, name="change-role"),
     _action(f"{MEMBER}/remove", team.RemoveMember, team.find_member, name="remove-member"),
-    path("what-happened", asked, name="what-happened"),
+    path("what-happened", look_up_request, name="what-happened"),
     path("setup", checklist.checklist, name="setup"),
     path(PROVIDER, for_viewers(connect_provider), name="connect-provider"),
     _action(f"{PROVIDER}/disable", DisableProvider, connected_provider, name="disable-provider"),
@@ -152,7 +152,7 @@ urlpatterns = [
     _action(f"{ENDPOINT}/delete", Delete, _endpoint, name="delete-webhook"),
     _action(f"{ENDPOINT}/send-again", RedeliverSince, _endpoint, name="send-webhooks-again"),
     path(DELIVERY, webhook_deliveries.delivery, name="webhook-delivery"),
-    path(f"{DELIVERY}/send-again", webhook_actions.send_again, name="send-webhook-again"),
+    path(f"{DELIVERY}/send-again", webhook_actions.resend, name="send-webhook-again"),
     path("settings", settings.settings, name="settings"),
     path("settings/time-zone", settings.change_time_zone, name="time-zone"),
     path("settings/receipts", settings.change_receipts, name="receipt-settings"),

@@ -14,7 +14,7 @@ from orders.errors import Invalid
 from orders.models import Member, WebhookDelivery, WebhookEndpoint
 from orders.pages.permissions import actor_of, for_managers, viewer_of
 from orders.pages.rendering import page
-from orders.pages.webhooks import SHOWN_AGAIN_FOR, endpoint_of, secret_page
+from orders.pages.webhooks import REPLAY_WINDOW, endpoint_of, secret_page
 from orders.ui.sign_in.confirm_password import is_confirmed, password_prompt
 from orders.ui.times import Clock
 from orders.webhooks.send_now import send_now
@@ -23,15 +23,15 @@ from orders.webhooks.send_webhook import (
     send_test_event,
 )
 from orders.webhooks.webhook_endpoints import (
-    BOTH_SIGN,
     CANNOT_ROTATE,
+    ROTATION_OVERLAP,
     digest_of_secret,
     disable_endpoint,
     enable_endpoint,
     rotate_secret,
 )
 
-ASKS = require_http_methods(["GET", "HEAD", "POST"])
+require_form_methods = require_http_methods(["GET", "HEAD", "POST"])
 
 
 @require_POST
@@ -50,7 +50,7 @@ def test(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse
 
 @require_POST
 @for_managers
-def send_again(request: HttpRequest, member: Member, delivery_id: str) -> HttpResponse:
+def resend(request: HttpRequest, member: Member, delivery_id: str) -> HttpResponse:
     """Resend an event, and show the endpoint's response."""
     delivery = redeliver(
         merchant_id=member.merchant_id,
@@ -102,7 +102,7 @@ def disable(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespo
     return redirect("pages:webhook", endpoint_id=endpoint_id)
 
 
-@ASKS
+@require_form_methods
 @for_managers
 def rotate(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse:
     """Ask for confirmation. On POST, rotate the secret and show the new one once."""
@@ -117,7 +117,7 @@ def rotate(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespon
             "form": form,
             "endpoint": endpoint,
             "replaces": digest_of_secret(endpoint),
-            "both_until": clock.exact(now + BOTH_SIGN),
+            "both_until": clock.exact(now + ROTATION_OVERLAP),
         }
         status = 422 if form.is_bound else 200
         return page(
@@ -131,7 +131,7 @@ def rotate(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespon
         replaces=request.POST.get("replaces", "") or "none",
     )
     until = endpoint.previous_secret_until
-    if until is None or now - (until - BOTH_SIGN) > SHOWN_AGAIN_FOR:
+    if until is None or now - (until - ROTATION_OVERLAP) > REPLAY_WINDOW:
         messages.info(request, "The secret has changed since you opened that form. Try again.")
         return redirect("pages:webhook", endpoint_id=endpoint_id)
     return secret_page(request, member, endpoint, secret)

@@ -19,19 +19,21 @@ from orders.models import Member, WebhookAttempt, WebhookDelivery, WebhookEndpoi
 from orders.pages.permissions import for_members
 from orders.pages.rendering import page
 from orders.ui.forms.webhook_states import (
+    delivery_state,
     is_being_sent,
-    next_try,
-    of_delivery,
+    next_attempt_text,
     response_of,
     time_taken,
 )
 from orders.ui.times import Clock
 
-AT_ONCE = 25
+PAGE_SIZE = 25
 UNDELIVERED = "undelivered"
 
 
-def log_of(endpoint: WebhookEndpoint, clock: Clock, asked: Mapping[str, str]) -> dict[str, Any]:
+def delivery_log(
+    endpoint: WebhookEndpoint, clock: Clock, asked: Mapping[str, str]
+) -> dict[str, Any]:
     """Return a page of an endpoint's deliveries, newest first, optionally only undelivered ones.
 
     Raises:
@@ -50,7 +52,7 @@ def log_of(endpoint: WebhookEndpoint, clock: Clock, asked: Mapping[str, str]) ->
     rows = rows.prefetch_related(Prefetch("log", attempts))
     try:
         deliveries, next_cursor = page_of(
-            rows, order=order, size=AT_ONCE, after=[older] if older else []
+            rows, order=order, size=PAGE_SIZE, after=[older] if older else []
         )
     except Invalid as error:
         raise BadRequest("not a page of this list") from error
@@ -72,11 +74,11 @@ def _row(delivery: WebhookDelivery, clock: Clock) -> dict[str, Any]:
         "type": delivery.event.type,
         "order_id": delivery.order_id,
         "sequence": delivery.event.sequence,
-        "state": of_delivery(delivery),
+        "state": delivery_state(delivery),
         "at": clock.brief(last.attempted_at if last else delivery.created_at),
         "response": response_of(last) if last else "",
         "taken": time_taken(last) if last else "",
-        "next": next_try(delivery, clock),
+        "next": next_attempt_text(delivery, clock),
     }
 
 
@@ -90,10 +92,10 @@ def delivery(request: HttpRequest, member: Member, delivery_id: str) -> HttpResp
         "delivery": row,
         "endpoint": row.endpoint,
         "event": row.event,
-        "state": of_delivery(row),
+        "state": delivery_state(row),
         "is_being_sent": is_being_sent(row),
         "created": clock.exact(row.created_at),
-        "next": next_try(row, clock),
+        "next": next_attempt_text(row, clock),
         "body": body and json.dumps(json.loads(body), indent=2, ensure_ascii=False),
         "attempts": [
             {

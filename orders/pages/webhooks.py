@@ -18,14 +18,14 @@ from orders.models import ApiKey, Member, WebhookEndpoint
 from orders.models.webhooks import new_endpoint_id
 from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
-from orders.pages.webhook_deliveries import log_of
+from orders.pages.webhook_deliveries import delivery_log
 from orders.ui.forms.webhook_states import (
+    DISABLED_ADVICE,
+    DISABLED_REASONS,
     EVENT_TYPES,
-    WHAT_TO_DO,
-    WHY_DISABLED,
     Reason,
     audience_of,
-    of_endpoint,
+    endpoint_state,
 )
 from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
@@ -34,7 +34,7 @@ from orders.webhooks.platform_formats import shared_secret_platforms
 from orders.webhooks.webhook_endpoints import create_endpoint
 
 # A resubmitted form shows its secret again for this long, which covers only a double click.
-SHOWN_AGAIN_FOR = timedelta(minutes=1)
+REPLAY_WINDOW = timedelta(minutes=1)
 
 
 class EndpointForm(forms.Form):
@@ -78,7 +78,7 @@ def _list_page(
             "id": endpoint.id,
             "url": endpoint.url,
             "audience": audience_of(endpoint),
-            "state": of_endpoint(endpoint),
+            "state": endpoint_state(endpoint),
             "events": _events_of(endpoint),
             "created": clock.brief(endpoint.created_at),
         }
@@ -114,7 +114,7 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
         for problem in error.members.get("errors", {}).get("url", [error.detail]):
             form.add_error("url", problem)
         return _list_page(request, member, form, status=400)
-    if now - endpoint.created_at > SHOWN_AGAIN_FOR:
+    if now - endpoint.created_at > REPLAY_WINDOW:
         messages.info(request, f"That form was already submitted. It created {endpoint.url}.")
         return redirect("pages:webhooks")
     return secret_page(request, member, endpoint, secret)
@@ -162,12 +162,12 @@ def webhook(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespo
     endpoint, clock = endpoint_of(member, endpoint_id), Clock.of(member.merchant.time_zone)
     context = {
         "endpoint": endpoint,
-        "state": of_endpoint(endpoint),
+        "state": endpoint_state(endpoint),
         "audience": audience_of(endpoint),
         "events": [EVENT_TYPES.get(name, name) for name in endpoint.event_types],
         "created": clock.exact(endpoint.created_at),
         **_failure_context(endpoint, clock),
-        **log_of(endpoint, clock, request.GET),
+        **delivery_log(endpoint, clock, request.GET),
     }
     until = endpoint.previous_secret_until
     if until is not None and until > timezone.now():
@@ -196,8 +196,8 @@ def _failure_context(endpoint: WebhookEndpoint, clock: Clock) -> dict[str, Any]:
         reason = Reason(endpoint.disabled_reason)
         return {
             "disabled": clock.exact(endpoint.disabled_at),
-            "why": WHY_DISABLED[reason],
-            "what_to_do": WHAT_TO_DO[reason],
+            "why": DISABLED_REASONS[reason],
+            "what_to_do": DISABLED_ADVICE[reason],
         }
     if endpoint.failing_since is not None:
         return {"failing": clock.exact(endpoint.failing_since)}

@@ -11,15 +11,22 @@ from typing import TypeVar
 from django.db import IntegrityError, InterfaceError, OperationalError, connection, transaction
 
 from idempotency import request_log
-from idempotency.claims import ClaimedKey, State, claim_key, first_record, key_to_answer, take_again
+from idempotency.claims import (
+    ClaimedKey,
+    State,
+    claim_key,
+    claimed_record,
+    first_record,
+    reopen_key,
+)
 from idempotency.guarded import NeedsLocks, without_queries, write_guarded
 from idempotency.in_flight import flight_of, new_flight
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import track_changes, version_of, write
-from orders.base.constraints import violated_rule
+from orders.base.constraints import violated_constraint
 from orders.clock import Stopwatch
 from orders.core import locks
-from orders.core.responses import under_way
+from orders.core.responses import pending_response
 from orders.errors import ServiceError, ServiceUnavailable
 from orders.handlers.registry import handler_for
 from orders.models import Operation
@@ -27,21 +34,27 @@ from orders.models.operations import new_operation_id
 from orders.payments import exclusive_tokens
 from orders.payments.effects.merchant_orders import ONE_PAYMENT
 from orders.payments.new_operations import plan_operation
-from orders.payments.orphans import taken_up
-from orders.payments.plans import AskFirst, AttemptContext, Intent, MoneyRequest, ReadUnlocked
+from orders.payments.orphans import link_recovered_orphan
+from orders.payments.plans import (
+    AttemptContext,
+    Intent,
+    MoneyRequest,
+    NeedsPrerequisite,
+    ReadUnlocked,
+)
 from orders.payments.retries import keys
-from orders.payments.retries.duplicates import answer_equal_request, follow
+from orders.payments.retries.duplicates import respond_to_duplicate, wait_for_original
 from orders.payments.submit import submit
 
-Seen = TypeVar("Seen")
+SnapshotT = TypeVar("SnapshotT")
 
 # A concurrent retry may claim a released key first, and this request then waits for that retry. The
 # rounds run out only if every such attempt ended as not sent.
-MOST_ROUNDS = 3
+MAX_ROUNDS = 3
 
 
 def move_money(
-    request: MoneyRequest[Seen], claim: Claim, *, respond_async: bool = False, now: datetime
+    request: MoneyRequest[SnapshotT], claim: Claim, *, respond_async: bool = False, now: datetime
 ) -> ActionResponse:
     """Run a money request once: accept and submit it, or return an earlier attempt's result.
 
@@ -55,30 +68,30 @@ def move_money(
     waited = timedelta(0)
     if not respond_async and (original := flight_of(claim)):
         wait_started = Stopwatch.now()
-        if response := follow(claim, original, now=now):
+        if response := wait_for_original(claim, original, now=now):
             return response
         waited = wait_started.ago()
     with new_flight(claim) as flight:
-        for _ in range(MOST_ROUNDS):
+        for _ in range(MAX_ROUNDS):
             try:
                 accepted = accept(request, claim, respond_async=respond_async, now=now)
             except ServiceError as error:
                 request.note(claim, error)
                 raise
             if isinstance(accepted, ClaimedKey):
-                response = answer_equal_request(
+                response = respond_to_duplicate(
                     claim, accepted, patient=not respond_async, waited=waited, now=now
                 )
             else:
                 operation = accepted.operation
                 if operation.retry_count:
                     log_outcome = "taken_up" if operation.reference else "sent_again"
-                    request_log.remember(claim, log_outcome, now=now)
+                    request_log.log_request(claim, log_outcome, now=now)
                 if operation.status == Operation.Status.ACCEPTED:
-                    return under_way(operation)
+                    return pending_response(operation)
                 response = submit(accepted, actor=claim.actor)
             if response is not None:
-                flight.answer = keys.cache_answer(claim, response, now=now)
+                flight.answer = keys.cache_response(claim, response, now=now)
                 return flight.answer
     raise keys.RequestInProgress(
         "Concurrent attempts at this request could not be sent to the provider. Retry the request"
@@ -87,7 +100,7 @@ def move_money(
 
 
 def accept(
-    request: MoneyRequest[Seen],
+    request: MoneyRequest[SnapshotT],
     claim: Claim,
     *,
     respond_async: bool = False,
@@ -106,7 +119,7 @@ def accept(
     Waiting longer than `lock_timeout` for any one lock raises `ServiceUnavailable`.
     """
     operation_id = new_operation_id(request.mandate_id)
-    read_unlocked: ReadUnlocked[Seen] | None = getattr(request, "read_unlocked", None)
+    read_unlocked: ReadUnlocked[SnapshotT] | None = getattr(request, "read_unlocked", None)
     while True:
         begun_at, operation = Stopwatch.now(), None
         try:
@@ -134,9 +147,9 @@ def accept(
                     context, plan, respond_async=respond_async, now=now
                 )
                 write(rows)
-                taken_up(operation)
+                link_recovered_orphan(operation)
             # One transaction wrote both, so the key has the operation's version.
-            record = key_to_answer(context.key.record_id, min_window=claim.min_window)
+            record = claimed_record(context.key.record_id, min_window=claim.min_window)
             record = track_changes(record, version_of(operation) if context.key.fresh else "")
             return Intent(operation=operation, handler=handler, begun_at=begun_at, record=record)
         except (NeedsLocks, ServiceError):
@@ -144,7 +157,7 @@ def accept(
             if read_unlocked is None:
                 raise
             read_unlocked = None
-        except AskFirst as prerequisite:
+        except NeedsPrerequisite as prerequisite:
             connection.close()
             prerequisite.ask()
         except IntegrityError as error:
@@ -160,10 +173,10 @@ def _acquire_key(
     """Lock the mandate and claim the key, or return the key if another request owns it."""
     mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
     key = claim_key(claim, operation_id=operation_id)
-    keys.refuse_other_meaning(claim, key)
+    keys.reject_reused_key(claim, key)
     earlier = None
     if not key.fresh:
-        is_free = key.state == State.RELEASED and take_again(
+        is_free = key.state == State.RELEASED and reopen_key(
             key.record_id, operation_id=operation_id, after=key.operation_id
         )
         if not is_free:
@@ -176,9 +189,9 @@ def _acquire_key(
 
 def _raise_unless_lost_race(error: IntegrityError) -> None:
     """Return only if another checkout paid the merchant's order first: the next read sees it."""
-    if violated_rule(error) == exclusive_tokens.RULE:
+    if violated_constraint(error) == exclusive_tokens.RULE:
         raise exclusive_tokens.TokenInUse from error
-    if violated_rule(error) != ONE_PAYMENT:
+    if violated_constraint(error) != ONE_PAYMENT:
         raise error
 
 

@@ -22,7 +22,7 @@ from orders.core.spending.payment_approvals import deadline_of
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, ConfirmationIntent, Mandate, Operation
 from orders.models.confirmations import APPROVAL_PATH, PAYMENT_LIFETIME, REJECTION_LIFETIME
-from orders.payments.plans import AskFirst
+from orders.payments.plans import NeedsPrerequisite
 
 Action, Status = ConfirmationIntent.Action, ConfirmationIntent.Status
 
@@ -36,7 +36,7 @@ def use_approval(operation: Operation, spend: Spend | None, claim: Claim, *, now
     """Use the approval that a new operation needs, if any. Call it after every other check.
 
     Raises:
-        ApprovalRequired, ApprovalRejected, AskFirst
+        ApprovalRequired, ApprovalRejected, NeedsPrerequisite
     """
     mandate = operation.mandate
     if spend is None or mandate is None or spend.is_unapproved or operation.reference:
@@ -69,7 +69,7 @@ def use_approval(operation: Operation, spend: Spend | None, claim: Claim, *, now
 
 
 @dataclass(eq=False)
-class ApprovalNotRequested(AskFirst):
+class ApprovalNotRequested(NeedsPrerequisite):
     """The payment needs a new intent, which must outlive the rollback that frees the key."""
 
     request: Confirmation

@@ -9,14 +9,14 @@ from django.conf import settings
 from django.db import transaction
 
 from audit.record import record
-from idempotency.claims import answered
+from idempotency.claims import set_response
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
 from orders.core import audit_entries, events, locks
 from orders.core.api_objects.operation_documents import operation_and_order_document
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.mandate_rules import MandateError
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import ServiceError
 from orders.models import Operation
 from orders.payments.effects import reservations
@@ -46,7 +46,7 @@ def cancel_operation(*, operation_id: str, claim: Claim, now: datetime) -> Actio
         with transaction.atomic(durable=True):
             record(
                 [
-                    audit_entries.refused(
+                    audit_entries.rejected(
                         claim,
                         mutation_type="cancel_operation",
                         code=error.code,
@@ -64,7 +64,7 @@ def cancel_operation(*, operation_id: str, claim: Claim, now: datetime) -> Actio
 def _cancel(operation_id: str, claim: Claim, *, now: datetime) -> ActionResponse:
     operation = locks.operation(operation_id)
     if operation.status == Operation.Status.CANCELLED:
-        return done(operation_and_order_document(operation, operation.order))
+        return success_response(operation_and_order_document(operation, operation.order))
     if operation.status != Operation.Status.ACCEPTED:
         raise AlreadySent(
             "Only an operation that has not been sent can be cancelled.",
@@ -75,7 +75,7 @@ def _cancel(operation_id: str, claim: Claim, *, now: datetime) -> ActionResponse
             f"The provider has already created {operation.reference}, which is being recovered.",
             violations=["The operation is recovering a transaction that has already happened."],
         )
-    refuse_after_restore(operation.merchant)
+    reject_after_restore(operation.merchant)
     return _cancel_locked(operation, claim, now=now)
 
 
@@ -116,8 +116,8 @@ def _cancel_locked(operation: Operation, claim: Claim, *, now: datetime) -> Acti
     decision = audit_entries.decided(
         claim, "cancel_operation", operation=operation, to_status=operation.status, now=now
     )
-    response = done(operation_and_order_document(operation, operation.order))
-    key = answered(operation.record, response, "", settings.SARVEX_REPLAY_WINDOW)
+    response = success_response(operation_and_order_document(operation, operation.order))
+    key = set_response(operation.record, response, "", settings.SARVEX_REPLAY_WINDOW)
     entry = audit_entries.completed(operation, response={"cancelled_by": claim.actor})
     write([key, decision, entry, *rows])
     return replace(response, final=True, expires_at=key.expires_at)

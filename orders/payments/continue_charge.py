@@ -15,7 +15,7 @@ from django.db import connection, transaction
 from idempotency.rows import write
 from orders.clock import Stopwatch, database_now
 from orders.core import locks
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import KEY_TAKEN, OTHER_PAYMENT, Result
 from orders.handlers.calls import provider_call
@@ -67,7 +67,7 @@ def _begin(charge: Operation) -> tuple[datetime, datetime | None] | None:
     operation, now = locks.operation(charge.id), database_now()
     if not hand_offs.is_open(operation, now=now):
         return None
-    refuse_after_restore(operation.merchant)
+    reject_after_restore(operation.merchant)
     previous, operation.continued_at = operation.continued_at, now
     write([operation])
     return now, previous

@@ -8,7 +8,7 @@ from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.clock import database_now
 from orders.core import audit_entries, locks
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import ServiceError
 from orders.handlers.base import PROVIDER
 from orders.handlers.registry import label_of
@@ -58,7 +58,7 @@ def _expire(operation_id: str, claim: Claim) -> CannotEnd | None:
     """`continue_charge` checks the deadline under the same lock, so only one of them proceeds."""
     operation, now = locks.operation(operation_id), database_now()
     if reason := why_cannot_end(operation):
-        entry = audit_entries.refused(
+        entry = audit_entries.rejected(
             claim,
             mutation_type=hand_offs.END,
             code=CannotEnd.code,
@@ -70,7 +70,7 @@ def _expire(operation_id: str, claim: Claim) -> CannotEnd | None:
         write([entry])
         return CannotEnd(reason, violations=[reason])
     if hand_offs.is_open(operation, now=now):
-        refuse_after_restore(operation.merchant)
+        reject_after_restore(operation.merchant)
         operation.action_expires_at = operation.next_look_at = now
         write(
             [operation, audit_entries.decided(claim, hand_offs.END, operation=operation, now=now)]

@@ -21,8 +21,8 @@ from idempotency.responses import ActionResponse
 from idempotency.rows import write
 from orders.clock import Stopwatch, database_now
 from orders.core import locks
-from orders.core.responses import answer_of
-from orders.handlers.base import KEYS_TAKEN, Outcome, Result
+from orders.core.responses import current_response
+from orders.handlers.base import KEY_TAKEN_CODES, Outcome, Result
 from orders.handlers.calls import provider_call
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
@@ -30,13 +30,13 @@ from orders.models import CheckoutSession, Operation
 from orders.payments.movements import MOVEMENTS
 from orders.payments.outcomes import absences, deferred_captures, hand_offs, mismatches, untimed
 from orders.payments.restore import lost_requests
-from orders.payments.settle import pause_before_look, settle, settle_locked
+from orders.payments.settle import look_up_backoff, settle, settle_locked
 
 log = structlog.get_logger(__name__)
 
 # A look-up makes only a few requests, so its lease is the provider timeout plus this margin. If its
 # process dies, another can look the operation up once the lease expires.
-LOOK_MARGIN = timedelta(seconds=5)
+LEASE_MARGIN = timedelta(seconds=5)
 # The longest that a buyer's payment goes unnoticed without a return or a webhook.
 HAND_OFF_POLL = timedelta(minutes=1)
 
@@ -76,7 +76,7 @@ def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = ""
         return _leave_to_sender(operation_id)
     if outcome.code == absences.TIME_UNKNOWN and outcome.absent_at:
         # This look-up bounds the send time, so the next one can decide: skip the backoff.
-        due_at = now + settings.SARVEX_STALE_AFTER + LOOK_MARGIN
+        due_at = now + settings.SARVEX_STALE_AFTER + LEASE_MARGIN
         Operation.objects.filter(id=operation_id, next_look_at__gt=due_at).update(
             next_look_at=due_at
         )
@@ -90,7 +90,7 @@ def _capture(charge: Operation, found: Outcome) -> Outcome:
     if not deferred_captures.send_once(charge, found):
         return deferred_captures.give_up(charge, found)
     charge.refresh_from_db(fields=["root_id"])
-    return ask(charge, found.reference)
+    return fetch_outcome(charge, found.reference)
 
 
 def is_being_looked_up(operation: Operation, *, now: datetime) -> bool:
@@ -98,13 +98,13 @@ def is_being_looked_up(operation: Operation, *, now: datetime) -> bool:
     return operation.looking_until is not None and operation.looking_until > now
 
 
-def sender_is_gone(operation: Operation, *, now: datetime) -> bool:
+def is_submission_stale(operation: Operation, *, now: datetime) -> bool:
     """Whether the submission is too old, by the database's clock, to still be in progress."""
     submitted_at = operation.submitted_at
     return submitted_at is not None and submitted_at + settings.SARVEX_STALE_AFTER <= now
 
 
-def look_up_what_is_due(*, actor: str, at_most: timedelta) -> Iterator[tuple[str, str]]:
+def look_up_due(*, actor: str, at_most: timedelta) -> Iterator[tuple[str, str]]:
     """Look up every operation that is due, and yield its id and status.
 
     Stops after `at_most`. A failed look-up is logged and skipped. Concurrent callers do not repeat
@@ -146,27 +146,27 @@ def _begin(
     """Take the look-up lease. A stale `submitting` operation first becomes `indeterminate`."""
     operation = locks.operation(operation_id)
     if operation.is_final or operation.submitted_at is None:
-        return answer_of(operation)
+        return current_response(operation)
     if is_being_looked_up(operation, now=now):
-        return answer_of(operation)
-    is_sender_done = operation.status == Operation.Status.INDETERMINATE or sender_is_gone(
+        return current_response(operation)
+    is_sender_done = operation.status == Operation.Status.INDETERMINATE or is_submission_stale(
         operation, now=now
     )
     if operation.status == Operation.Status.SUBMITTING and is_sender_done:
         settle_locked(operation, STALE, actor=actor, now=now)
-    operation.looking_until = now + settings.SARVEX_PROVIDER_TIMEOUT + LOOK_MARGIN
+    operation.looking_until = now + settings.SARVEX_PROVIDER_TIMEOUT + LEASE_MARGIN
     operation.looks += 1
     if operation.status == Operation.Status.INDETERMINATE:
-        operation.next_look_at = now + pause_before_look(now - operation.submitted_at)
+        operation.next_look_at = now + look_up_backoff(now - operation.submitted_at)
         if (expires_at := operation.action_expires_at) and expires_at > now:
             operation.next_look_at = min(operation.next_look_at, now + HAND_OFF_POLL, expires_at)
         elif expires_at:
-            operation.next_look_at = now + pause_before_look(now - expires_at)
+            operation.next_look_at = now + look_up_backoff(now - expires_at)
     write([operation])
     return look_up_request_for(operation, reference), operation, is_sender_done
 
 
-def ask(operation: Operation, reference: str = "") -> Outcome:
+def fetch_outcome(operation: Operation, reference: str = "") -> Outcome:
     """Return a submitted operation's current outcome at the provider, without settling it.
 
     This informs a manual resolution; use `look_up` to settle. `reference` is a provider id entered
@@ -233,14 +233,14 @@ def _proven_outcome(operation: Operation, request: LookUpRequest, *, now: dateti
 
 def _outcome_for(operation: Operation, request: LookUpRequest, *, now: datetime) -> Outcome:
     """Look up the operation. After a key conflict, first find the request that used its key."""
-    is_key_conflict = operation.error_code in KEYS_TAKEN and operation.names_itself
+    is_key_conflict = operation.error_code in KEY_TAKEN_CODES and operation.has_own_reference
     if not is_key_conflict or request.reference or not operation.checkout_id:
         return _proven_outcome(operation, request, now=now)
     handler = handler_for(operation.handler, operation.merchant)
     recognised = lost_requests.recognise(operation, request, handler, now=now)
     if not isinstance(recognised, Outcome):
         return query_provider(operation, recognised)
-    is_recent = not sender_is_gone(operation, now=now)
+    is_recent = not is_submission_stale(operation, now=now)
     return replace(recognised, result=Result.UNKNOWN) if is_recent else recognised
 
 
@@ -257,4 +257,4 @@ def _leave_to_sender(operation_id: str) -> ActionResponse:
     if not operation.is_final:
         operation.looking_until = None
         write([operation])
-    return answer_of(operation)
+    return current_response(operation)

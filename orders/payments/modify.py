@@ -11,19 +11,23 @@ from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.base.order_items import PENDING
 from orders.core import audit_entries, events, locks
-from orders.core.responses import why_nothing_was_sent
-from orders.core.rules.order_rules import OrderRefusal, destination, refuse_if_perhaps_made
+from orders.core.responses import not_sent_message
+from orders.core.rules.order_rules import (
+    OrderStateError,
+    reject_possible_duplicate,
+    target_status_of,
+)
 from orders.core.rules.transitions import checks
 from orders.errors import NotFound, ServiceError
 from orders.handlers.registry import handler_for
 from orders.models import Operation, Order
-from orders.payments.plans import AskFirst, AttemptContext, Plan
+from orders.payments.plans import AttemptContext, NeedsPrerequisite, Plan
 from orders.payments.restore.lost_refunds import (
     lost_refund,
     may_have_lost_refunds,
 )
 from orders.payments.retries import keys
-from orders.payments.sync.provider_changes import ProviderSilent, sync_payment
+from orders.payments.sync.provider_changes import PaymentUnreadable, sync_payment
 
 # Validates the locked order and places the operation's hold on it. Returns the operation's amount
 # and any extra rows to write. A refund by item appends its entry to `Order.item_refunds`.
@@ -33,7 +37,7 @@ ACTOR = "system:refund-again"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class OrderSeen:
+class ModificationSnapshot:
     """A snapshot of a locked order, with any earlier unsent attempt under the request's key."""
 
     order: Order
@@ -54,11 +58,11 @@ class Modification:
     request: dict[str, Any] = field(default_factory=dict)
     mandate_id: str = ""  # the order's charge holds the reservation
 
-    def read(self, turn: AttemptContext) -> OrderSeen:
+    def read(self, turn: AttemptContext) -> ModificationSnapshot:
         """Lock the order. Raises `NotFound`."""
-        return OrderSeen(order=order_of(turn.claim), earlier=turn.earlier)
+        return ModificationSnapshot(order=order_of(turn.claim), earlier=turn.earlier)
 
-    def decide(self, seen: OrderSeen) -> Plan:
+    def decide(self, seen: ModificationSnapshot) -> Plan:
         """Place the hold and return the plan. Errors from `hold` propagate."""
         order = seen.order
         preconditions = checks(order, self.type.value)
@@ -68,7 +72,7 @@ class Modification:
         new_items = [entry for entry in pending if entry not in known_items]
         held_items = {"items": new_items[0]} if new_items else {}
         if self.type == Operation.Type.REFUND and seen.earlier is None:
-            refuse_if_perhaps_made(order, amount)
+            reject_possible_duplicate(order, amount)
         if self.type == Operation.Type.REFUND:  # Its hold changes the order.
             rows = [*rows, events.update_event(order, traceparent=seen.traceparent)]
         return Plan(
@@ -86,7 +90,7 @@ class Modification:
 
     def note(self, claim: Claim, refusal: ServiceError) -> None:
         """Record order state conflicts in the audit log."""
-        note_refusal(claim, refusal, verb=self.type.value, now=self.now)
+        record_order_rejection(claim, refusal, verb=self.type.value, now=self.now)
 
 
 @dataclass(kw_only=True)
@@ -102,11 +106,11 @@ class Refund(Modification):
     compares_refunded: bool = False
     is_payment_read: bool = False
 
-    def read(self, turn: AttemptContext) -> OrderSeen:
+    def read(self, turn: AttemptContext) -> ModificationSnapshot:
         """Lock the order, and find any refund that this request has already created.
 
         Raises:
-            PaymentUnread, NotFound
+            NeedsPaymentSync, NotFound
         """
         earlier = turn.earlier
         if not self.is_payment_read:
@@ -115,15 +119,17 @@ class Refund(Modification):
             is_resend = earlier is not None and not earlier_took_effect
             may_be_duplicate = is_resend or may_have_lost_refunds(turn.claim)
             if may_be_duplicate or (self.compares_refunded and not earlier_took_effect):
-                raise PaymentUnread(self, turn, is_doubtful=may_be_duplicate)
+                raise NeedsPaymentSync(self, turn, is_doubtful=may_be_duplicate)
         order = order_of(turn.claim)
         if order.amount_disputed and not self.is_payment_read:
-            raise PaymentUnread(self, turn, is_doubtful=False)
+            raise NeedsPaymentSync(self, turn, is_doubtful=False)
         earlier = earlier or lost_refund(turn, order)
-        return OrderSeen(order=order, earlier=earlier, traceparent=turn.claim.traceparent)
+        return ModificationSnapshot(
+            order=order, earlier=earlier, traceparent=turn.claim.traceparent
+        )
 
 
-class PaymentUnread(AskFirst):
+class NeedsPaymentSync(NeedsPrerequisite):
     """The payment must be synced from the provider before the refund is decided.
 
     With `is_doubtful`, the refund may already exist, so it is not sent unless the sync succeeds.
@@ -137,7 +143,7 @@ class PaymentUnread(AskFirst):
         """Sync the order with its payment, if the provider can be read.
 
         Raises:
-            ProviderSilent: the read failed, and the refund may have been created before a database
+            PaymentUnreadable: the read failed, and the refund may have been created before a database
                 restore, or outside Sarvex since the first attempt.
             StillMisconfigured: the read failed with credentials that the provider rejected before.
         """
@@ -145,9 +151,9 @@ class PaymentUnread(AskFirst):
         claim, earlier = self.turn.claim, self.turn.earlier
         try:
             sync_payment(claim.subject, actor=ACTOR, request_id=claim.request_id)
-        except ProviderSilent as error:
+        except PaymentUnreadable as error:
             if earlier is not None and _has_rejected_credentials(earlier):
-                raise StillMisconfigured(why_nothing_was_sent(earlier)) from error
+                raise StillMisconfigured(not_sent_message(earlier)) from error
             if self.is_doubtful:
                 raise
 
@@ -175,7 +181,7 @@ def order_of(claim: Claim) -> Order:
     return order
 
 
-def note_refusal(
+def record_order_rejection(
     claim: Claim,
     refusal: ServiceError,
     *,
@@ -189,8 +195,8 @@ def note_refusal(
     changes that must survive the error.
     """
     entry = None
-    if isinstance(refusal, OrderRefusal):
-        entry = audit_entries.refused(
+    if isinstance(refusal, OrderStateError):
+        entry = audit_entries.rejected(
             claim,
             mutation_type=verb,
             code=refusal.code,
@@ -199,7 +205,7 @@ def note_refusal(
             checkout_session_id=refusal.order.checkout_id,
             order_id=refusal.order.id,
             from_status=refusal.order.status,
-            to_status=destination(verb),
+            to_status=target_status_of(verb),
             now=now,
         )
-    keys.note_refusal(claim, refusal, entry, also_write=also_write, now=now)
+    keys.record_rejection(claim, refusal, entry, also_write=also_write, now=now)

@@ -9,8 +9,8 @@ from audit.record import new_mutation_id
 from idempotency.rows import Rows
 from orders.core import audit_entries, events
 from orders.core.order_serials import serial_on_write
-from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode, refuse_unoffered_provider
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode, require_offered_provider
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.handlers.base import Handler
 from orders.handlers.modes import livemode_of
 from orders.handlers.registry import handler_for
@@ -31,20 +31,20 @@ def plan_operation(
     """Return the operation, its handler and every row to write.
 
     Raises:
-        ClosedAfterRestore, Invalid, MandateError, AskFirst
+        ClosedAfterRestore, Invalid, MandateError, NeedsPrerequisite
     """
     if not (plan.spend and plan.spend.is_unapproved):  # unapproved spending sends no request
-        refuse_after_restore(plan.target.merchant)
+        reject_after_restore(plan.target.merchant)
     merchant = copy(plan.target.merchant)
     credential = ProviderCredential.of(merchant, plan.handler)
     credential.pin_to(merchant)
     handler = handler_for(plan.handler, merchant)
     operation = _build_operation(turn, plan, plan.target, handler, now=now)
-    refuse_unoffered_provider(operation, credential)
-    reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=turn.key.told_at)
-    approved = use_approval(operation, plan.spend, turn.claim, now=turn.key.told_at)
+    require_offered_provider(operation, credential)
+    reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=turn.key.snapshot_at)
+    approved = use_approval(operation, plan.spend, turn.claim, now=turn.key.snapshot_at)
     if not (respond_async or plan.queued):
-        begin_sending(operation, handler, at=turn.key.told_at, is_inbound=plan.inbound)
+        begin_sending(operation, handler, at=turn.key.snapshot_at, is_inbound=plan.inbound)
     entry = audit_entries.attempted(operation, plan.preconditions)
     changed = plan.changed
     if operation.is_excluded:

@@ -14,7 +14,7 @@ from idempotency.responses import ActionResponse, Claim
 from orders.base.id_formats import ORDER_ID
 from orders.core.api_objects.provider_documents import OrphanChargeDocument
 from orders.core.locks import CheckoutToPay
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.checkout_rules import CheckoutInProgress, paid_and_lost
 from orders.core.spending.lost_spends import release_lost
 from orders.errors import Invalid, NotFound, ServiceError, ServiceUnavailable, first_or_404
@@ -24,7 +24,7 @@ from orders.models.orders import request_digits
 from orders.payments.effects.balance import reopen_unless_held
 from orders.payments.outcomes.double_charges import update_charged_twice
 from orders.payments.plans import AttemptContext
-from orders.payments.restore.hold_orphan import checkout_of, line_of
+from orders.payments.restore.hold_orphan import checkout_of, orphan_audit_entry
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 
@@ -35,7 +35,7 @@ class OrphanNotHeld(ServiceError):
     code = "invalid_transition"
 
 
-class MoneyStillThere(ServiceError):
+class PaymentNotReturned(ServiceError):
     """The payment has not been fully refunded or voided at the provider."""
 
     code = "invalid_transition"
@@ -127,7 +127,7 @@ def lost_order_id(charge: Operation | None) -> str:
     return order_id if is_free else ""
 
 
-def taken_up(operation: Operation) -> Operation:
+def link_recovered_orphan(operation: Operation) -> Operation:
     """Link the orphan that an operation recovers, if any, so that it is no longer held."""
     if operation.reference:
         OrphanCharge.held().filter(
@@ -138,7 +138,7 @@ def taken_up(operation: Operation) -> Operation:
     return operation
 
 
-def orphan_to_take_up(*, merchant_id: str, orphan_id: int) -> OrphanCharge:
+def get_held_orphan(*, merchant_id: str, orphan_id: int) -> OrphanCharge:
     """Return a merchant's held orphan. Raises `NotFound`, `OrphanNotHeld`."""
     orphans = OrphanCharge.objects.filter(id=orphan_id, merchant_id=merchant_id)
     orphan = first_or_404(orphans, "No such charge.")
@@ -157,7 +157,7 @@ def release_orphan(*, orphan_id: int, claim: Claim, reason: str, now: datetime) 
     Raises:
         Invalid: the reason is empty.
         OrphanNotHeld: the orphan has an order, or was already released.
-        MoneyStillThere: the provider reports that the payment is not fully returned.
+        PaymentNotReturned: the provider reports that the payment is not fully returned.
         ServiceUnavailable: the payment cannot be read.
         NotFound, KeyReused
     """
@@ -175,7 +175,7 @@ def release_orphan(*, orphan_id: int, claim: Claim, reason: str, now: datetime) 
                 " released. Check the merchant's credentials, and try again."
             )
         if payment.is_kept:
-            raise MoneyStillThere(
+            raise PaymentNotReturned(
                 f"The provider still holds funds for {orphan.reference}. Refund or void the"
                 " payment there first, or the buyer may be charged twice."
             )
@@ -197,11 +197,11 @@ def _release(
     if checkout is not None:
         reopen_unless_held(checkout)
         update_charged_twice(checkout.id, origin=keys.origin(claim, key, now=now))
-    entry = line_of(orphan, "released", actor=claim.actor, now=now, claim=claim)
+    entry = orphan_audit_entry(orphan, "released", actor=claim.actor, now=now, claim=claim)
     entry.error_message = reason
     return Change(
         rows=[entry, *([checkout] if checkout else [])],
-        answer=done(OrphanChargeDocument.of(orphan)),
+        answer=success_response(OrphanChargeDocument.of(orphan)),
         result_id=orphan.reference,
     )
 

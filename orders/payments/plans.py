@@ -18,10 +18,10 @@ from orders.handlers.base import Handler
 from orders.models import Beneficiary, Card, CheckoutSession, Mandate, Operation, Order, Payout
 from orders.models.operations import Subject
 
-Seen = TypeVar("Seen")
+SnapshotT = TypeVar("SnapshotT")
 
 
-class AskFirst(Exception):
+class NeedsPrerequisite(Exception):
     """The decision needs a step outside its transaction, such as a call to a provider or store.
 
     The caller rolls back, calls `ask` and starts again.
@@ -84,19 +84,19 @@ class Plan:
         return target
 
 
-class MoneyRequest(Protocol, Generic[Seen]):
-    """A request that creates an operation, such as a charge or refund. `Seen` is its snapshot."""
+class MoneyRequest(Protocol, Generic[SnapshotT]):
+    """A request that creates an operation, such as a charge or refund. `SnapshotT` is its snapshot."""
 
     @property
     def mandate_id(self) -> str:
         """The mandate to lock before the key; empty for none."""
         ...
 
-    def read(self, turn: AttemptContext) -> Seen:
+    def read(self, turn: AttemptContext) -> SnapshotT:
         """Lock the request's rows and return the snapshot that `decide` needs. Writes nothing."""
         ...
 
-    def decide(self, seen: Seen) -> Plan:
+    def decide(self, seen: SnapshotT) -> Plan:
         """Return the plan, or raise a `ServiceError` if the request is not allowed.
 
         May modify the snapshot in memory. Must not query the database or read a clock.
@@ -109,17 +109,17 @@ class MoneyRequest(Protocol, Generic[Seen]):
 
 
 @dataclass(frozen=True, kw_only=True)
-class UnlockedRead(Generic[Seen]):
+class UnlockedRead(Generic[SnapshotT]):
     """A snapshot for an unused key, read without locks, and the guard that covers all of it."""
 
     turn: AttemptContext
-    snapshot: Seen
+    snapshot: SnapshotT
     guard: Guard
 
 
 # A `MoneyRequest`'s optional `read_unlocked(claim, operation_id)`. For a retry it returns the
 # existing key. It raises `NeedsLocks` for anything that its guard could not cover.
-ReadUnlocked = Callable[[Claim, str], UnlockedRead[Seen] | ClaimedKey]
+ReadUnlocked = Callable[[Claim, str], UnlockedRead[SnapshotT] | ClaimedKey]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,10 +7,10 @@ from typing import Any
 from orders.handlers.base import Handler
 from orders.handlers.modes import livemode_of
 from orders.models import Operation, ProviderCredential
-from orders.payments.plans import AskFirst
+from orders.payments.plans import NeedsPrerequisite
 
 
-class TimeNotAsked(AskFirst):
+class NeedsProviderTime(NeedsPrerequisite):
     """The provider's time is needed, and this process does not know it."""
 
     def __init__(self, handler: Handler) -> None:
@@ -31,11 +31,11 @@ def begin_sending(
     fetched while the provider is waiting for a response (`is_inbound`).
 
     Raises:
-        TimeNotAsked: this process has not read the provider's time yet, or the local clock has been
+        NeedsProviderTime: this process has not read the provider's time yet, or the local clock has been
             changed since.
     """
     if not is_inbound and handler.credentials and handler.clock.is_worth_asking:
-        raise TimeNotAsked(handler)
+        raise NeedsProviderTime(handler)
     operation.begin()
     operation.submitted_at, operation.credentials = at, handler.credentials
     if operation.livemode is None and operation.order_id is None:  # as an earlier release queues it

@@ -19,16 +19,16 @@ from django.db import IntegrityError, InterfaceError, OperationalError, connecti
 from prometheus_client import Counter
 
 from idempotency.backoff import delay_by_age
-from idempotency.claims import answered, released
+from idempotency.claims import mark_released, set_response
 from idempotency.guarded import Guard, NeedsLocks, without_queries, write_guarded
 from idempotency.responses import ActionResponse
-from idempotency.rows import Rows, as_saved, later, write
-from orders.base.constraints import violated_rule
+from idempotency.rows import Rows, as_saved, write, write_time
+from orders.base.constraints import violated_constraint
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.core import audit_entries, events, locks
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.messages.operation_messages import CAUSES
-from orders.core.responses import declined, done, nothing_was_sent
+from orders.core.responses import declined, not_sent_response, success_response
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
 from orders.models import Operation, Order
@@ -44,11 +44,11 @@ from orders.payments.restore.lost_requests import held_for_another
 
 log = structlog.get_logger(__name__)
 
-TRIES = 3
+MAX_ATTEMPTS = 3
 NOT_SENT = "not_sent"
-FIRST_LOOK = timedelta(seconds=5)
-LATEST_LOOK = timedelta(hours=4)
-ONE_MOVEMENT_ONE_OPERATION = (
+MIN_LOOK_UP_DELAY = timedelta(seconds=5)
+MAX_LOOK_UP_DELAY = timedelta(hours=4)
+REFERENCE_CONSTRAINTS = (
     "one_operation_per_provider_reference",
     "one_creation_per_provider_reference",
     "one_order_per_payment",
@@ -73,7 +73,7 @@ def settle(
     The submitting process passes `sent`, to try a single guarded statement without reads first.
     """
     in_memory = _rows_in_memory(sent, outcome)
-    for attempts_left in reversed(range(TRIES)):
+    for attempts_left in reversed(range(MAX_ATTEMPTS)):
         try:
             if in_memory is not None:
                 (operation, guard), in_memory = in_memory, None
@@ -88,7 +88,7 @@ def settle(
             if not attempts_left:
                 raise
         except IntegrityError as error:
-            if violated_rule(error) not in ONE_MOVEMENT_ONE_OPERATION:
+            if violated_constraint(error) not in REFERENCE_CONSTRAINTS:
                 raise
             break
     log.error("reference_taken", operation=operation_id, reference=outcome.reference)
@@ -129,16 +129,16 @@ def settle_locked(
     if operation.is_final or operation.status == Operation.Status.ACCEPTED:
         return record_late_outcome(operation, outcome, actor=actor, now=now)
     movement = MOVEMENTS[operation.type]
-    is_match = operation.is_of(outcome.amount, outcome.currency) and movement.may_have_captured(
-        operation, outcome.captured_amount
-    )
+    is_match = operation.matches_amount(
+        outcome.amount, outcome.currency
+    ) and movement.may_have_captured(operation, outcome.captured_amount)
     is_mismatch = outcome.result is Result.SUCCEEDED and not is_match
     if is_mismatch or (operation.mismatch_amount and outcome.result is Result.DECLINED):
-        write(mismatches.note_outcome(operation, outcome, now=now))
+        write(mismatches.apply_outcome(operation, outcome, now=now))
     if is_mismatch:
         outcome = _mismatch_outcome(operation, outcome)
     outcome = held_for_another(operation, outcome)
-    if outcome.result is Result.NOT_SENT and operation.reference and operation.names_itself:
+    if outcome.result is Result.NOT_SENT and operation.reference and operation.has_own_reference:
         # This attempt was not sent, but an earlier one has since reached the provider.
         outcome = replace(outcome, result=Result.UNKNOWN)
     operation.looking_until = None
@@ -150,7 +150,7 @@ def settle_locked(
     operation.trace_reference = outcome.trace_reference or operation.trace_reference
     operation.provider_missed_at = operation.provider_missed_at or outcome.absent_at
     if outcome.result is Result.UNKNOWN:
-        operation.next_look_at = operation.next_look_at or later(FIRST_LOOK)
+        operation.next_look_at = operation.next_look_at or write_time(MIN_LOOK_UP_DELAY)
         return record_unresolved(operation, outcome, now=now)
     operation.waiting_for = operation.pending_reason = operation.action_url_sealed = ""
     operation.settled_at, operation.next_look_at = now, None
@@ -167,8 +167,8 @@ def settle_locked(
         from_status=effect.from_status,
         to_status=effect.to_status,
     )
-    response = done(effect.document, status=effect.status)
-    key = answered(operation.record, response, effect.result_id, settings.SARVEX_REPLAY_WINDOW)
+    response = success_response(effect.document, status=effect.status)
+    key = set_response(operation.record, response, effect.result_id, settings.SARVEX_REPLAY_WINDOW)
     count = partial(_record_metrics, operation.type, new_orders=_new_orders(effect.rows))
     (save or write)([operation, key, entry, *effect.rows])
     transaction.on_commit(count, robust=True)
@@ -227,21 +227,21 @@ def _settle_failure(
     if charge := error_charge_of(operation):
         audit_response["charged_in_error"] = asdict(charge)
     entry = audit_entries.completed(operation, response=audit_response)
-    response = declined(operation, outcome) if is_declined else nothing_was_sent(operation)
+    response = declined(operation, outcome) if is_declined else not_sent_response(operation)
     if is_declined:
-        answered(key, response, "", settings.SARVEX_REPLAY_WINDOW)
+        set_response(key, response, "", settings.SARVEX_REPLAY_WINDOW)
     else:
-        released(key)
+        mark_released(key)
     write([operation, key, entry, *rows])
     return replace(response, final=True, expires_at=key.expires_at) if is_declined else response
 
 
-def pause_before_look(age: timedelta) -> timedelta:
+def look_up_backoff(age: timedelta) -> timedelta:
     """Return the backoff before the next look-up: the operation's age, from 5 seconds to 4 hours.
 
     It depends only on the age, so extra look-ups by clients do not lengthen it.
     """
-    return delay_by_age(age, shortest=FIRST_LOOK, longest=LATEST_LOOK)
+    return delay_by_age(age, shortest=MIN_LOOK_UP_DELAY, longest=MAX_LOOK_UP_DELAY)
 
 
 def _mismatch_outcome(operation: Operation, outcome: Outcome) -> Outcome:

@@ -11,13 +11,13 @@ from django.db import InterfaceError, OperationalError, connection, transaction
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse
-from idempotency.rows import later, write
+from idempotency.rows import write, write_time
 from orders.clock import Stopwatch, database_now
 from orders.core import locks
-from orders.core.responses import under_way
+from orders.core.responses import pending_response
 from orders.core.rules.mandate_rules import why_unusable
 from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.handlers.base import (
     KEY_SPENT,
     KEY_TAKEN,
@@ -34,15 +34,15 @@ from orders.payments import look_up
 from orders.payments.cancel_operation import cancel_for_mandate, cancel_unsent
 from orders.payments.movements import MOVEMENTS, SUBJECT_MOVEMENTS
 from orders.payments.outcomes import absences
-from orders.payments.plans import AskFirst, Intent
+from orders.payments.plans import Intent, NeedsPrerequisite
 from orders.payments.prepared_charges import TOO_LATE
 from orders.payments.provider_time import begin_sending
-from orders.payments.restore.made_meanwhile import made_meanwhile
+from orders.payments.restore.made_meanwhile import duplicate_outcome
 from orders.payments.settle import settle
 
 log = structlog.get_logger(__name__)
 
-OTHER_KEY = Outcome(
+CREDENTIALS_CHANGED = Outcome(
     result=Result.NOT_SENT,
     code="credentials_changed",
     message="Not sent: the merchant's provider credentials changed.",
@@ -99,7 +99,9 @@ def submit(
             known_outcome = _earlier_outcome(operation, handler)
         except (OperationalError, InterfaceError):
             connection.close()
-            return under_way(operation)  # not sent, but an earlier attempt may have moved money
+            return pending_response(
+                operation
+            )  # not sent, but an earlier attempt may have moved money
     connection.close()
     # This process may have stalled since its commit. If it sent after the time limit, another
     # process's look-up could find nothing and conclude that the operation was never sent.
@@ -108,7 +110,7 @@ def submit(
     if known_outcome is not None:
         outcome = known_outcome
     elif operation.credentials != handler.credentials:
-        outcome = OTHER_KEY
+        outcome = CREDENTIALS_CHANGED
     elif operation.provider_sent_at is None and handler.clock.is_out_of_reach:
         outcome = UNREACHABLE
     elif time_left <= timedelta(0):
@@ -124,7 +126,7 @@ def submit(
     except Exception:
         # Money may have moved, so never report a failure. The next request looks the operation up.
         log.exception("settle_failed", operation=operation.id, result=outcome.result.value)
-        return under_way(operation)
+        return pending_response(operation)
     # Even if another process settled the operation first, this caller's response is not a replay.
     is_key_conflict = known_outcome is None and outcome.code == KEY_TAKEN
     return None if is_key_conflict else replace(response, replayed=False)
@@ -195,13 +197,15 @@ def submit_queued(queued: Operation) -> bool:
     while True:
         try:
             intent = _begin(queued)
-        except AskFirst as prerequisite:
+        except NeedsPrerequisite as prerequisite:
             connection.close()
             prerequisite.ask()
         else:
             break
     if intent is not None:
-        submit(intent, actor=intent.operation.actor, known_outcome=made_meanwhile(intent.operation))
+        submit(
+            intent, actor=intent.operation.actor, known_outcome=duplicate_outcome(intent.operation)
+        )
     return intent is not None
 
 
@@ -212,7 +216,7 @@ def _begin(queued: Operation) -> Intent | None:
     operation = locks.operation(queued.id)
     if operation.status != Operation.Status.ACCEPTED:
         return None
-    refuse_after_restore(operation.merchant)
+    reject_after_restore(operation.merchant)
     if mandate and not operation.reference:  # with a reference, its money has moved already
         now = database_now()
         if error := why_unusable(mandate, now=now):
@@ -224,8 +228,10 @@ def _begin(queued: Operation) -> Intent | None:
     handler = handler_for(operation.handler, operation.merchant)
     if has_other_mode(operation, livemode_of(handler)):
         actor, now = "system:provider-mode", database_now()
-        cancel_unsent(operation, code=OTHER_KEY.code, reason=MODE_CHANGED, actor=actor, now=now)
+        cancel_unsent(
+            operation, code=CREDENTIALS_CHANGED.code, reason=MODE_CHANGED, actor=actor, now=now
+        )
         return None
-    begin_sending(operation, handler, at=later())
+    begin_sending(operation, handler, at=write_time())
     write([operation])
     return Intent(operation=operation, handler=handler, begun_at=begun_at)

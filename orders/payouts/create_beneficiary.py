@@ -14,8 +14,8 @@ from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.core import audit_entries
 from orders.core.api_objects.payout_documents import beneficiary_changed, beneficiary_document
-from orders.core.responses import done
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.responses import success_response
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.core.spending.confirmations import Confirmation, use_confirmation
 from orders.errors import ServiceError, invalid
 from orders.handlers.base import ProviderUnreadable
@@ -83,7 +83,7 @@ class Onboarding:
         )
 
     def note(self, claim: Claim, refusal: ServiceError) -> None:
-        keys.note_refusal(claim, refusal, None, now=self.now)
+        keys.record_rejection(claim, refusal, None, now=self.now)
 
 
 class _RecipientNotRead(Exception):
@@ -186,7 +186,7 @@ def _save(
     now: datetime,
 ) -> keys.Change:
     beneficiary = _new_beneficiary(claim, details, now=now)
-    refuse_after_restore(beneficiary.merchant)
+    reject_after_restore(beneficiary.merchant)
     rows = _confirm(confirmation, claim, beneficiary, now=now)
     if recipient is None:
         raise _RecipientNotRead
@@ -198,7 +198,7 @@ def _save(
         audit_entries.decided(claim, ROUTE, to_status=beneficiary.status, facts=facts, now=now)
     )
     rows += _notice(beneficiary, now=now)
-    response = done(beneficiary_document(beneficiary), status=201)
+    response = success_response(beneficiary_document(beneficiary), status=201)
     return keys.Change(answer=response, result_id=beneficiary.id, rows=rows)
 
 

@@ -13,8 +13,8 @@ from orders.core.rules.mandate_rules import (
     MandateError,
     MandateNotYours,
     Spend,
+    check_mandate_scope,
     may_use,
-    refuse_out_of_scope,
     usable_mandate,
 )
 from orders.currencies import format_amount
@@ -71,7 +71,7 @@ class Execution:
             raise MandateNotYours
         # Before the beneficiary is read: an agent must not learn which other ids exist.
         spend = Spend(beneficiary=self.beneficiary_id)
-        refuse_out_of_scope(mandate, spend, currency=mandate.currency, handler="")
+        check_mandate_scope(mandate, spend, currency=mandate.currency, handler="")
         beneficiary = lock_beneficiary(
             merchant_id=mandate.merchant_id, beneficiary_id=self.beneficiary_id
         )
@@ -112,9 +112,9 @@ class Execution:
                 track_changes(orphan).payout = payout
                 lost = _lost_attempt(orphan)
                 return payout_plan(payout, context, earlier=lost, also=[orphan], now=self.now)
-        usable_mandate(seen.mandate, actor=context.claim.actor, now=context.key.told_at)
-        _refuse_used_reference(seen)
-        _refuse_unpayable(payout)
+        usable_mandate(seen.mandate, actor=context.claim.actor, now=context.key.snapshot_at)
+        _reject_used_reference(seen)
+        _require_payable(payout)
         return payout_plan(payout, context, earlier=earlier, now=self.now)
 
     def note(self, claim: Claim, refusal: ServiceError) -> None:
@@ -124,7 +124,7 @@ class Execution:
                 claim, refusal, mutation_type="payout", now=self.now
             )
         elif isinstance(refusal, PayoutReferenceUsed):
-            entry = audit_entries.refused(
+            entry = audit_entries.rejected(
                 claim,
                 mutation_type="payout",
                 code=refusal.code,
@@ -133,7 +133,7 @@ class Execution:
                 now=self.now,
             )
             entry.handler_response |= {"mandate_id": self.mandate_id, **refusal.members}
-        keys.note_refusal(claim, refusal, entry, now=self.now)
+        keys.record_rejection(claim, refusal, entry, now=self.now)
 
 
 def execute_mandate(
@@ -205,7 +205,7 @@ def _lost_attempt(orphan: OrphanPayout) -> Operation:
     )
 
 
-def _refuse_used_reference(snapshot: ExecutionSnapshot) -> None:
+def _reject_used_reference(snapshot: ExecutionSnapshot) -> None:
     """Name the payout that holds the reference, with details only if the caller can read it."""
     if duplicate := snapshot.rival:
         is_same = duplicate.beneficiary_id == snapshot.payout.beneficiary_id
@@ -225,7 +225,7 @@ def _refuse_used_reference(snapshot: ExecutionSnapshot) -> None:
         )
 
 
-def _refuse_unpayable(payout: Payout) -> None:
+def _require_payable(payout: Payout) -> None:
     """An account that is still onboarding is left to the provider, whose status is newer."""
     beneficiary = payout.beneficiary
     if not beneficiary.destination:

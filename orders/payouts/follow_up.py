@@ -47,7 +47,7 @@ class Recovery:
         else:
             locked = lock_beneficiary(merchant_id=late.merchant_id, beneficiary_id=late.subject_id)
             plan = onboarding_plan(locked, late.handler_request, earlier=late, now=self.now)
-        if late.newest_try().id != late.id:
+        if late.latest_attempt().id != late.id:
             raise AlreadyRecovered
         return plan
 
@@ -62,7 +62,7 @@ def follow_up(operation: Operation, *, actor: str) -> None:
     """Run for each `order_intent` or `payment_check` event of an operation that is final.
 
     Raises:
-        ProviderSilent: try again later.
+        PaymentUnreadable: try again later.
     """
     if operation.status != Operation.Status.SUCCEEDED and operation.contradicted_by:
         _recover(operation, actor=actor)

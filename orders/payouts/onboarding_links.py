@@ -21,7 +21,7 @@ from idempotency.responses import ActionResponse, Claim
 from orders.base.json_documents import time_text
 from orders.core import audit_entries
 from orders.core.api_objects.payout_documents import beneficiary_document
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.spending.confirmations import Confirmation, needs_confirmation, use_confirmation
 from orders.errors import Invalid
 from orders.handlers.base import ProviderUnreadable
@@ -77,7 +77,7 @@ def create_onboarding_link(
         change = f"requested a link that can set the bank account of “{beneficiary.name}”"
         rows += security_notice(claim.merchant, change, actor=claim.actor, now=now)
         rows += revoke_renewals(beneficiary, now=now)
-        response = done(beneficiary_document(beneficiary))
+        response = success_response(beneficiary_document(beneficiary))
         return keys.Change(answer=response, result_id=beneficiary.id, rows=[*rows, entry])
 
     response = keys.finish(claim, keys.change_once(claim, audit, now=now), now=now)

@@ -12,7 +12,7 @@ from django.conf import settings
 from django.db.models import F
 
 from orders.currencies import format_amount
-from orders.handlers.base import BY_HAND, ProviderUnreadable
+from orders.handlers.base import SETTLED_MANUALLY, ProviderUnreadable
 from orders.handlers.payouts import PayoutProvider, ProviderPayout, provider_for
 from orders.handlers.registry import handler_for
 from orders.models import Beneficiary, Merchant, OrphanPayout, Payout
@@ -50,7 +50,7 @@ class PayoutDiscrepancy:
         return self.kind == SYNCED
 
     @property
-    def is_in_rows(self) -> bool:
+    def is_detectable_locally(self) -> bool:
         """Whether an `OrphanPayout` or a contradicted operation records the discrepancy."""
         return self.kind in (ORPHANED, LATE)
 
@@ -74,7 +74,7 @@ def reconcile_payouts(
     provider, discrepancies = provider_for(handler_for(handler, merchant)), []
     try:
         for reference, current in _payouts(provider, merchant, handler, begin, end):
-            if discrepancy := _compare(merchant, handler, reference, current, actor=actor):
+            if discrepancy := _reconcile_payout(merchant, handler, reference, current, actor=actor):
                 discrepancies.append(discrepancy)
     except ProviderUnreadable:
         if is_used or discrepancies:
@@ -102,7 +102,7 @@ def _payouts(
         merchant=merchant,
         beneficiary__handler=handler,
         status=Payout.Status.FAILED,
-        status_reason=BY_HAND,
+        status_reason=SETTLED_MANUALLY,
         updated_at__gte=begin - RETURN_WINDOW,
     ).exclude(provider_reference="")
     orphans = OrphanPayout.held().filter(merchant=merchant, handler=handler)
@@ -122,7 +122,7 @@ def _payouts(
             yield reference, current
 
 
-def _compare(
+def _reconcile_payout(
     merchant: Merchant, handler: str, reference: str, current: ProviderPayout | None, *, actor: str
 ) -> PayoutDiscrepancy | None:
     if current is None:

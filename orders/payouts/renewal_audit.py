@@ -23,7 +23,7 @@ def audit_entry(
     mutation_type: str, beneficiary: Beneficiary, key: str, actor: str, *, now: datetime
 ) -> MutationAttempt:
     facts = {"beneficiary_id": beneficiary.id}
-    entry = audit_entries.noted(
+    entry = audit_entries.change_entry(
         mutation_type, actor=actor, now=now, facts=facts, merchant_id=beneficiary.merchant_id
     )
     entry.idempotency_key = key

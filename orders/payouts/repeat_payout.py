@@ -17,9 +17,9 @@ from idempotency.responses import ActionResponse, Claim
 from orders.clock import Stopwatch, database_now
 from orders.core import audit_entries, locks
 from orders.core.api_objects.operation_documents import operation_document
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.mandate_rules import why_unusable
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import Invalid, ServiceError, first_or_404
 from orders.handlers.base import Handler, Result
 from orders.handlers.calls import provider_call
@@ -52,7 +52,7 @@ def why_not_repeatable(operation: Operation, *, now: datetime) -> str:
         return "The provider has no safe way to repeat this operation."
     if not operation.is_unknown or operation.reference:
         return "The provider has already reported on it."
-    if not look_up.sender_is_gone(operation, now=now):
+    if not look_up.is_submission_stale(operation, now=now):
         return "The first request may still be in progress. Wait a minute."
     first_sent_at = min(payout.created_at, absences.first_submitted_at(operation) or now)
     if now - first_sent_at >= window:
@@ -87,7 +87,7 @@ def repeat_payout(
 
     def audit(key: ClaimedKey | None) -> keys.Change:
         locked, at = locks.operation(operation_id), database_now()
-        refuse_after_restore(locked.merchant)
+        reject_after_restore(locked.merchant)
         if violation := why_not_repeatable(locked, now=at) or risk:
             raise NotRepeatable(violation)
         stopped = locked.mandate and why_unusable(locked.mandate, now=at)
@@ -100,14 +100,14 @@ def repeat_payout(
         entry = audit_entries.decided(
             claim, ROUTE, operation=locked, facts=facts, reason=reason, now=now
         )
-        response = done(operation_document(locked))
+        response = success_response(operation_document(locked))
         return keys.Change(answer=response, result_id=operation_id, rows=[locked, entry])
 
     audited = keys.change_once(claim, audit, mandate_id=operation.mandate_id or "", now=now)
     if not audited.replayed:
         _send(operation, handler, begun_at=begun_at, actor=claim.actor)
     operation.refresh_from_db()
-    return replace(audited, body=done(operation_document(operation)).body)
+    return replace(audited, body=success_response(operation_document(operation)).body)
 
 
 def _duplicate_risk(operation: Operation, handler: Handler) -> str:
@@ -115,7 +115,7 @@ def _duplicate_risk(operation: Operation, handler: Handler) -> str:
     if operation.payout_id is None:
         return ""
     is_same_key = operation.credentials == handler.credentials
-    if not is_same_key and absences.doubt_of_account(operation, handler):
+    if not is_same_key and absences.account_mismatch_code(operation, handler):
         return "The merchant's credentials may belong to a different account now."
     window, sent_at = provider_class(operation.handler).repeat_window, operation.provider_sent_at
     provider_now = handler.clock.now()

@@ -13,7 +13,14 @@ from orders.clock import database_now
 from orders.core import audit_entries, locks
 from orders.core.api_objects.payout_documents import payout_changed
 from orders.core.spending.lost_spends import count_lost, hand_over, release_lost
-from orders.handlers.base import BY_HAND, CHECK_PREFIX, KEYS_TAKEN, PROVIDER, Outcome, Result
+from orders.handlers.base import (
+    CHECK_PREFIX,
+    KEY_TAKEN_CODES,
+    PROVIDER,
+    SETTLED_MANUALLY,
+    Outcome,
+    Result,
+)
 from orders.handlers.modes import provider_mode
 from orders.handlers.payouts import PayoutState, ProviderPayout, provider_for
 from orders.handlers.registry import handler_for
@@ -21,7 +28,7 @@ from orders.models import Merchant, Operation, OrphanPayout
 from orders.payments import look_up
 from orders.payments.effects import reservations
 from orders.payments.settle import settle
-from orders.payments.sync.provider_changes import ProviderSilent
+from orders.payments.sync.provider_changes import PaymentUnreadable
 
 log = structlog.get_logger(__name__)
 
@@ -43,12 +50,12 @@ class Sync(StrEnum):
 
 
 def read_payout(merchant: Merchant, handler: str, reference: str) -> ProviderPayout:
-    """Return a payout's current state. Raises `ProviderSilent`."""
+    """Return a payout's current state. Raises `PaymentUnreadable`."""
     provider = provider_for(handler_for(handler, merchant))
     connection.close()
     current = provider.read_payout(reference)
     if current is None:
-        raise ProviderSilent("The payout cannot be read from the provider right now.")
+        raise PaymentUnreadable("The payout cannot be read from the provider right now.")
     return current
 
 
@@ -60,14 +67,14 @@ def sync_payout(merchant: Merchant, handler: str, current: ProviderPayout, *, ac
     attempt = attempts.filter(root_id=current.operation_id).first()
     if attempt is None:
         return _sync_lost(merchant, handler, current, actor=actor)
-    operation, result = attempt.newest_try(), Sync.UNCHANGED
+    operation, result = attempt.latest_attempt(), Sync.UNCHANGED
     if operation.status in (Status.SUBMITTING, Status.INDETERMINATE):
         look_up.look_up(operation.id, actor=actor, now=database_now(), reference=current.reference)
-        operation, result = attempt.newest_try(), Sync.SETTLED
+        operation, result = attempt.latest_attempt(), Sync.SETTLED
         if not operation.is_final:
             return _result_for_open_operation(operation, current)
     if operation.status == Status.SUCCEEDED and operation.reference == current.reference:
-        if not operation.is_of(current.amount, current.currency):
+        if not operation.matches_amount(current.amount, current.currency):
             return Sync.MISMATCH
         if current.state is PayoutState.PENDING and result is Sync.UNCHANGED:
             return Sync.MISMATCH
@@ -75,7 +82,7 @@ def sync_payout(merchant: Merchant, handler: str, current: ProviderPayout, *, ac
     if current.state is PayoutState.FAILED or operation.contradicted_by == current.reference:
         return result
     failed_at_provider = (
-        operation.reference == current.reference and operation.error_code != BY_HAND
+        operation.reference == current.reference and operation.error_code != SETTLED_MANUALLY
     )
     if current.state is PayoutState.PENDING and failed_at_provider:
         return result  # read just before it failed
@@ -84,7 +91,7 @@ def sync_payout(merchant: Merchant, handler: str, current: ProviderPayout, *, ac
 
 
 def _result_for_open_operation(operation: Operation, current: ProviderPayout) -> Sync:
-    if not operation.is_of(current.amount, current.currency) and operation.reference:
+    if not operation.matches_amount(current.amount, current.currency) and operation.reference:
         return Sync.MISMATCH
     is_known = operation.is_waiting and current.state is PayoutState.PENDING
     return Sync.UNCHANGED if is_known else Sync.UNSETTLED
@@ -126,7 +133,7 @@ def _record_return(paid: Operation, current: ProviderPayout, *, actor: str) -> b
             "amount_returned": returned,
             "currency": payout.currency,
         }
-        entry = audit_entries.noted(
+        entry = audit_entries.change_entry(
             "payout_returned", actor=actor, now=now, facts=facts, merchant_id=payout.merchant_id
         )
         entry.operation_id = operation.id
@@ -181,7 +188,7 @@ def _rename_retry(merchant: Merchant, handler: str, current: ProviderPayout) -> 
         handler=handler,
         type=Operation.Type.PAYOUT,
         status=Status.INDETERMINATE,
-        error_code__in=KEYS_TAKEN,
+        error_code__in=KEY_TAKEN_CODES,
         amount=current.amount,
         currency=current.currency,
     )

@@ -12,7 +12,7 @@ from django.db import transaction
 from django.utils.encoding import punycode
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.errors import Invalid
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
@@ -70,7 +70,7 @@ def set_agent_settings(
     changes |= _set_switches(merchant, switches or {})
     changes |= _set_hosts(merchant, add=add_hosts, remove=remove_hosts)
     record(
-        noted(name, actor=actor, now=now, facts=facts, merchant_id=merchant_id)
+        change_entry(name, actor=actor, now=now, facts=facts, merchant_id=merchant_id)
         for name, facts in changes.items()
     )
     changed = changes.get("set_agent_settings", {}).get("after", {})

@@ -12,7 +12,7 @@ from django.db import transaction
 from urllib3.util import parse_url
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
 from orders.models import PlatformProfile
@@ -88,7 +88,11 @@ def enter_profile(
     notify_managers(merchant_id, change, actor=actor, now=now)
     facts = {"url": url}
     record(
-        [noted("set_platform_profile", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
+        [
+            change_entry(
+                "set_platform_profile", actor=actor, now=now, facts=facts, merchant_id=merchant_id
+            )
+        ]
     )
 
 
@@ -101,7 +105,7 @@ def remove_profile(*, merchant_id: str, url: str, actor: str, now: datetime) -> 
         facts = {"url": url}
         record(
             [
-                noted(
+                change_entry(
                     "remove_platform_profile",
                     actor=actor,
                     now=now,

@@ -9,12 +9,12 @@ from typing import Any
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_revocation, serial_key
 from orders.errors import Invalid, first_or_404
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
-from orders.merchants.merchants import refusal_of_name
+from orders.merchants.merchants import client_name_error
 from orders.models import ApiKey, Merchant, Platform
 from orders.platforms.profiles import check_profile_url
 
@@ -49,7 +49,13 @@ def set_platform(
             key = serial_key(platform)
             log_revocation(Kind.END_PLATFORM, merchant_id, platform=key, is_removed=False)
         facts = {"name": name, "before": before, "after": after}
-        record([noted("set_platform", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+        record(
+            [
+                change_entry(
+                    "set_platform", actor=actor, now=now, facts=facts, merchant_id=merchant_id
+                )
+            ]
+        )
         if before is None or after != before | {"is_enabled": False}:
             change = f"{'changed' if before else 'added'} the agent {summary_of(platform)}"
             notify_managers(merchant_id, change, actor=actor, now=now)
@@ -69,7 +75,13 @@ def remove_platform(*, merchant_id: str, name: str, actor: str, now: datetime) -
     log_revocation(Kind.END_PLATFORM, merchant_id, platform=serial_key(platform), is_removed=True)
     platform.delete()
     notify_managers(merchant_id, f"removed the agent platform {name}", actor=actor, now=now)
-    record([noted("remove_platform", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+    record(
+        [
+            change_entry(
+                "remove_platform", actor=actor, now=now, facts=facts, merchant_id=merchant_id
+            )
+        ]
+    )
 
 
 def summary_of(platform: Platform) -> str:
@@ -81,7 +93,7 @@ def summary_of(platform: Platform) -> str:
 
 def _new_platform(merchant: Merchant, name: str) -> Platform:
     # A key from an earlier release can have a name that a new key cannot.
-    if (reason := refusal_of_name(name)) and name not in ApiKey.agent_names(merchant.id):
+    if (reason := client_name_error(name)) and name not in ApiKey.agent_names(merchant.id):
         raise _invalid("name", f"Invalid name: {reason}.")
     if merchant.platforms.count() >= MAX_PLATFORMS:
         raise _invalid("name", f"A merchant can have at most {MAX_PLATFORMS} platforms.")

@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from audit.record import record
 from orders.base.public_keys import thumbprint, to_jwk
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.merchants.lookup import find_merchant
 from orders.models import SigningKey
 from orders.models.secrets import decrypt, encrypt
@@ -70,7 +70,11 @@ def rotate_signing_key(
     key.save()
     facts = {"before": before, "after": key.kid, "revoked": revoke}
     record(
-        [noted("rotate_signing_key", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
+        [
+            change_entry(
+                "rotate_signing_key", actor=actor, now=now, facts=facts, merchant_id=merchant_id
+            )
+        ]
     )
     return _published(merchant_id, now)
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from orders.purchases.history_texts import MOVEMENTS
+from orders.purchases.history_texts import MONEY_MUTATIONS
 from orders.purchases.timeline import EXTERNAL, MAIL, PROVIDER_CALL, HistoryEntry
 
 # Audit entries that the same request writes beside the entry of a payment or a shipment.
@@ -50,7 +50,7 @@ def group_actions(entries: Sequence[HistoryEntry]) -> list[Action]:
 
 
 def _accompanies(entry: HistoryEntry, other: HistoryEntry) -> bool:
-    if other.kind != EXTERNAL and other.mutation_type not in (*MOVEMENTS, "ship"):
+    if other.kind != EXTERNAL and other.mutation_type not in (*MONEY_MUTATIONS, "ship"):
         return False
     if entry.kind == PROVIDER_CALL:  # the entry names its operation
         return entry.reference == other.reference
@@ -62,5 +62,5 @@ def _subject(entry: HistoryEntry) -> str:
     if entry.mutation_type == "external_refund":
         return str(entry.data["handler_response"].get("reference", ""))
     # A rejected request says nothing about the outcome of the operation that it names.
-    is_outcome = entry.mutation_type in MOVEMENTS and entry.data["status"] != "refused"
+    is_outcome = entry.mutation_type in MONEY_MUTATIONS and entry.data["status"] != "refused"
     return entry.reference if is_outcome or entry.kind == MAIL else ""

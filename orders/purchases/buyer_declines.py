@@ -66,9 +66,9 @@ def failure_text(charge: Operation) -> str:
     is_card = charge.handler != "paypal"  # which may pay from a balance or a bank account
     if charge.decline_code in CONFIDENTIAL_CODES:
         return decline_text(GENERIC_CODE, is_card=is_card)
-    if charge.error_code == base.BY_HAND and charge.may_complete_late:
+    if charge.error_code == base.SETTLED_MANUALLY and charge.may_complete_late:
         return _("It was marked as failed, but the payment provider may still complete it.")
-    if charge.error_code == base.BY_HAND and charge.mismatch_amount is None:
+    if charge.error_code == base.SETTLED_MANUALLY and charge.mismatch_amount is None:
         return _("A manual check found no charge at the payment provider.")
     if charge.misconfigured:
         return _("The shop's payment setup is not working.")

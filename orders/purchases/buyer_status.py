@@ -128,7 +128,7 @@ def buyer_status(checkout: CheckoutSession, link: BuyerLink, *, now: datetime) -
         status = order_status(facts_of_orders([order])[order.id], zone)
         return replace(status, order=order)
     facts = facts_of_checkouts([checkout])[checkout.id]
-    charge = Operation.speaking_for(checkout).first()
+    charge = Operation.ranked_charges(checkout).first()
     own_charge = charge if charge and link.is_for(charge.actor) else None
     is_held = facts.error_charge is not None and not facts.error_charge.is_returned
     if facts.signs & IN_DOUBT or is_held:

@@ -20,15 +20,15 @@ from orders.search.merchant_scope import Merchants, owned_by
 
 # Payment attempts without an order. Each kind matches a partial index. Failed charges never have an
 # order, and checking for one would distort PostgreSQL's estimate.
-REFUSED = Q(status=Inline(Operation.Status.FAILED))
+DECLINED = Q(status=Inline(Operation.Status.FAILED))
 UNKNOWN = Q(status=Inline(Operation.Status.INDETERMINATE), order=None)
-UNDER_WAY = Q(
+IN_PROGRESS = Q(
     status__in=[Inline(Operation.Status.ACCEPTED), Inline(Operation.Status.SUBMITTING)], order=None
 )
 WITHOUT_ORDER = Q(status=Inline(Operation.Status.SUCCEEDED), order=None)
-CONTRADICTED = REFUSED & ~Q(contradicted_by=Inline(""))
-NOT_SENT = REFUSED & Q(error_code=Inline("not_sent"))
-NOT_CHARGED = REFUSED & FOUND_NO_CHARGE
+CONTRADICTED = DECLINED & ~Q(contradicted_by=Inline(""))
+NOT_SENT = DECLINED & Q(error_code=Inline("not_sent"))
+NOT_CHARGED = DECLINED & FOUND_NO_CHARGE
 
 
 class _IsNewest(Func):
@@ -43,10 +43,10 @@ class _IsNewest(Func):
 
 
 IS_NEWEST = Q(_IsNewest("checkout", "id"))
-KINDS = (REFUSED, UNKNOWN, UNDER_WAY, WITHOUT_ORDER)
+KINDS = (DECLINED, UNKNOWN, IN_PROGRESS, WITHOUT_ORDER)
 # PostgreSQL overestimates these rare kinds and would scan all charges, so their ids are read from
 # their indexes first.
-RARE_KINDS = (UNKNOWN, UNDER_WAY, WITHOUT_ORDER, CONTRADICTED)
+RARE_KINDS = (UNKNOWN, IN_PROGRESS, WITHOUT_ORDER, CONTRADICTED)
 # The kinds of charge that can put a checkout in each state.
 KINDS_OF: dict[StatusFlag, tuple[Q, ...]] = {
     StatusFlag.CHARGED_WITHOUT_ORDER: (CONTRADICTED, WITHOUT_ORDER),
@@ -54,11 +54,11 @@ KINDS_OF: dict[StatusFlag, tuple[Q, ...]] = {
     StatusFlag.RESTORING: KINDS,
     StatusFlag.WAITING_FOR_BUYER: (UNKNOWN,),
     StatusFlag.WAITING_FOR_PROVIDER: (UNKNOWN,),
-    StatusFlag.UNDER_WAY: (UNDER_WAY,),
-    StatusFlag.RELEASED_UNCONFIRMED: (REFUSED,),
-    StatusFlag.LAPSED: (REFUSED, WITHOUT_ORDER),
+    StatusFlag.UNDER_WAY: (IN_PROGRESS,),
+    StatusFlag.RELEASED_UNCONFIRMED: (DECLINED,),
+    StatusFlag.LAPSED: (DECLINED, WITHOUT_ORDER),
     StatusFlag.NOT_CHARGED: (NOT_CHARGED,),
-    StatusFlag.REFUSED: (REFUSED,),
+    StatusFlag.REFUSED: (DECLINED,),
     StatusFlag.NOT_SENT: (NOT_SENT,),
 }
 

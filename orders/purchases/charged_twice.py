@@ -13,7 +13,7 @@ from orders.models import Order
 from orders.purchases.purchase_facts import pending_elsewhere
 from orders.purchases.purchases import Purchase
 from orders.purchases.verdicts import (
-    CANNOT_TELL,
+    INCONCLUSIVE,
     LIKELY_DUPLICATES,
     BuyerVerdict,
     Verdict,
@@ -23,16 +23,16 @@ from orders.purchases.verdicts import (
 
 TONES = {
     LIKELY_DUPLICATES: "warn",
-    rules.UNDER_WAY: "warn",
+    rules.IN_PROGRESS: "warn",
     rules.NOT_KNOWN: "warn",
     rules.MORE_THAN_ONCE: "bad",
 }
 # Severity by verdict; the highest is shown first. Unlisted verdicts need no attention.
-GRAVITY = {LIKELY_DUPLICATES: 1, **rules.GRAVITY}
+SEVERITY = {LIKELY_DUPLICATES: 1, **rules.SEVERITY}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class DoubleChargeResult:
     """The result of the check, with its details and evidence.
 
     `tone` is good, warn or bad. `similar` are the same buyer's orders of the same goods at the same
@@ -41,7 +41,7 @@ class Answer:
 
     tone: str
     sentence: str
-    besides: str
+    more_details: str
     similar: list[Order]
     requests: Requests
     is_incomplete: bool = False
@@ -52,7 +52,7 @@ class Answer:
         return self.tone != "good" or bool(self.similar) or not self.sentence.startswith("No. ")
 
 
-def was_charged_twice(purchase: Purchase) -> Answer:
+def was_charged_twice(purchase: Purchase) -> DoubleChargeResult:
     """Return whether the buyer paid twice: for this purchase, or for a likely duplicate."""
     verdict = checkout_verdict(purchase.checkout)
     buyer_result = buyer_verdict(purchase.order) if purchase.order else None
@@ -67,21 +67,21 @@ def was_charged_twice(purchase: Purchase) -> Answer:
         sentences = [summary]  # omit the buyer's less severe verdict
     else:
         sentences = [summary, buyer_result.sentence]
-    return Answer(
+    return DoubleChargeResult(
         tone=TONES.get(most_severe, "good"),
         sentence=sentences[0],
-        besides=" ".join(filter(None, sentences[1:])),
+        more_details=" ".join(filter(None, sentences[1:])),
         similar=buyer_result.similar if buyer_result else [],
         requests=verdict.requests,
-        is_incomplete=buyer_result is not None and buyer_result.verdict == CANNOT_TELL,
+        is_incomplete=buyer_result is not None and buyer_result.verdict == INCONCLUSIVE,
     )
 
 
 def _most_severe(verdict: Verdict, buyer_result: BuyerVerdict | None) -> str:
     """Return the more severe verdict, or "" if neither needs attention."""
     verdicts = [verdict.verdict, *([buyer_result.verdict] if buyer_result else [])]
-    most_severe = max(verdicts, key=lambda each: GRAVITY.get(each, 0))
-    return most_severe if most_severe in GRAVITY else ""
+    most_severe = max(verdicts, key=lambda each: SEVERITY.get(each, 0))
+    return most_severe if most_severe in SEVERITY else ""
 
 
 def _sentence(verdict: Verdict, order: Order | None) -> str:

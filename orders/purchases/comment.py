@@ -7,7 +7,7 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.models import MutationAttempt
-from audit.record import line_at_once, record
+from audit.record import record, single_phase_entry
 from orders.errors import Invalid, first_or_404
 from orders.models import CheckoutSession, Comment
 
@@ -66,7 +66,7 @@ def follow_up(
 
 def _audit_entry(row: Comment, mutation_type: str, *, actor: str, now: datetime) -> MutationAttempt:
     """Omit the comment's text, because merchants can read the audit log too."""
-    return line_at_once(
+    return single_phase_entry(
         mutation_type,
         now=now,
         merchant_id=row.merchant_id,

@@ -10,9 +10,9 @@ from typing import Any, NamedTuple
 
 from audit.models import MutationAttempt
 from orders.accounting.shipments import is_pickup
-from orders.base.actor_names import PEOPLE
+from orders.base.actor_names import USER_SUFFIX
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
-from orders.base.operation_types import VERBS
+from orders.base.operation_types import ACTION_LABELS
 from orders.core.error_charges import ErrorCharge
 from orders.core.messages.dashboards import dashboard_name
 from orders.core.messages.operation_messages import (
@@ -22,13 +22,17 @@ from orders.core.messages.operation_messages import (
     pending_message,
 )
 from orders.core.messages.wording import provider_name
-from orders.core.purchase_status.labels import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
+from orders.core.purchase_status.labels import (
+    BANK_DELAY_NOTICE,
+    NO_MONEY_TAKEN,
+    format_decline_reason,
+)
 from orders.currencies import format_amount
-from orders.handlers.base import BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
+from orders.handlers.base import INSUFFICIENT_FUNDS, NOT_SETTLED, SETTLED_MANUALLY
 from orders.models import CheckoutSession, Operation, Order
 from orders.payments.outcomes.mismatches import CHARGED_IN_ERROR
 from orders.purchases.actors import buyer_side_name
-from orders.purchases.refund_history import refunded_items, taken_off
+from orders.purchases.refund_history import describe_removal, refunded_items
 from orders.purchases.store_history import store_entry
 from orders.stores.results import ACTOR as STORE
 
@@ -44,10 +48,10 @@ DONE = {
     Type.VOID: "Authorisation of {money} voided",
 }
 # The mutation types that move money.
-MOVEMENTS = {VERBS[kind].trail for kind in Type.values}
+MONEY_MUTATIONS = {ACTION_LABELS[kind].trail for kind in Type.values}
 # Labels for rejected attempts.
 ATTEMPTS = {
-    **{verb.trail: verb.entry for verb in VERBS.values()},
+    **{verb.trail: verb.entry for verb in ACTION_LABELS.values()},
     "update_checkout": "Changing the checkout",
     "cancel_checkout": "Cancelling the checkout",
     "cancel_operation": "Cancelling the operation",
@@ -58,7 +62,7 @@ ATTEMPTS = {
     "send_receipt": "Sending a receipt",
 }
 # Titles for changes reported after an operation ended, by the audit entry's status.
-LATER = {
+LATE_CHANGE_TITLES = {
     "reversed": "Refund of {money} failed",
     "contradicted": "{provider} reported an unexpected transaction",
     "contradiction_ended": "Unexpected transaction returned to the buyer",
@@ -118,7 +122,7 @@ LOST = {
 }
 
 
-class Sentence(NamedTuple):
+class EntryText(NamedTuple):
     """The title and detail of a history entry."""
 
     title: str
@@ -136,55 +140,55 @@ def actor_name(actor: str) -> str:
         return "Store sync"
     if kind == "system":
         return provider_name(name.removesuffix("-event")) if name.endswith("-event") else "Sarvex"
-    if name.endswith(PEOPLE):
-        return name.removesuffix(PEOPLE)
+    if name.endswith(USER_SUFFIX):
+        return name.removesuffix(USER_SUFFIX)
     kinds = {"staff": "Sarvex staff", "agent": "agent", "merchant": "API key", "store": "plugin"}
     return f"{name} ({kinds[kind]})" if kind in kinds else actor
 
 
-def opened(checkout: CheckoutSession) -> str:
+def checkout_title(checkout: CheckoutSession) -> str:
     """Return the title for a new checkout, with its total unless that can change."""
     if checkout.pricing is not None:
         return "Checkout created"
     return f"Checkout created for {format_amount(checkout.amount_total, checkout.currency)}"
 
 
-def sent(operation: Operation) -> str:
+def submission_title(operation: Operation) -> str:
     """Return the title for an operation's submission to the provider."""
     money = format_amount(operation.amount, operation.currency)
-    return f"{VERBS[operation.type].entry} of {money} sent to {provider_name(operation.handler)}"
+    return f"{ACTION_LABELS[operation.type].entry} of {money} sent to {provider_name(operation.handler)}"
 
 
-def of_operation(
+def describe_operation_entry(
     line: MutationAttempt, operation: Operation, checkout: CheckoutSession
-) -> Sentence:
+) -> EntryText:
     """Describe an audit entry about an operation."""
     money = format_amount(operation.amount, operation.currency)
     provider = provider_name(operation.handler)
-    noun = f"{VERBS[operation.type].entry} of {money}"
+    noun = f"{ACTION_LABELS[operation.type].entry} of {money}"
     match line.local_status:
         case "succeeded":
             detail = f"{refunded_items(operation, checkout, is_done=True)} {reason_of(operation)}"
-            return Sentence(_success_text(operation, checkout, money), detail.strip())
+            return EntryText(_success_text(operation, checkout, money), detail.strip())
         case "failed":
             return _failed(line, operation, noun)
         case "refused":
-            return Sentence(f"{noun} not possible", line.error_message)
+            return EntryText(f"{noun} not possible", line.error_message)
         case "cancelled":
-            return Sentence(f"{noun} cancelled before it was sent")
+            return EntryText(f"{noun} cancelled before it was sent")
         case "indeterminate" if MISMATCH.match(line.error_message):
-            return Sentence(f"{noun}: {provider} reported a different amount", line.error_message)
+            return EntryText(f"{noun}: {provider} reported a different amount", line.error_message)
         case "indeterminate" if _is_refund_pending(line, operation):
             if line.handler_response.get("pending_reason") == INSUFFICIENT_FUNDS:
-                return Sentence(f"{noun} delayed", f"The {provider} balance did not cover it.")
-            return Sentence(f"{noun} pending", BANKS_TAKE)
+                return EntryText(f"{noun} delayed", f"The {provider} balance did not cover it.")
+            return EntryText(f"{noun} pending", BANK_DELAY_NOTICE)
         case "indeterminate" if waiting_for := line.handler_response.get("waiting_for"):
-            return Sentence(f"{noun} {pending_message(waiting_for)}")
+            return EntryText(f"{noun} {pending_message(waiting_for)}")
         case "indeterminate":
-            return Sentence(f"{noun}: outcome unknown", BEING_CHECKED)
-    title = LATER.get(line.local_status, "{noun}: {status}")
+            return EntryText(f"{noun}: outcome unknown", BEING_CHECKED)
+    title = LATE_CHANGE_TITLES.get(line.local_status, "{noun}: {status}")
     status = line.local_status.replace("_", " ")
-    return Sentence(title.format(money=money, provider=provider, noun=noun, status=status))
+    return EntryText(title.format(money=money, provider=provider, noun=noun, status=status))
 
 
 def _success_text(operation: Operation, checkout: CheckoutSession, money: str) -> str:
@@ -199,28 +203,28 @@ def _success_text(operation: Operation, checkout: CheckoutSession, money: str) -
     return DONE[Type(operation.type)].format(money=money)
 
 
-def _failed(audit_entry: MutationAttempt, operation: Operation, noun: str) -> Sentence:
+def _failed(audit_entry: MutationAttempt, operation: Operation, noun: str) -> EntryText:
     facts, message = audit_entry.handler_response, audit_entry.error_message
-    if facts.get(BY_HAND) and operation.may_complete_late:
-        return Sentence(f"{noun} not confirmed", RELEASED_UNCONFIRMED)
-    if facts.get(BY_HAND):
-        return Sentence(f"{noun} marked as failed", message)
+    if facts.get(SETTLED_MANUALLY) and operation.may_complete_late:
+        return EntryText(f"{noun} not confirmed", RELEASED_UNCONFIRMED)
+    if facts.get(SETTLED_MANUALLY):
+        return EntryText(f"{noun} marked as failed", message)
     if charge := facts.get(CHARGED_IN_ERROR):
-        return Sentence(f"{noun} failed", f"{ErrorCharge(**charge).summary}.")
+        return EntryText(f"{noun} failed", f"{ErrorCharge(**charge).summary}.")
     if operation.pending_reason == NOT_SETTLED:
-        return Sentence(f"{noun} not possible yet", after_settlement(operation.handler))
+        return EntryText(f"{noun} not possible yet", after_settlement(operation.handler))
     # Entries of earlier releases have no `failure`.
     cause = CAUSES.get(facts.get("failure") or operation.error_code, "")
     cause = MISCONFIGURED if operation.misconfigured else cause
     outcome = "declined" if facts.get("result") == "declined" else "not sent"
     title = f"{noun} {'failed' if cause else outcome}"
     if operation.type != Type.CHARGE:
-        return Sentence(title, message)
+        return EntryText(title, message)
     reason = GENERIC_MESSAGE if operation.decline_code in CONFIDENTIAL_CODES else cause or message
     if facts.get("result") != "declined":
         # A request that seemed lost can still arrive, and this entry must stay true if it does.
-        return Sentence(title, why_refused(reason))
-    return Sentence(title, f"{why_refused(reason)} {NO_MONEY_TAKEN}")
+        return EntryText(title, describe_decline(reason))
+    return EntryText(title, f"{describe_decline(reason)} {NO_MONEY_TAKEN}")
 
 
 def after_settlement(handler: str) -> str:
@@ -231,9 +235,9 @@ def after_settlement(handler: str) -> str:
     )
 
 
-def why_refused(message: str) -> str:
+def describe_decline(message: str) -> str:
     """Return a payment's decline reason as a sentence."""
-    reason = reason_of_refusal(message)
+    reason = format_decline_reason(message)
     return f"{reason[0].upper()}{reason[1:]}"
 
 
@@ -249,10 +253,10 @@ def reason_of(operation: Operation) -> str:
     return f"Reason: {reason}" if reason else ""
 
 
-def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
+def describe_order_entry(line: MutationAttempt, order: Order | None) -> EntryText:
     """Describe an audit entry about an order or a checkout."""
     if entry := store_entry(line):
-        return Sentence(*entry)
+        return EntryText(*entry)
     if sentence := _without_operation(line):
         return sentence
     if line.mutation_type in DECISIONS:
@@ -265,17 +269,17 @@ def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
         and order
         and order.is_free
     ):
-        return Sentence("Free order placed")
+        return EntryText("Free order placed")
     is_done = line.order_id and line.local_status == "succeeded"
     if is_done and (title := _progress_title(line, order)):
-        return Sentence(title)
+        return EntryText(title)
     name = line.mutation_type.replace("_", " ").capitalize()
     if line.local_status == "refused":
         attempt = ATTEMPTS.get(line.mutation_type, name)
-        return Sentence(f"{attempt} not possible", line.error_message)
+        return EntryText(f"{attempt} not possible", line.error_message)
     if line.mutation_type == "fraud_warning":
         name = FRAUD_WARNINGS.get(line.to_status, name)
-    return Sentence(OTHERS.get(line.mutation_type, name), line.error_message)
+    return EntryText(OTHERS.get(line.mutation_type, name), line.error_message)
 
 
 def _progress_title(audit_entry: MutationAttempt, order: Order | None) -> str:
@@ -286,7 +290,7 @@ def _progress_title(audit_entry: MutationAttempt, order: Order | None) -> str:
         if order and is_pickup(order):
             return f"{'Order' if is_last else 'Items'} collected{location}"
         return f"{'Order' if is_last else 'Parcel'} shipped{location}"
-    if order and (title := taken_off(audit_entry, order)):
+    if order and (title := describe_removal(audit_entry, order)):
         return title
     if is_last and order and order.item_refunds:
         return "Nothing left to ship: the other items were refunded or released"
@@ -295,36 +299,36 @@ def _progress_title(audit_entry: MutationAttempt, order: Order | None) -> str:
     return STATUSES.get(audit_entry.to_status, "")
 
 
-def _without_operation(audit_entry: MutationAttempt) -> Sentence | None:
+def _without_operation(audit_entry: MutationAttempt) -> EntryText | None:
     """Return the entry for money that no operation accounts for."""
     if audit_entry.mutation_type == CHARGED_IN_ERROR:
-        return Sentence(ErrorCharge(**audit_entry.handler_response).event)
+        return EntryText(ErrorCharge(**audit_entry.handler_response).event)
     if audit_entry.mutation_type == "offline_refund" and audit_entry.local_status == "succeeded":
-        return Sentence(
+        return EntryText(
             f"{_amount(audit_entry)} paid to the buyer another way", audit_entry.error_message
         )
     if audit_entry.mutation_type == "orphan_charge" and audit_entry.local_status in LOST:
-        return Sentence(
+        return EntryText(
             LOST[audit_entry.local_status].format(money=_amount(audit_entry)),
             audit_entry.error_message,
         )
     return None
 
 
-def _decision(audit_entry: MutationAttempt) -> Sentence:
+def _decision(audit_entry: MutationAttempt) -> EntryText:
     facts, money = audit_entry.handler_response, _amount(audit_entry)
     if audit_entry.mutation_type == "refuse_refund" and facts.get("asked_by") == audit_entry.actor:
-        return Sentence(f"Refund request for {money} withdrawn", audit_entry.error_message)
-    return Sentence(
+        return EntryText(f"Refund request for {money} withdrawn", audit_entry.error_message)
+    return EntryText(
         DECISIONS[audit_entry.mutation_type].format(money=money), audit_entry.error_message
     )
 
 
-def _external(audit_entry: MutationAttempt, order: Order | None) -> Sentence:
+def _external(audit_entry: MutationAttempt, order: Order | None) -> EntryText:
     kind = audit_entry.mutation_type.removeprefix("external_").capitalize()
     text = EXTERNAL.get((audit_entry.mutation_type, audit_entry.to_status), f"{kind} of {{money}}")
     dashboard = dashboard_name(order.payment_handler) if order else "provider's dashboard"
-    return Sentence(text.format(money=_amount(audit_entry), dashboard=dashboard))
+    return EntryText(text.format(money=_amount(audit_entry), dashboard=dashboard))
 
 
 def _amount(audit_entry: MutationAttempt) -> str:

@@ -21,7 +21,7 @@ from orders.errors import NotFound
 from orders.models import ExternalMovement, Operation, OrphanCharge
 from orders.models.orders import request_digits
 
-MOST_ARRIVALS = 500
+MAX_LOGGED_REQUESTS = 500
 # The order of precedence among requests that share a key.
 IN_DOUBT, PAID, NOT_PAID, NO_PAYMENT = range(4)
 
@@ -121,7 +121,7 @@ class _Request:
         return IN_DOUBT if is_in_doubt else NOT_PAID
 
 
-def key_as_seen_by(principal: Principal, key: str) -> dict[str, Any]:
+def idempotency_key_document(principal: Principal, key: str) -> dict[str, Any]:
     """Return a key's latest generation, its earlier generations and its logged requests.
 
     An agent sees only the generations that its own requests created. The alias `checkout:<id>`
@@ -152,7 +152,7 @@ def _document(
         order_id=request.order_id,
         operation=operation_document(operation, for_merchant=for_merchant) if operation else None,
         earlier_generations=[EarlierGenerationDocument.of(row) for row in request.generations[1:]],
-        arrivals=_arrivals(principal, request.related),
+        arrivals=_logged_requests(principal, request.related),
         **sender_fields(request.record),
     )
     if others:
@@ -201,7 +201,7 @@ def _records(principal: Principal, keys: list[str]) -> QuerySet[IdempotencyRecor
 def _operations(records: list[IdempotencyRecord]) -> dict[str, Operation]:
     """Return each record's operation by id or, if contradicted, the attempt with the order."""
     operations = Operation.objects.filter(id__in=[record.operation_id for record in records])
-    return {row.id: row.newest_try() if row.contradicted_by else row for row in operations}
+    return {row.id: row.latest_attempt() if row.contradicted_by else row for row in operations}
 
 
 def _latest_attempt(merchant_id: str, keys: list[str], records: list[IdempotencyRecord]) -> str:
@@ -303,11 +303,13 @@ def _rejection(principal: Principal, use: KeyUse) -> str:
     return f"{message} Retrieve checkout {use.subject} for its status."
 
 
-def _arrivals(principal: Principal, records: list[IdempotencyRecord]) -> list[dict[str, Any]]:
+def _logged_requests(
+    principal: Principal, records: list[IdempotencyRecord]
+) -> list[dict[str, Any]]:
     keys = {record.key for record in records}
     later = Arrival.objects.filter(merchant=principal.merchant_id, key__in=keys)
     if principal.is_agent:
         later = later.filter(actor=principal.actor)
-    requests = [*map(first_request, records), *later.order_by("id")[:MOST_ARRIVALS]]
+    requests = [*map(first_request, records), *later.order_by("id")[:MAX_LOGGED_REQUESTS]]
     requests.sort(key=lambda request: request.arrived_at)
     return [ArrivalDocument.of(request, **sender_fields(request)) for request in requests]

@@ -8,15 +8,15 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from audit.models import MutationAttempt
-from audit.queries import lines_of_checkout, lines_of_keys, lines_of_order
+from audit.queries import entries_for_checkout, entries_for_keys, entries_for_order
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent, WebhookDelivery
 
-MOST = 500  # rows of each type
+MAX_ROWS = 500  # rows of each type
 CLOCK_MARGIN = timedelta(minutes=5)
 
 
-def trail_lines(
+def purchase_audit_entries(
     checkout: CheckoutSession, orders: Iterable[Order], keys: set[str], planned: Iterable[str] = ()
 ) -> list[MutationAttempt]:
     """Return the audit entries of a checkout, its orders and their idempotency `keys`.
@@ -25,9 +25,9 @@ def trail_lines(
     """
     order_ids = dict.fromkeys([*(order.id for order in orders), *planned])
     of_orders = [
-        entry for order_id in order_ids for entry in lines_of_order(order_id, at_most=MOST)
+        entry for order_id in order_ids for entry in entries_for_order(order_id, at_most=MAX_ROWS)
     ]
-    of_keys = lines_of_keys(checkout.merchant_id, keys - {""}, at_most=MOST)
+    of_keys = entries_for_keys(checkout.merchant_id, keys - {""}, at_most=MAX_ROWS)
     entries = {
         entry.id: entry
         for entry in [*of_orders, *of_keys, *_changes(checkout)]
@@ -44,7 +44,9 @@ def creation_records(checkout: CheckoutSession) -> list[IdempotencyRecord]:
     if checkout.client_data is None:
         return []
     begin, end = checkout.created_at - CLOCK_MARGIN, checkout.created_at + CLOCK_MARGIN
-    entries = lines_of_checkout(checkout.merchant_id, checkout.id, begin=begin, end=end, at_most=1)
+    entries = entries_for_checkout(
+        checkout.merchant_id, checkout.id, begin=begin, end=end, at_most=1
+    )
     records = IdempotencyRecord.objects.filter(
         merchant=checkout.merchant_id,
         key__in=[entry.idempotency_key for entry in entries],
@@ -58,12 +60,12 @@ def _changes(checkout: CheckoutSession) -> list[MutationAttempt]:
     """Return the changes of a store-priced checkout, which need no idempotency key."""
     if checkout.pricing is None or checkout.version <= 1:
         return []
-    entries = lines_of_checkout(
+    entries = entries_for_checkout(
         checkout.merchant_id,
         checkout.id,
         begin=checkout.created_at - CLOCK_MARGIN,
         end=datetime.fromisoformat(checkout.pricing["quoted_at"]) + CLOCK_MARGIN,
-        at_most=MOST,
+        at_most=MAX_ROWS,
     )
     return [entry for entry in entries if entry.mutation_type == "update_checkout"]
 
@@ -76,9 +78,9 @@ def provider_events(
     references = (payments | {row.reference for row in operations}) - {""}
     events = ProviderEvent.objects.filter(merchant_id=checkout.merchant_id)
     matches = [
-        *events.filter(reference__in=sorted(references))[:MOST],
-        *events.filter(payment__in=sorted(payments))[:MOST],
-        *events.filter(operation_id__in=[row.id for row in operations])[:MOST],
+        *events.filter(reference__in=sorted(references))[:MAX_ROWS],
+        *events.filter(payment__in=sorted(payments))[:MAX_ROWS],
+        *events.filter(operation_id__in=[row.id for row in operations])[:MAX_ROWS],
     ]
     return list({event.id: event for event in matches}.values())
 
@@ -99,7 +101,7 @@ def webhooks_of(events: Iterable[OutboxEvent]) -> defaultdict[str, list[WebhookD
     return by_event
 
 
-def events_out(orders: Iterable[Order], operations: Iterable[Operation]) -> list[OutboxEvent]:
+def outbox_events(orders: Iterable[Order], operations: Iterable[Operation]) -> list[OutboxEvent]:
     """Return the outbox events about these orders and operations."""
     subjects = [row.id for rows in (orders, operations) for row in rows]
-    return list(OutboxEvent.objects.filter(subject__in=subjects).order_by("id")[:MOST])
+    return list(OutboxEvent.objects.filter(subject__in=subjects).order_by("id")[:MAX_ROWS])

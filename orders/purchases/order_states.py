@@ -23,14 +23,14 @@ from orders.models import (
 from orders.models.compiled import count_of, ids_parameter, rows_of
 from orders.purchases.purchase_conditions import (
     MAY_HAVE_CHANGED,
-    ORDER_SIGNS,
+    ORDER_FLAGS,
     failed_refunds,
 )
 from orders.purchases.purchase_facts import has_state
 from orders.search.merchant_scope import IsAnyOf, Merchants, is_among
 
 # Above this many matches, scan from the newest order instead of collecting ids.
-FEW = 5_000
+MAX_COLLECTED_IDS = 5_000
 Ids = QuerySet[Any, Any]
 
 
@@ -106,7 +106,7 @@ RARE: dict[StatusFlag, Callable[[], list[Ids]]] = {
     StatusFlag.BEING_CHECKED: lambda: _operations(Operation.Status.INDETERMINATE),
     StatusFlag.WAITING_FOR_PROVIDER: lambda: _operations(Operation.Status.INDETERMINATE),
     StatusFlag.FRAUD_WARNING: lambda: [
-        Order.objects.filter(ORDER_SIGNS[StatusFlag.FRAUD_WARNING]).values_list("pk")
+        Order.objects.filter(ORDER_FLAGS[StatusFlag.FRAUD_WARNING]).values_list("pk")
     ],
     StatusFlag.UNDER_WAY: lambda: _operations(
         Operation.Status.ACCEPTED, Operation.Status.SUBMITTING
@@ -139,7 +139,7 @@ def orders_in(
     `merchants` names the owners of `rows`, or is None for all. It never widens `rows`.
     `for_shipping` disregards a failed refund of part of the payment.
     """
-    signs = [flag for flag in signs if flag in ORDER_SIGNS]
+    signs = [flag for flag in signs if flag in ORDER_FLAGS]
     if not signs:
         return rows.none()
     ids = rare_ids(signs, merchants)
@@ -163,12 +163,12 @@ def rare_ids(flags: Sequence[StatusFlag], merchants: Merchants) -> list[str] | N
     else:
         rows = rows_of(_candidates, merchants, *flags)
     ids = {pk for (pk,) in rows}
-    return list(ids) if len(ids) <= FEW else None
+    return list(ids) if len(ids) <= MAX_COLLECTED_IDS else None
 
 
 def _candidates(merchants: Merchants, *flags: StatusFlag) -> Ids:
     first, *others = [
-        of_merchants(candidates, merchants).order_by()[: FEW + 1]
+        of_merchants(candidates, merchants).order_by()[: MAX_COLLECTED_IDS + 1]
         for find in dict.fromkeys(RARE[flag] for flag in flags)
         for candidates in find()
     ]
@@ -183,7 +183,7 @@ def count_orders_in(
     for_shipping: bool = False,
 ) -> int:
     """Count the orders shown in one of these states, up to a limit."""
-    flags = [each for each in (sign, *others) if each in ORDER_SIGNS]
+    flags = [each for each in (sign, *others) if each in ORDER_FLAGS]
     ids = rare_ids(flags, merchants) if flags else []
     if ids is None:
         return count_of(_shown_in, merchants, for_shipping, *flags, limit=limit)

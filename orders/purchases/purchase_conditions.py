@@ -12,7 +12,7 @@ from orders.core.mode_filters import IS_TEST
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.progress import HAS_NOTHING_TO_SHIP
-from orders.handlers.base import BY_HAND
+from orders.handlers.base import SETTLED_MANUALLY
 from orders.models import (
     CheckoutSession,
     ExternalMovement,
@@ -26,7 +26,7 @@ Status, Type = Operation.Status, Operation.Type
 IS_RESTORING = Q(merchant__restored_since__isnull=False)
 # A cancelled purchase may have been paid again during the period lost in a restore.
 MAY_HAVE_CHANGED = (*Order.UNSHIPPED, Order.Status.CANCELLED)
-IS_BACK_OR_PENDING = Q(
+IS_REFUNDED_OR_PENDING = Q(
     amount_captured__gt=0,
     amount_captured__lte=F("amount_refunded")
     + F("amount_refund_pending")
@@ -74,10 +74,10 @@ def second_payments() -> QuerySet[Operation]:
 
 
 def _late_charges(**of: OuterRef) -> QuerySet[Operation]:
-    return Operation.stray_charges().filter(~Q(contradicted_by=Inline("")), **of)
+    return Operation.late_charges().filter(~Q(contradicted_by=Inline("")), **of)
 
 
-ORDER_SIGNS: dict[StatusFlag, Q] = {
+ORDER_FLAGS: dict[StatusFlag, Q] = {
     StatusFlag.CHARGED_TWICE: Q(
         Exists(
             _late_charges(checkout=OuterRef("checkout_id")).exclude(
@@ -106,7 +106,7 @@ ORDER_SIGNS: dict[StatusFlag, Q] = {
     StatusFlag.INQUIRY: Q(_disputes(ExternalMovement.Status.INQUIRY)),
     StatusFlag.WAITING_FOR_PROVIDER: _has_operation(WAITS_FOR_PROVIDER, order=OuterRef("pk")),
     StatusFlag.UNDER_WAY: Q(_being_sent(order=OuterRef("pk"))),
-    StatusFlag.REFUND_PENDING: IS_BACK_OR_PENDING
+    StatusFlag.REFUND_PENDING: IS_REFUNDED_OR_PENDING
     & (
         Q(amount_refund_pending__gt=0)
         | Q(
@@ -117,7 +117,7 @@ ORDER_SIGNS: dict[StatusFlag, Q] = {
             )
         )
     ),
-    StatusFlag.REFUNDED: IS_BACK_OR_PENDING,
+    StatusFlag.REFUNDED: IS_REFUNDED_OR_PENDING,
     StatusFlag.CANCELLED: Q(status=Order.Status.CANCELLED),
     StatusFlag.ITEMS_REFUNDED: HAS_NOTHING_TO_SHIP,
     StatusFlag.FRAUD_WARNING: ~Q(fraud_warning=Inline(""))
@@ -131,7 +131,7 @@ ORDER_SIGNS: dict[StatusFlag, Q] = {
     StatusFlag.SHIPPED: Q(status=Order.Status.SHIPPED),
 }
 # The failed refund of some items does not take an order out of the queue to ship.
-SHIPPING_SIGNS = ORDER_SIGNS | {
+SHIPPING_FLAGS = ORDER_FLAGS | {
     StatusFlag.DISPUTE_LOST: Q(amount_disputed__gt=Inline(0)),
     StatusFlag.REFUND_FAILED: OWES_EVERYTHING,
 }
@@ -142,13 +142,13 @@ _LATER_FAILURES = Operation.objects.filter(
     type=Type.CHARGE, status=Status.FAILED, checkout=OuterRef("checkout"), id__gt=OuterRef("id")
 )
 # A failed charge that a user resolved, and that was not a payment made in error.
-FOUND_NO_CHARGE = Q(error_code=Inline(BY_HAND), mismatch_amount=None)
+FOUND_NO_CHARGE = Q(error_code=Inline(SETTLED_MANUALLY), mismatch_amount=None)
 
 _SENT_CHARGES = _CHARGES.exclude(submitted_at=None)
 # One attempt that may have been real is enough to make it a real purchase.
 IS_TEST_CHECKOUT = Q(Exists(_SENT_CHARGES)) & ~Q(Exists(_SENT_CHARGES.exclude(IS_TEST)))
 
-CHECKOUT_SIGNS: dict[StatusFlag, Q] = {
+CHECKOUT_FLAGS: dict[StatusFlag, Q] = {
     StatusFlag.CHARGED_WITHOUT_ORDER: Q(Exists(_late_charges(checkout=OuterRef("pk"))))
     | Q(Exists(OrphanCharge.held().filter(checkout_session_id=OuterRef("pk"))))
     | Q(Exists(_CHARGES.filter(status=Status.SUCCEEDED, order=None, released_at=None))),
@@ -158,7 +158,7 @@ CHECKOUT_SIGNS: dict[StatusFlag, Q] = {
     StatusFlag.WAITING_FOR_PROVIDER: _has_operation(WAITS_FOR_PROVIDER, checkout=OuterRef("pk")),
     StatusFlag.UNDER_WAY: Q(status=CheckoutSession.Status.COMPLETING),
     StatusFlag.RELEASED_UNCONFIRMED: Q(
-        Exists(_FAILED_CHARGES.filter(error_code=BY_HAND, may_complete_late=True))
+        Exists(_FAILED_CHARGES.filter(error_code=SETTLED_MANUALLY, may_complete_late=True))
     ),
     StatusFlag.LAPSED: Q(Exists(_CHARGES.exclude(released_at=None))),
     StatusFlag.NOT_CHARGED: Q(

@@ -60,10 +60,10 @@ from orders.models import (
 )
 from orders.models.compiled import column_list, fetch, next_object
 from orders.purchases.purchase_conditions import (
-    CHECKOUT_SIGNS,
+    CHECKOUT_FLAGS,
     IS_TEST_CHECKOUT,
-    ORDER_SIGNS,
-    SHIPPING_SIGNS,
+    ORDER_FLAGS,
+    SHIPPING_FLAGS,
 )
 
 Row = TypeVar("Row", Order, CheckoutSession)
@@ -89,12 +89,12 @@ class _Mode(NamedTuple):
 
 def has_state(sign: StatusFlag, *, for_shipping: bool = False) -> Q:
     """Return the condition that an order is shown in a state."""
-    return _first_true(sign, SHIPPING_SIGNS if for_shipping else ORDER_SIGNS)
+    return _first_true(sign, SHIPPING_FLAGS if for_shipping else ORDER_FLAGS)
 
 
 def checkout_has_state(sign: StatusFlag) -> Q:
     """Return the condition that a checkout without an order is shown in a state."""
-    return _first_true(sign, CHECKOUT_SIGNS)
+    return _first_true(sign, CHECKOUT_FLAGS)
 
 
 def _first_true(flag: StatusFlag, flags: Mapping[StatusFlag, Q]) -> Q:
@@ -249,7 +249,7 @@ def _flags_of(
 
 
 def _flag_conditions(model: type[Order | CheckoutSession]) -> dict[StatusFlag, Q]:
-    return ORDER_SIGNS if model is Order else CHECKOUT_SIGNS
+    return ORDER_FLAGS if model is Order else CHECKOUT_FLAGS
 
 
 @cache
@@ -298,11 +298,11 @@ def _unknown(operations: Sequence[Operation], *, amount: int = 0) -> dict[str, A
             is_other = operation.error_code == AMOUNT_MISMATCH
             return {
                 "amount_unknown": operation.amount,
-                "unknown_verb": operation.type,
+                "unknown_operation_type": operation.type,
                 "other_amount": operation.error_message if is_other else "",
                 "action_expires_at": operation.action_expires_at,
             }
-    return {"amount_unknown": amount, "unknown_verb": "charge"}
+    return {"amount_unknown": amount, "unknown_operation_type": "charge"}
 
 
 def _error_charge(charges: Sequence[Operation]) -> dict[str, Any]:

@@ -1,6 +1,6 @@
 """List orders, and payment attempts without an order, merged by time.
 
-Run these queries inside `planned_for_a_page`, or PostgreSQL may read every row. Checkouts without a
+Run these queries inside `page_query_plan`, or PostgreSQL may read every row. Checkouts without a
 payment attempt are not listed.
 """
 
@@ -27,7 +27,7 @@ from django.db.models import (
 
 from orders.base.inline import Inline, exists_per_row
 from orders.core.mode_filters import MODES
-from orders.core.paging import place_of, rows_after
+from orders.core.paging import position_of, rows_after
 from orders.core.purchase_status.flags import StatusFlag
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.compiled import count_of, ids_parameter, rows_of
@@ -40,7 +40,12 @@ from orders.purchases.charge_kinds import (
     rare_charges,
 )
 from orders.purchases.listed_rows import load_purchase_rows
-from orders.purchases.order_states import FEW, count_orders_in, orders_in, restoring_merchants
+from orders.purchases.order_states import (
+    MAX_COLLECTED_IDS,
+    count_orders_in,
+    orders_in,
+    restoring_merchants,
+)
 from orders.purchases.purchase_dates import DateFilter
 from orders.purchases.purchase_facts import checkout_has_state
 from orders.purchases.work_queues import WorkQueue
@@ -52,7 +57,7 @@ OLDEST_FIRST = ("created_at", "id")
 EVERY_ORDER = Q()
 MAX_RARE_ORDERS = 1_000
 # Counting a list stops here, so that it costs the same with a million purchases.
-COUNTED = 200
+MAX_COUNT = 200
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -139,14 +144,14 @@ def purchases_page(
     queries = purchase_queries(filters)
     # The first page reads enough keys to count them too.
     keys = _first_keys(
-        queries, order, limit=size + 1 if after else max(size, COUNTED) + 1, after=after
+        queries, order, limit=size + 1 if after else max(size, MAX_COUNT) + 1, after=after
     )
     rows = _load(keys[:size])
     return PurchasePage(
         purchases=[listed_purchase(row) for row in rows],
-        begin=place_of(rows[0], order) if rows else [],
-        end=place_of(rows[-1], order) if len(keys) > size else [],
-        count=_count(queries, at_most=COUNTED) if after else _capped(len(keys), COUNTED),
+        begin=position_of(rows[0], order) if rows else [],
+        end=position_of(rows[-1], order) if len(keys) > size else [],
+        count=_count(queries, at_most=MAX_COUNT) if after else _capped(len(keys), MAX_COUNT),
     )
 
 
@@ -282,7 +287,7 @@ def _filtered(rows: QuerySet[Any], filters: PurchaseFilters, *, amount: str) -> 
     return rows.filter(**{name: value for name, value in wanted.items() if value is not None})
 
 
-def orders_that_meet(filters: PurchaseFilters) -> QuerySet[Order]:
+def orders_matching(filters: PurchaseFilters) -> QuerySet[Order]:
     """Return the orders among the purchases that meet the filters."""
     orders = (rows for rows in purchase_queries(filters) if rows.model is Order)
     return next(orders, Order.objects.none())
@@ -329,7 +334,10 @@ def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:
     """
     if filters.orders or (filters.signs and StatusFlag.CHARGED_WITHOUT_ORDER not in filters.signs):
         return []
-    ids = [checkout_id for (checkout_id,) in rows_of(_held_checkouts, filters.merchants, FEW)]
+    ids = [
+        checkout_id
+        for (checkout_id,) in rows_of(_held_checkouts, filters.merchants, MAX_COLLECTED_IDS)
+    ]
     if not ids:
         return []
     attempts = Operation.objects.filter(checkout=OuterRef("pk"), type=Operation.Type.CHARGE)
@@ -357,7 +365,7 @@ def _payment_attempts(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
         wanted = [(None, kind) for kind in KINDS]
     if filters.orders or not wanted:
         return []
-    rare = rare_charges(filters.merchants, limit=FEW)
+    rare = rare_charges(filters.merchants, limit=MAX_COLLECTED_IDS)
     wanted = [(flag, kind) for flag, kind in wanted if rare.get(kind) != []]
     if not wanted:
         return []
@@ -395,6 +403,6 @@ def _of_kind(
     """
     if ids is None:
         return [charges.filter(kind, IS_NEWEST)]
-    if len(ids) == FEW:
-        ids = list(charges.filter(kind).order_by().values_list("pk", flat=True)[:FEW])
+    if len(ids) == MAX_COLLECTED_IDS:
+        ids = list(charges.filter(kind).order_by().values_list("pk", flat=True)[:MAX_COLLECTED_IDS])
     return [charges.filter(IS_NEWEST, is_among("pk", ids))] if ids else []

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from audit.queries import lines_of_order
+from audit.queries import entries_for_order
 from orders.accounting.shipping_holds import Hold
 from orders.anomalies.current_holds import holds_of
 from orders.core.api_objects.checkout_documents import PurchaseDocument
@@ -103,7 +103,7 @@ def checkout_id_of(purchase_id: str) -> str | None:
         return purchase_id
     if order := Order.objects.filter(id=purchase_id).only("checkout_id").first():
         return order.checkout_id
-    entries = lines_of_order(purchase_id, at_most=1)
+    entries = entries_for_order(purchase_id, at_most=1)
     return next((entry.checkout_session_id for entry in entries if entry.checkout_session_id), None)
 
 

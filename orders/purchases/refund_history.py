@@ -31,7 +31,7 @@ def refunded_items(operation: Operation, checkout: CheckoutSession, *, is_done: 
     return f"{text} {count_items(units)} {outcome}."
 
 
-def taken_off(entry: MutationAttempt, order: Order) -> str:
+def describe_removal(entry: MutationAttempt, order: Order) -> str:
     """Describe an assignment or the removal of free items; "" for any other entry."""
     if entry.mutation_type not in ("assign_amount", "remove_items"):
         return ""

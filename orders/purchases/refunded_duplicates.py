@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from orders.accounting.refunds_owed import amounts_owed
-from orders.anomalies.likely_duplicates import is_money_back
+from orders.anomalies.likely_duplicates import is_fully_returned
 from orders.core.purchase_status.warnings import order_names
 from orders.currencies import format_amount
 from orders.models import Operation, Order
@@ -13,7 +13,7 @@ from orders.models import Operation, Order
 ORDINALS = ("first", "second", "third", "fourth", "fifth")
 REFUNDED, VOIDED = "refunded", "voided"
 PENDING, UNKNOWN, FAILED = "pending", "unknown", "failed"
-SENTENCES = {
+MESSAGES = {
     REFUNDED: "the {nth} charge was refunded",
     VOIDED: "the {nth} authorisation was voided",
     PENDING: "the refund of the {nth} charge is pending",
@@ -37,14 +37,14 @@ def reversals_of(orders: Sequence[Order]) -> dict[str, str]:
             if not operation.is_final and not operation.is_waiting
         }
         for order in refunded:
-            known = REFUNDED if is_money_back(order) else PENDING
+            known = REFUNDED if is_fully_returned(order) else PENDING
             reversals[order.id] = UNKNOWN if order.id in unknown else known
     return reversals | {
         order.id: UNKNOWN for order in orders if order.provider_differs and order.id in reversals
     }
 
 
-def answer_about(orders: Sequence[Order], reversals: dict[str, str]) -> str:
+def describe_reversals(orders: Sequence[Order], reversals: dict[str, str]) -> str:
     """Return "Yes; the second charge was refunded." or the like. `orders` are oldest first."""
     charged = sum(order.amount_captured > 0 for order in orders)
     outcomes = [reversals.get(order.id) for order in orders]
@@ -67,7 +67,7 @@ def answer_about(orders: Sequence[Order], reversals: dict[str, str]) -> str:
         ]
         return f"{opening}; {len(orders)} matching orders: {', '.join(counts)}."
     parts = [
-        SENTENCES[outcome].format(nth=nth)
+        MESSAGES[outcome].format(nth=nth)
         for nth, outcome in zip(ORDINALS, outcomes, strict=False)
         if outcome
     ]

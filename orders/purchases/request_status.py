@@ -6,11 +6,11 @@ from dataclasses import dataclass, field, replace
 
 from idempotency.models import IdempotencyRecord
 from orders.anomalies.double_charge_rules import (
-    GRAVITY,
     NO_MONEY,
     NOT_AT_ALL,
     ONCE,
-    STILL_COMPARED,
+    SEVERITY,
+    STILL_RECONCILING,
     with_lost_charge,
 )
 from orders.base.id_formats import EMAIL, KEY, unquoted
@@ -21,22 +21,22 @@ from orders.purchases.history_texts import actor_name
 from orders.purchases.keys import lost_sent_key_warning
 from orders.purchases.purchase_facts import full_state_of
 from orders.purchases.verdicts import checkout_verdict, key_verdict
-from orders.search.lookups import Named, checkouts_of_buyer, named_by
+from orders.search.lookups import IdMatches, checkouts_of_buyer, find_by_id
 from orders.search.spending import Spending, spending_matches
 
 NOT_FOUND = "No results for this key, ID or email."
-IF_IT_IS_A_KEY = (
+UNUSED_KEY_ADVICE = (
     "If this is an idempotency key, no request with it has been processed: the same request can be"
     " sent again with the same key."
 )
 NOT_ON_RECORD = "If this is an idempotency key, no request with it is on record."
-LOOK_FURTHER = (
+SEARCH_ADVICE = (
     "Otherwise, money may have moved under a different ID. Search by another ID or by"
     " the buyer before anyone pays again."
 )
-MOST = 20  # the maximum number of purchases checked for one id or email
-NOT_ALL = (
-    f"More than {MOST} purchases match. Only {MOST} were checked, starting with"
+MAX_PURCHASES = 20  # the maximum number of purchases checked for one id or email
+TOO_MANY_MATCHES = (
+    f"More than {MAX_PURCHASES} purchases match. Only {MAX_PURCHASES} were checked, starting with"
     " unresolved and recent ones. Search for any other by its own ID."
 )
 
@@ -56,7 +56,7 @@ class RequestStatus:
     others: list[CheckoutSession] = field(default_factory=list)
 
 
-def what_happened(text: str, *, merchant_id: str) -> RequestStatus:
+def get_request_status(text: str, *, merchant_id: str) -> RequestStatus:
     """Return the status of the request that matches an idempotency key, id or email.
 
     If several purchases match, return the one with the most severe verdict and list the rest in
@@ -65,20 +65,20 @@ def what_happened(text: str, *, merchant_id: str) -> RequestStatus:
     text = unquoted(text.replace("\0", ""))
     purchases, is_complete = _purchases(text, merchant_id) if text else ([], True)
     if not purchases and Merchant.objects.get(id=merchant_id).restored_since is not None:
-        return RequestStatus(is_known=False, headline=NOT_FOUND, sentences=[STILL_COMPARED])
+        return RequestStatus(is_known=False, headline=NOT_FOUND, sentences=[STILL_RECONCILING])
     if not purchases:
         is_key = KEY.fullmatch(text) and not EMAIL.fullmatch(text)
-        sentences = [IF_IT_IS_A_KEY, LOOK_FURTHER] if is_key else [LOOK_FURTHER]
+        sentences = [UNUSED_KEY_ADVICE, SEARCH_ADVICE] if is_key else [SEARCH_ADVICE]
         if is_key and (warning := lost_sent_key_warning(merchant_id)):
-            sentences = [NOT_ON_RECORD, warning, LOOK_FURTHER]
+            sentences = [NOT_ON_RECORD, warning, SEARCH_ADVICE]
         return RequestStatus(is_known=False, headline=NOT_FOUND, sentences=sentences)
-    most_severe = max(purchases, key=lambda purchase: GRAVITY.get(purchase.verdict, 0))
+    most_severe = max(purchases, key=lambda purchase: SEVERITY.get(purchase.verdict, 0))
     others = [
         purchase.checkout
         for purchase in purchases
         if purchase is not most_severe and purchase.checkout
     ]
-    sentences = most_severe.sentences if is_complete else [*most_severe.sentences, NOT_ALL]
+    sentences = most_severe.sentences if is_complete else [*most_severe.sentences, TOO_MANY_MATCHES]
     return replace(most_severe, others=others, sentences=sentences)
 
 
@@ -87,10 +87,12 @@ def _purchases(text: str, merchant_id: str) -> tuple[list[RequestStatus], bool]:
 
     The best match comes first.
     """
-    matches = named_by(text, merchants=[merchant_id])
+    matches = find_by_id(text, merchants=[merchant_id])
     purchases = _best_key_status(merchant_id, text, matches)
     orders = Order.objects.filter(merchant_id=merchant_id, id__in=sorted(matches.order_ids))
-    newest = list(orders.select_related("checkout").order_by("-created_at", "-id")[: MOST + 1])
+    newest = list(
+        orders.select_related("checkout").order_by("-created_at", "-id")[: MAX_PURCHASES + 1]
+    )
     order_of = {order.checkout_id: order for order in reversed(newest)}
     checkouts = [*(order.checkout for order in newest), *matches.checkouts]
     if EMAIL.fullmatch(text):
@@ -99,7 +101,7 @@ def _purchases(text: str, merchant_id: str) -> tuple[list[RequestStatus], bool]:
     checkouts.sort(key=lambda checkout: checkout.status != CheckoutSession.Status.COMPLETING)
     checkout_ids = {purchase.checkout.id for purchase in purchases if purchase.checkout}
     remaining = {checkout.id: checkout for checkout in checkouts if checkout.id not in checkout_ids}
-    checked = list(remaining.values())[: MOST - len(purchases)]
+    checked = list(remaining.values())[: MAX_PURCHASES - len(purchases)]
     purchases += [
         _checkout_status(checkout, order=order_of.get(checkout.id)) for checkout in checked
     ]
@@ -117,7 +119,7 @@ def _purchases(text: str, merchant_id: str) -> tuple[list[RequestStatus], bool]:
     return purchases, len(checked) == len(remaining)
 
 
-def _best_key_status(merchant_id: str, text: str, matches: Named) -> list[RequestStatus]:
+def _best_key_status(merchant_id: str, text: str, matches: IdMatches) -> list[RequestStatus]:
     keys = [record.key for record in matches.keys]
     keys = keys or [operation.idempotency_key for operation in matches.operations]
     if not matches.is_sent_key:
@@ -135,7 +137,7 @@ def _spending_status(row: Spending) -> RequestStatus:
 
 def _key_status(merchant_id: str, key: str) -> RequestStatus:
     verdict = key_verdict(merchant_id, key)
-    operations = Operation.tries_under(merchant_id, key).select_related("checkout", "order")
+    operations = Operation.attempts_for_key(merchant_id, key).select_related("checkout", "order")
     operation = operations.order_by("-id").first()
     record = verdict.requests.records[-1]
     free_orders = Order.objects.filter(merchant_id=merchant_id, id=record.result_id, amount_total=0)
@@ -158,7 +160,7 @@ def _with_other_keys(status: RequestStatus) -> RequestStatus:
     """Return the whole checkout's status if requests under other keys change the verdict."""
     assert status.checkout is not None, "a charge always has a checkout"
     checkout_status = _checkout_status(status.checkout, order=None)
-    is_more_severe = GRAVITY.get(checkout_status.verdict, 0) > GRAVITY.get(status.verdict, 0)
+    is_more_severe = SEVERITY.get(checkout_status.verdict, 0) > SEVERITY.get(status.verdict, 0)
     if not is_more_severe and (
         status.verdict != NOT_AT_ALL or checkout_status.verdict == NOT_AT_ALL
     ):

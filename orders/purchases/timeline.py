@@ -19,12 +19,12 @@ from orders.mails import history as mail_history
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases import history_texts
 from orders.purchases.order_records import (
-    MOST,
+    MAX_ROWS,
     creation_records,
-    events_out,
+    outbox_events,
     provider_events,
+    purchase_audit_entries,
     shown_evidence,
-    trail_lines,
     webhooks_of,
 )
 from orders.purchases.shipping_history import shipping_details
@@ -76,13 +76,13 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
     operations = list(Operation.objects.filter(checkout_id=checkout.id).order_by("id"))
     subjects = [checkout.id, *(order.id for order in orders)]
     records = IdempotencyRecord.objects.filter(merchant=checkout.merchant_id, subject__in=subjects)
-    first = list(records.defer("answer_body", "answer_headers").order_by("id")[:MOST])
+    first = list(records.defer("answer_body", "answer_headers").order_by("id")[:MAX_ROWS])
     retries = Arrival.objects.filter(merchant=checkout.merchant_id, subject__in=subjects)
-    later = list(retries.order_by("id")[:MOST])
+    later = list(retries.order_by("id")[:MAX_ROWS])
     keys = {record.key for record in first} | {retry.key for retry in later}
     keys |= {row.idempotency_key for row in operations}
     challenged = [row.planned_order_id for row in operations if row.action_expires_at]
-    audit_entries = trail_lines(checkout, orders, keys, challenged)
+    audit_entries = purchase_audit_entries(checkout, orders, keys, challenged)
     to_approve = {
         audit_entry.idempotency_key
         for audit_entry in audit_entries
@@ -102,11 +102,11 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
         *_sent(operations),
         *_from_audit_log(audit_entries, checkout, orders, operations),
         *_provider_events(checkout, orders, operations),
-        *_events_out(orders, operations),
+        *_outbox_events(orders, operations),
         *_receipts(checkout),
         *(_intended_repeats(checkout) if was_compared else ()),
     ]
-    return sorted(entries, key=lambda entry: (entry.at, ORDER_AT_ONE_TIME[entry.kind]))
+    return sorted(entries, key=lambda entry: (entry.at, TIE_BREAK_ORDER[entry.kind]))
 
 
 REQUEST_REFUND = "request_refund"
@@ -120,7 +120,7 @@ def _was_above_limit(audit_entry: MutationAttempt) -> bool:
 
 
 # The sort order of entries with the same timestamp.
-ORDER_AT_ONE_TIME = {
+TIE_BREAK_ORDER = {
     CHECKOUT: 0,
     REQUEST: 1,
     PROVIDER_CALL: 2,
@@ -136,7 +136,7 @@ def _opened(checkout: CheckoutSession) -> HistoryEntry:
     return HistoryEntry(
         at=checkout.created_at,
         kind=CHECKOUT,
-        title=history_texts.opened(checkout),
+        title=history_texts.checkout_title(checkout),
         reference=checkout.id,
     )
 
@@ -203,7 +203,7 @@ def _sent(operations: Iterable[Operation]) -> Iterator[HistoryEntry]:
             yield HistoryEntry(
                 at=operation.submitted_at,
                 kind=PROVIDER_CALL,
-                title=history_texts.sent(operation),
+                title=history_texts.submission_title(operation),
                 detail=f"Attempt {operation.retry_count + 1}." if operation.retry_count else "",
                 actor=operation.actor,
                 is_technical=True,
@@ -232,7 +232,7 @@ def _from_audit_log(
             and audit_entry.local_status == "succeeded"
         ):
             continue  # `_opened` adds this entry
-        sentence = _sentence(audit_entry, checkout, order_of, operation_of)
+        sentence = _entry_text(audit_entry, checkout, order_of, operation_of)
         yield HistoryEntry(
             at=audit_entry.completed_at or audit_entry.recorded_at,
             kind=_kind(audit_entry),
@@ -263,7 +263,7 @@ def _is_interim(audit_entry: MutationAttempt) -> bool:
 
 def _actor(audit_entry: MutationAttempt, operation: Operation | None) -> str:
     """Return the actor. Changes after an operation ended are attributed to the provider."""
-    if operation is not None and audit_entry.local_status in history_texts.LATER:
+    if operation is not None and audit_entry.local_status in history_texts.LATE_CHANGE_TITLES:
         return f"system:{operation.handler}-event"
     return str(audit_entry.handler_response.get("settled_by") or audit_entry.actor)
 
@@ -274,19 +274,19 @@ def _is_refund_transition(audit_entry: MutationAttempt) -> bool:
     )
 
 
-def _sentence(
+def _entry_text(
     audit_entry: MutationAttempt,
     checkout: CheckoutSession,
     order_of: Mapping[str, Order],
     operation_of: Mapping[str, Operation],
-) -> history_texts.Sentence:
+) -> history_texts.EntryText:
     if _was_above_limit(audit_entry):
-        return history_texts.Sentence("Refund needs approval", audit_entry.error_message)
+        return history_texts.EntryText("Refund needs approval", audit_entry.error_message)
     operation = operation_of.get(audit_entry.operation_id)
-    moves_money = audit_entry.mutation_type in history_texts.MOVEMENTS
+    moves_money = audit_entry.mutation_type in history_texts.MONEY_MUTATIONS
     if operation is not None and moves_money:
-        return history_texts.of_operation(audit_entry, operation, checkout)
-    return history_texts.of_order(audit_entry, order_of.get(audit_entry.order_id))
+        return history_texts.describe_operation_entry(audit_entry, operation, checkout)
+    return history_texts.describe_order_entry(audit_entry, order_of.get(audit_entry.order_id))
 
 
 def _kind(audit_entry: MutationAttempt) -> str:
@@ -310,8 +310,10 @@ def _provider_events(
         )
 
 
-def _events_out(orders: Sequence[Order], operations: Sequence[Operation]) -> Iterator[HistoryEntry]:
-    events = events_out(orders, operations)
+def _outbox_events(
+    orders: Sequence[Order], operations: Sequence[Operation]
+) -> Iterator[HistoryEntry]:
+    events = outbox_events(orders, operations)
     deliveries = webhooks_of(events)
     for event in events:
         if event.topic not in FOR_MERCHANTS:

@@ -10,13 +10,13 @@ from dataclasses import dataclass, field
 from django.db.models import Q, QuerySet
 
 from orders.anomalies.double_charge_rules import (
+    IN_PROGRESS,
     MORE_THAN_ONCE,
     NOT_KNOWN,
     ONCE,
-    UNDER_WAY,
     UNKNOWN_KEY,
     after_restore,
-    verdict_about,
+    verdict_for,
     with_lost_charge,
     with_possible_charge,
     with_released_charge,
@@ -25,12 +25,16 @@ from orders.anomalies.likely_duplicates import (
     buyer_name,
     can_be_compared,
     intended_repeats_of,
-    looking_like,
-    paying_for,
+    paid_orders_for,
     refunded_for_same_order,
     separate_purchases,
+    similar_orders,
 )
-from orders.anomalies.possible_duplicates import doubt_about, erased_like, unsettled_like
+from orders.anomalies.possible_duplicates import (
+    similar_erased_order,
+    similar_unsettled_charges,
+    uncertainty_reason,
+)
 from orders.anomalies.spending_verdicts import spending_verdict
 from orders.core.messages.operation_messages import (
     pending_message,
@@ -39,18 +43,18 @@ from orders.core.pending import IS_WAITING
 from orders.core.purchase_status.warnings import order_names
 from orders.core.request_log import Requests, requests_about
 from orders.currencies import format_amount
-from orders.handlers.base import BY_HAND
+from orders.handlers.base import SETTLED_MANUALLY
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
 from orders.purchases.refunded_duplicates import (
     UNFINISHED,
-    answer_about,
+    describe_reversals,
     incomplete_refunds,
     position_of,
     reversals_of,
 )
 
-ALONE, LIKELY_DUPLICATES, CANNOT_TELL = "alone", "likely_duplicates", "cannot_tell"
-MOST = 500
+ALONE, LIKELY_DUPLICATES, INCONCLUSIVE = "alone", "likely_duplicates", "cannot_tell"
+MAX_ROWS = 500
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -83,14 +87,14 @@ def key_verdict(merchant_id: str, key: str) -> Verdict:
     if not requests.records:
         sentence = "No request with this key has been processed."
         return Verdict(verdict=UNKNOWN_KEY, sentence=sentence, requests=requests)
-    attempts = Operation.tries_under(merchant_id, key)
+    attempts = Operation.attempts_for_key(merchant_id, key)
     operations = _relevant_operations(attempts)
     if operations and not operations[-1].checkout_id:
         verdict, sentence = spending_verdict(operations)
     else:
         # An earlier generation of the key may have been used for something other than a purchase.
         operations = [operation for operation in operations if operation.checkout_id]
-        verdict, sentence = verdict_about(operations, requests.later_by_outcome)
+        verdict, sentence = verdict_for(operations, requests.later_by_outcome)
         verdict, sentence = _with_other_payments(verdict, sentence, operations)
     if not any(operation.type == Operation.Type.CHARGE for operation in operations):
         # For a charge, `checkout_verdict` accounts for a restore.
@@ -106,7 +110,7 @@ def checkout_verdict(checkout: CheckoutSession) -> Verdict:
     requests = requests_about(checkout.merchant_id, subject=checkout.id)
     operations = Operation.objects.filter(checkout=checkout)
     charges = _relevant_operations(operations.filter(type=Operation.Type.CHARGE))
-    verdict, sentence = verdict_about(charges, requests.later_by_outcome)
+    verdict, sentence = verdict_for(charges, requests.later_by_outcome)
     verdict, sentence = _with_other_payments(verdict, sentence, charges)
     verdict, sentence = _with_lost_charges(verdict, sentence, checkout)
     verdict, sentence = after_restore(verdict, sentence, checkout.merchant)
@@ -146,7 +150,7 @@ def _with_other_payments(
         and operation.order.merchant_order_id
     }
     for merchant_order_id, merchant_id in paid_orders.items():
-        payments = list(paying_for(merchant_id, merchant_order_id)[:MOST])
+        payments = list(paid_orders_for(merchant_id, merchant_order_id)[:MAX_ROWS])
         if len(payments) > 1:
             references = " and ".join(payment.payment_reference for payment in payments)
             verdict = MORE_THAN_ONCE if verdict == ONCE else verdict
@@ -159,7 +163,7 @@ def _with_other_payments(
         if verdict == ONCE and other is not None:
             is_waiting = other.operations.filter(IS_WAITING).exists()
             verdict, opening = (
-                (UNDER_WAY, "Pending") if is_waiting else (NOT_KNOWN, "Not known yet")
+                (IN_PROGRESS, "Pending") if is_waiting else (NOT_KNOWN, "Not known yet")
             )
             sentence = (
                 f"{opening}: checkout {other.id} is also being paid for order {merchant_order_id}."
@@ -172,7 +176,7 @@ def _other_pending_checkout(
     merchant_id: str, merchant_order_id: str, operations: list[Operation]
 ) -> CheckoutSession | None:
     """Return another checkout that may have been paid for the same merchant order."""
-    rows = CheckoutSession.being_paid_for(merchant_id, merchant_order_id)
+    rows = CheckoutSession.completing_for(merchant_id, merchant_order_id)
     checkout_ids = {operation.checkout_id for operation in operations}
     return next(iter(rows.exclude(id__in=checkout_ids)), None)
 
@@ -187,13 +191,13 @@ def _relevant_operations(rows: QuerySet[Operation]) -> list[Operation]:
         status__in=(Operation.Status.FAILED, Operation.Status.CANCELLED),
         contradicted_by="",
         mismatch_amount=None,
-    ) & ~Q(may_complete_late=True, error_code=BY_HAND)
+    ) & ~Q(may_complete_late=True, error_code=SETTLED_MANUALLY)
     by_id = {row.id: row for row in [*rows.exclude(moved_no_money), *rows.order_by("-id")[:1]]}
     return [by_id[operation_id] for operation_id in sorted(by_id)]
 
 
 def _newest(rows: QuerySet[Operation]) -> list[Operation]:
-    return list(rows.order_by("-id")[:MOST])[::-1]
+    return list(rows.order_by("-id")[:MAX_ROWS])[::-1]
 
 
 def buyer_verdict(order: Order) -> BuyerVerdict:
@@ -203,36 +207,36 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
     same_number = refunded_for_same_order(order)
     if not (same_number or can_be_compared(order)):
         return BuyerVerdict(
-            verdict=CANNOT_TELL,
+            verdict=INCONCLUSIVE,
             sentence="Sarvex cannot tell whether the customer also placed another order: this"
             " order's customer details are missing or were erased.",
         )
     # An earlier order of the same checkout was released before it could be paid again.
-    matches = looking_like(order).exclude(checkout=order.checkout_id)
+    matches = similar_orders(order).exclude(checkout=order.checkout_id)
     candidates = list(matches.select_related("checkout"))
     separate = separate_purchases(order, [other.id for other in candidates])
-    similar = [other for other in candidates if other.id not in separate][:MOST]
+    similar = [other for other in candidates if other.id not in separate][:MAX_ROWS]
     similar += [other for other in same_number if other not in similar]
     intended = intended_repeats_of(order.checkout_id) if similar else {}
     duplicates = [other for other in similar if other.checkout_id not in intended]
     reversals = reversals_of([order, *duplicates]) if duplicates else {}
     paid = [other for other in duplicates if other.id not in reversals]
     money, buyer = format_amount(order.amount_total, order.currency), buyer_name(order)
-    unsettled = unsettled_like(order)
-    if uncertainty := doubt_about(order, money, is_alone=not paid, unsettled=unsettled):
+    unsettled = similar_unsettled_charges(order)
+    if uncertainty := uncertainty_reason(order, money, is_alone=not paid, unsettled=unsettled):
         return BuyerVerdict(verdict=NOT_KNOWN, sentence=uncertainty, similar=similar)
     if not paid and (waiting := [charge for charge in unsettled if charge.is_waiting]):
         sentence = (
             f"Not so far: another payment of {money} by {buyer} for the same items is"
             f" {pending_message(waiting[0].waiting_for)}."
         )
-        return BuyerVerdict(verdict=UNDER_WAY, sentence=sentence, similar=similar)
-    if not similar and (erased := erased_like(order)):
+        return BuyerVerdict(verdict=IN_PROGRESS, sentence=sentence, similar=similar)
+    if not similar and (erased := similar_erased_order(order)):
         sentence = (
             f"Sarvex cannot tell whether {buyer} also placed {order_names([erased])}: it has the"
             f" same items for {money} within 24 hours, but its customer details were erased."
         )
-        return BuyerVerdict(verdict=CANNOT_TELL, sentence=sentence)
+        return BuyerVerdict(verdict=INCONCLUSIVE, sentence=sentence)
     if not similar and candidates:
         sentence = f"The matching {order_names(candidates[:1])} counts as a separate purchase."
         return BuyerVerdict(verdict=ALONE, sentence=f"{sentence} {separate[candidates[0].id]}")
@@ -254,7 +258,7 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
             f"Possibly: {buyer} also placed {order_names(paid)} with the same items for {money}"
             " within 24 hours. Ask the customer whether that was intended."
         )
-        earlier = [answer_about(orders, reversals).partition("; ")[2]] if reversals else []
+        earlier = [describe_reversals(orders, reversals).partition("; ")[2]] if reversals else []
         details = [*(text[0].upper() + text[1:] for text in earlier), *incomplete_refunds(active)]
         return BuyerVerdict(
             verdict=LIKELY_DUPLICATES, sentence=sentence, detail=" ".join(details), similar=similar
@@ -262,7 +266,7 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
     is_finished = len(active) < 2 and not set(reversals.values()) & set(UNFINISHED)
     return BuyerVerdict(
         verdict=ALONE if is_finished else LIKELY_DUPLICATES,
-        sentence=answer_about(orders, reversals),
+        sentence=describe_reversals(orders, reversals),
         detail=position_of(order, orders),
         is_reversed=True,
         similar=similar,

@@ -15,7 +15,7 @@ from django.utils import timezone
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import (
     LIKELY_DUPLICATE,
-    LOOKED_BACK,
+    LOOKBACK,
     STORE_ORDER_DOUBLED,
     TWO_PAYMENTS,
     UNSYNCED,
@@ -25,7 +25,7 @@ from orders.anomalies.store_anomalies import MAX_SYNC_DELAY
 from orders.base.inline import Inline
 from orders.core.pending import unfunded_refunds
 from orders.core.purchase_status.flags import StatusFlag
-from orders.core.request_results import overtaken, pending_requests
+from orders.core.request_results import obsolete_requests, pending_requests
 from orders.models import (
     Finding,
     Operation,
@@ -35,7 +35,7 @@ from orders.models import (
 from orders.models.compiled import count_of, rows_of, time_parameter
 from orders.payments.outcomes.absences import NO_PROOF
 from orders.purchases.comments import due_follow_ups
-from orders.purchases.order_states import FEW, Ids, of_merchants, orders_in, rare_ids
+from orders.purchases.order_states import MAX_COLLECTED_IDS, Ids, of_merchants, orders_in, rare_ids
 from orders.search.merchant_scope import Merchants
 
 
@@ -62,7 +62,7 @@ def _checkouts(rows: list[tuple[Any, ...]]) -> set[str]:
 
 def _has_many_duplicates(merchants: Merchants, *, limit: int) -> bool:
     """Whether the findings alone name `limit` likely duplicates, which saves loading them."""
-    since = timezone.now() - LOOKED_BACK
+    since = timezone.now() - LOOKBACK
     return count_of(_known_duplicates, merchants, limit=limit, since=since) == limit
 
 
@@ -78,7 +78,7 @@ def _likely_duplicates(merchants: Sequence[str] | None, is_staff: bool) -> set[s
     repeats = [
         anomaly
         for shop in shops
-        for anomaly in anomalies(shop, now=timezone.now(), kinds=kinds, limit=FEW)
+        for anomaly in anomalies(shop, now=timezone.now(), kinds=kinds, limit=MAX_COLLECTED_IDS)
     ]
     ids = {checkout_id for anomaly in repeats for checkout_id in anomaly.checkout_ids}
     if rare_ids([StatusFlag.CHARGED_TWICE], merchants) == []:
@@ -95,7 +95,7 @@ def _follow_ups(merchants: Merchants, is_staff: bool) -> set[str]:
 
 def _due_comments(merchants: Merchants, is_staff: bool) -> Ids:
     due = due_follow_ups(merchants, time_parameter("now"), is_by_staff=is_staff)
-    return due.values_list("checkout_id")[:FEW]
+    return due.values_list("checkout_id")[:MAX_COLLECTED_IDS]
 
 
 def _unfunded(merchants: Merchants, is_staff: bool) -> set[str]:
@@ -107,7 +107,7 @@ def _unfunded_refunds(merchants: Merchants) -> Ids:
     internal, external = (
         of_merchants(rows, merchants).values_list("order__checkout") for rows in unfunded_refunds()
     )
-    return internal.union(external)[:FEW]
+    return internal.union(external)[:MAX_COLLECTED_IDS]
 
 
 def _unprovable(merchants: Merchants, is_staff: bool) -> set[str]:
@@ -119,7 +119,7 @@ def _unprovable_operations(merchants: Merchants) -> Ids:
     rows = Operation.objects.filter(
         status=Inline(Operation.Status.INDETERMINATE), error_code=NO_PROOF, checkout__isnull=False
     )
-    return of_merchants(rows, merchants).values_list("checkout_id")[:FEW]
+    return of_merchants(rows, merchants).values_list("checkout_id")[:MAX_COLLECTED_IDS]
 
 
 def _store_problems(merchants: Merchants, is_staff: bool) -> set[str]:
@@ -139,20 +139,22 @@ def _store_problem_checkouts(merchants: Merchants) -> Ids:
         unsynced = unsynced.filter(store__merchant__in=merchants)
     findings = of_merchants(Finding.still_open(), merchants).filter(kind=STORE_ORDER_DOUBLED)
     doubled = Order.objects.filter(pk__in=findings.values("subject")).values_list("checkout")
-    return unsynced.values_list("order__checkout").union(doubled)[:FEW]
+    return unsynced.values_list("order__checkout").union(doubled)[:MAX_COLLECTED_IDS]
 
 
 def _requested(merchants: Merchants, is_staff: bool) -> set[str]:
     """Return the purchases with a buyer's request that is still open."""
     pending = dict(rows_of(_pending_requests, merchants))
-    for request in overtaken(of_merchants(pending_requests(), merchants)) if pending else ():
+    for request in (
+        obsolete_requests(of_merchants(pending_requests(), merchants)) if pending else ()
+    ):
         pending.pop(request.id, None)
     return set(pending.values())
 
 
 def _pending_requests(merchants: Merchants) -> Ids:
     pending = of_merchants(pending_requests(), merchants)
-    return pending.order_by("created_at").values_list("id", "order__checkout")[:FEW]
+    return pending.order_by("created_at").values_list("id", "order__checkout")[:MAX_COLLECTED_IDS]
 
 
 QUEUES = [

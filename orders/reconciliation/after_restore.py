@@ -43,13 +43,13 @@ from orders.models import (
     Revocation,
     UnreadPeriod,
 )
-from orders.models.orphan_charges import CLOCK_SLACK
+from orders.models.orphan_charges import MAX_CLOCK_SKEW
 from orders.payments.outcomes import absences
 from orders.payments.settle import settle_locked
 from orders.reconciliation.check_mandates import check_mandates
-from orders.reconciliation.discrepancies import Comparison, Difference
-from orders.reconciliation.reconcile_provider import compare_older
-from orders.reconciliation.record_comparison import record_comparison
+from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
+from orders.reconciliation.reconcile_provider import reconcile_older
+from orders.reconciliation.record_comparison import record_reconciliation
 from orders.reconciliation.restored_mandates import (
     mark_counted,
     review_mandates,
@@ -60,15 +60,15 @@ from orders.reconciliation.restored_stores import recheck_stores, search_before_
 # Progress is saved after each slice of the lost period.
 SLICE = timedelta(hours=6)
 # Longer than any clock error.
-UNENDING = timedelta(days=3650)
-UNENDED = Q(payment_status=Order.Payment.AUTHORIZED) | Q(
+FOREVER = timedelta(days=3650)
+UNFINISHED = Q(payment_status=Order.Payment.AUTHORIZED) | Q(
     external_movements__status__in=[
         ExternalMovement.Status.PENDING,
         ExternalMovement.Status.INQUIRY,
         ExternalMovement.Status.OPEN,
     ]
 )
-PERHAPS_SENT = Outcome(
+POSSIBLY_SUBMITTED = Outcome(
     result=Result.UNKNOWN,
     code="restored",
     message=(
@@ -76,9 +76,9 @@ PERHAPS_SENT = Outcome(
         " cancelled. The outcome is being checked with the provider."
     ),
 )
-CLOSED_ANEW = "Another run of after_restore has closed the merchant again."
+CLOSED_AGAIN = "Another run of after_restore has closed the merchant again."
 # More events than one merchant has in a second.
-MOST_EVENTS = 1_000
+MAX_EVENTS_PER_SECOND = 1_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,10 +87,10 @@ class Progress:
 
     until: datetime
     read: int
-    findings: list[Difference]
+    findings: list[Discrepancy]
 
 
-class NotComparable(Exception):
+class ReconciliationIncomplete(Exception):
     """Reconciliation could not finish, so the merchant stays closed."""
 
 
@@ -100,7 +100,7 @@ def close_merchants(since: datetime, *, actor: str, now: datetime) -> int:
     A merchant that is already closed keeps its progress only up to `since`, because it may have
     been open in the newly lost period. Event and order numbers of that period are never reused.
     """
-    begins = since - CLOCK_SLACK
+    begins = since - MAX_CLOCK_SKEW
     with transaction.atomic(durable=True):
         merchants = Merchant.objects.order_by("id").select_for_update(no_key=True)
         ids = list(merchants.values_list("id", flat=True))
@@ -119,7 +119,7 @@ def close_merchants(since: datetime, *, actor: str, now: datetime) -> int:
         facts = {"since": since.isoformat(), "event_numbers_skipped": skipped}
         record(
             [
-                audit_entries.noted(
+                audit_entries.change_entry(
                     "close_after_restore",
                     actor=actor,
                     now=now,
@@ -137,7 +137,7 @@ def _skip_event_numbers(merchant_ids: list[str], *, lost: timedelta) -> int:
 
     A merchant resumes after the last number that it received, which may be from the lost period.
     """
-    skipped = max(int(lost.total_seconds()), 0) * MOST_EVENTS
+    skipped = max(int(lost.total_seconds()), 0) * MAX_EVENTS_PER_SECOND
     streams = [MerchantEventStream(merchant_id=merchant_id) for merchant_id in merchant_ids]
     MerchantEventStream.objects.bulk_create(streams, ignore_conflicts=True)
     MerchantEventStream.objects.update(last_sequence=F("last_sequence") + skipped)
@@ -158,7 +158,7 @@ def time_to_wait() -> timedelta:
     return max(timedelta(0), left)
 
 
-def compare_merchant(
+def reconcile_merchant(
     merchant: Merchant, *, actor: str, skip: Collection[str] = (), suspend_mandates: bool = False
 ) -> Iterator[Progress]:
     """Reconcile a closed merchant's payments slice by slice, and let it move money again.
@@ -167,7 +167,7 @@ def compare_merchant(
     reconciled, which the audit log records. The last `Progress` names the active mandates.
 
     Raises:
-        NotComparable: the provider's list is incomplete, belongs to another account, or
+        ReconciliationIncomplete: the provider's list is incomplete, belongs to another account, or
             does not cover the lost period yet.
     """
     handlers = [name for name in _handlers_of(merchant) if name not in skip]
@@ -185,12 +185,12 @@ def compare_merchant(
     now, is_last = database_now(), False
     while not is_last:
         until = begin + SLICE
-        is_last = until >= now + CLOCK_SLACK
-        progress = compare_slice(merchant, listed, begin, until, is_last=is_last, actor=actor)
+        is_last = until >= now + MAX_CLOCK_SKEW
+        progress = reconcile_slice(merchant, listed, begin, until, is_last=is_last, actor=actor)
         same = Merchant.objects.filter(id=merchant.id, closed_at=merchant.closed_at)
         # A later run may skip nothing, so only a slice of every provider counts as compared.
         if not (same.exists() if skip else same.update(compared_until=until)):
-            raise NotComparable(CLOSED_ANEW)
+            raise ReconciliationIncomplete(CLOSED_AGAIN)
         yield progress
         begin = until
     last = reconcile_unfinished(merchant, handlers, until=begin, actor=actor)
@@ -232,19 +232,19 @@ def _handlers_of(merchant: Merchant) -> list[str]:
 
 
 def listed_until(merchant: Merchant, handler: str) -> datetime | None:
-    """Return where a lagging list ends. Raises `NotComparable` if that is in the lost period."""
+    """Return where a lagging list ends. Raises `ReconciliationIncomplete` if that is in the lost period."""
     assert merchant.closed_at is not None, "only closed merchants are compared"
     now, label = database_now(), label_of(handler)
     try:
         listed = handler_for(handler, merchant).listed_until(now)
     except ProviderUnreadable as error:
-        raise NotComparable(f"{label}'s lists cannot be read yet: {error}") from error
+        raise ReconciliationIncomplete(f"{label}'s lists cannot be read yet: {error}") from error
     if listed >= now:
         return None
     needed = merchant.closed_at + settings.SARVEX_STALE_AFTER + look_up_request.CLOCK_SLACK
     if listed < needed:
         expected = now + (needed - listed) + timedelta(minutes=1)
-        raise NotComparable(
+        raise ReconciliationIncomplete(
             f"{label} has listed payments only up to {_utc(listed)}, and the lost period ends at"
             f" {_utc(needed)}. At its current delay, run after_restore again at {_utc(expected)}."
         )
@@ -269,10 +269,10 @@ def _assume_submitted(operation_id: str, merchant: Merchant, *, actor: str) -> N
     operation.provider_sent_at = merchant.restored_since
     operation.credentials = handler_for(operation.handler, merchant).credentials
     write([operation])
-    settle_locked(operation, PERHAPS_SENT, actor=actor, now=database_now())
+    settle_locked(operation, POSSIBLY_SUBMITTED, actor=actor, now=database_now())
 
 
-def compare_slice(
+def reconcile_slice(
     merchant: Merchant,
     listed: dict[str, datetime | None],
     begin: datetime,
@@ -282,22 +282,24 @@ def compare_slice(
     actor: str,
 ) -> Progress:
     """Reconcile one slice; the last one has no end, since the database's clock may be behind."""
-    slice_end = until + UNENDING if is_last else until
-    counts = Comparison()
-    findings: list[Difference] = []
+    slice_end = until + FOREVER if is_last else until
+    counts = ReconciliationCounts()
+    findings: list[Discrepancy] = []
     for handler, list_end in listed.items():
         end = min(slice_end, list_end or slice_end)
         if end <= begin:
             continue
         try:
-            findings += record_comparison(
+            findings += record_reconciliation(
                 merchant=merchant, handler=handler, begin=begin, end=end, actor=actor,
                 counts=counts,
             )  # fmt: skip
         except ProviderUnreadable as error:
-            raise NotComparable(str(error)) from error
-    if uncompared := [finding.reference for finding in findings if finding.kind == NOT_COMPARED]:
-        raise NotComparable(f"These payments could not be reconciled: {', '.join(uncompared)}.")
+            raise ReconciliationIncomplete(str(error)) from error
+    if unreconciled := [finding.reference for finding in findings if finding.kind == NOT_COMPARED]:
+        raise ReconciliationIncomplete(
+            f"These payments could not be reconciled: {', '.join(unreconciled)}."
+        )
     return Progress(until=until, read=counts.read, findings=findings)
 
 
@@ -309,18 +311,18 @@ def reconcile_unfinished(
     Providers list payments by creation time, and do not resend delivered events. An unreadable
     payment does not keep the merchant closed, because no new charge depends on it.
     """
-    findings: list[Difference] = []
+    findings: list[Discrepancy] = []
     read = 0
     for handler in handlers:
-        orders = Order.objects.filter(UNENDED, merchant=merchant, payment_handler=handler)
+        orders = Order.objects.filter(UNFINISHED, merchant=merchant, payment_handler=handler)
         references = set(orders.values_list("payment_reference", flat=True))
-        findings += compare_older(merchant, handler, references, actor=actor)
+        findings += reconcile_older(merchant, handler, references, actor=actor)
         read += len(references)
     return Progress(until=until, read=read, findings=findings)
 
 
 def check_account(merchant: Merchant, handler: str) -> None:
-    """Raise `NotComparable` unless the provider has the merchant's newest payment.
+    """Raise `ReconciliationIncomplete` unless the provider has the merchant's newest payment.
 
     Otherwise, listing a different account would succeed without verifying any payment.
     """
@@ -332,12 +334,12 @@ def check_account(merchant: Merchant, handler: str) -> None:
         # Such a handler reads stored events, which say nothing about the current credentials.
         charges = Operation.objects.filter(merchant=merchant, handler=handler, reference=reference)
         charge = charges.exclude(credentials="").first()
-        if problem := charge and absences.doubt_of_account(charge, provider):
-            raise NotComparable(
-                f"{label_of(handler)} cannot be reconciled, because {absences.DOUBTS[problem]}."
+        if problem := charge and absences.account_mismatch_code(charge, provider):
+            raise ReconciliationIncomplete(
+                f"{label_of(handler)} cannot be reconciled, because {absences.INCONCLUSIVE_REASONS[problem]}."
             )
     elif reference and provider.read_payment(reference) is None:
-        raise NotComparable(
+        raise ReconciliationIncomplete(
             f"Could not retrieve {reference} from {label_of(handler)}. Check that the provider is"
             " reachable and that the merchant's key does not belong to another account."
         )
@@ -349,7 +351,7 @@ def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
     locked = locks.merchant(merchant.id)
     assert locked is not None, "merchants are never deleted"
     if locked.closed_at != merchant.closed_at:
-        raise NotComparable(CLOSED_ANEW)
+        raise ReconciliationIncomplete(CLOSED_AGAIN)
     # An event older than three days is dead-lettered at its first failure.
     waits = Q(parked_at=None) | Q(parked_at__gte=locked.closed_at)
     OutboxEvent.objects.filter(
@@ -361,7 +363,7 @@ def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
     now = database_now()
     since = merchant.restored_since and merchant.restored_since.isoformat()
     facts = {"since": since, **({"skipped_handlers": skipped} if skipped else {})}
-    entry = audit_entries.noted(
+    entry = audit_entries.change_entry(
         "open_after_restore", actor=actor, now=now, facts=facts, merchant_id=merchant.id
     )
     record([entry])

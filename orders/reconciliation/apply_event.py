@@ -19,16 +19,16 @@ from orders.payments.settle import settle
 from orders.payments.sync import fraud_warnings
 from orders.payments.sync.provider_changes import (
     NOTHING_NEW,
-    ProviderSilent,
+    PaymentUnreadable,
     follow_contradiction,
     read_and_sync,
     read_payment,
 )
 from orders.payouts import events as payout_events
-from orders.reconciliation.compare_payment import MONEY, compare_payment
+from orders.reconciliation.compare_payment import MONEY, reconcile_payment
 from orders.reconciliation.lagging_reads import require_reversal
 
-ALL_BACK = "the provider took it besides, and all of it is back"
+LATE_CHARGE_RETURNED = "the provider took it besides, and all of it is back"
 
 
 class EventNotSettledYet(ServiceUnavailable):
@@ -41,7 +41,7 @@ def apply_event(
     """Apply an event, and return a short description of its effect.
 
     Raises:
-        EventNotSettledYet, ProviderSilent, ReadLags: try again later.
+        EventNotSettledYet, PaymentUnreadable, ReadLags: try again later.
     """
     actor = f"system:{event.handler}-event"
     if notice.resource:
@@ -64,7 +64,7 @@ def apply_event(
         order = order or _order_paid_by(merchant, event.handler, notice.payment)
     if order is None and operation is None and _may_be_orphan(merchant, notice):
         payment = _read(event, notice.payment)
-        finding = compare_payment(merchant, event.handler, payment, actor=actor)
+        finding = reconcile_payment(merchant, event.handler, payment, actor=actor)
         return f"its operation is lost: {finding.kind if finding else NOTHING_NEW}"
     if order is None and operation is not None and notice.reverses:
         effects.append(_apply_reversal_without_order(operation, notice, actor=actor))
@@ -119,7 +119,7 @@ def _look_up(operation: Operation, reference: str, *, actor: str) -> str:
             return status
     if operation.type == Operation.Type.REFUND:
         # Settle a failure now: a stale success would mark the order refunded, which is final.
-        outcome = look_up.ask(operation, operation.reference or reference)
+        outcome = look_up.fetch_outcome(operation, operation.reference or reference)
         if outcome.result is Result.DECLINED and outcome.reference:
             settle(operation.id, outcome, actor=actor, now=database_now())
             return str(statuses.get(id=operation.id))
@@ -133,7 +133,7 @@ def _record_late_charge(operation: Operation, snapshot: Outcome, *, actor: str) 
     needs_order = can_have_order(operation, snapshot.amount, snapshot.currency)
     try:
         payment = _read(operation, snapshot.reference)
-    except ProviderSilent:
+    except PaymentUnreadable:
         # A capture cannot be outdated, and an open checkout could be paid again while we wait.
         if not (needs_order and snapshot.captured_amount):
             raise
@@ -141,9 +141,9 @@ def _record_late_charge(operation: Operation, snapshot: Outcome, *, actor: str) 
     else:
         if payment.status not in MONEY:
             return "no money was taken"
-        if payment.is_all_back and not needs_order:
+        if payment.is_fully_reversed and not needs_order:
             mismatches.record_payment(operation.id, payment)
-            return ALL_BACK
+            return LATE_CHARGE_RETURNED
         outcome = outcome_of(payment)
     settle(operation.id, outcome, actor=actor, now=database_now())
     return f"contradicts an operation that had already {operation.status}"
@@ -181,9 +181,11 @@ def _apply_reversal_without_order(
     payment = _read(operation, notice.payment)
     if not payment.captured_amount:
         return "no money was taken"
-    if payment.is_all_back and not can_have_order(operation, payment.amount, payment.currency):
+    if payment.is_fully_reversed and not can_have_order(
+        operation, payment.amount, payment.currency
+    ):
         mismatches.record_payment(operation.id, payment)
-        return ALL_BACK
+        return LATE_CHARGE_RETURNED
     settle(operation.id, outcome_of(payment), actor=actor, now=database_now())
     require_reversal(notice, payment)
     return f"contradicts an operation that had already {operation.status}"
@@ -214,7 +216,7 @@ def _operation_of(merchant: Merchant, handler: str, notice: ProviderEventData) -
     operation = Operation.objects.filter(
         merchant=merchant, handler=handler, root_id=root_id, checkout__isnull=False
     ).first()
-    return operation.newest_try() if operation else None
+    return operation.latest_attempt() if operation else None
 
 
 def _order_paid_by(merchant: Merchant, handler: str, payment: str) -> Order | None:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from django.db import connection, transaction
 
 from orders.anomalies.anomaly_kinds import MANDATE_SUMS_DIFFER
-from orders.anomalies.record import see
+from orders.anomalies.record import upsert_findings
 from orders.anomalies.watch_anomalies import STATEMENT_TIMEOUT
 from orders.clock import database_now
 from orders.models import Finding, Merchant
-from orders.reconciliation.discrepancies import Difference
+from orders.reconciliation.discrepancies import Discrepancy
 
 # One statement, so both tables are read from the same snapshot.
 _WRONG_DAYS = """
@@ -31,7 +31,7 @@ SELECT mandate_id, min(day), count(*) FROM (
 
 
 @transaction.atomic
-def check_mandates(merchant: Merchant) -> list[Difference]:
+def check_mandates(merchant: Merchant) -> list[Discrepancy]:
     """Record a finding for each mandate whose sums are wrong, and resolve outdated findings."""
     now = database_now()
     with connection.cursor() as cursor:
@@ -54,10 +54,10 @@ def check_mandates(merchant: Merchant) -> list[Difference]:
         for mandate_id, detail in details.items()
     ]
     if findings:
-        see(findings, now=now)
+        upsert_findings(findings, now=now)
     present = Finding.present().filter(merchant=merchant, kind=MANDATE_SUMS_DIFFER)
     present.exclude(subject__in=details).update(ended_at=now, ended_as=Finding.End.GONE)
     return [
-        Difference(kind=MANDATE_SUMS_DIFFER, reference=mandate_id, detail=detail)
+        Discrepancy(kind=MANDATE_SUMS_DIFFER, reference=mandate_id, detail=detail)
         for mandate_id, detail in details.items()
     ]

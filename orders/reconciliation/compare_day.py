@@ -12,9 +12,9 @@ from orders.handlers.registry import handler_for, label_of
 from orders.models import ComparisonRun, Merchant
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.compare_payment import recheck_reviews
-from orders.reconciliation.discrepancies import Comparison, Difference
+from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
 from orders.reconciliation.reconcile_provider import SLACK
-from orders.reconciliation.record_comparison import look_again, record_comparison
+from orders.reconciliation.record_comparison import recheck_findings, record_reconciliation
 from orders.reconciliation.schedule import next_step
 
 DAY = timedelta(days=1)
@@ -36,7 +36,7 @@ def run_of(*, merchant: Merchant, handler: str, begin: datetime) -> ComparisonRu
     return run
 
 
-def compare_day(run: ComparisonRun, *, actor: str) -> Iterator[Difference | ComparisonRun]:
+def reconcile_day(run: ComparisonRun, *, actor: str) -> Iterator[Discrepancy | ComparisonRun]:
     """Yield each discrepancy, and yield the run after each batch.
 
     A batch's payments are held in memory. A slow batch makes the next one shorter.
@@ -50,8 +50,8 @@ def compare_day(run: ComparisonRun, *, actor: str) -> Iterator[Difference | Comp
     end = min(day_end, listed_until) if listed_until < run_began else day_end
     while run.compared_until < end:
         until, began = min(run.compared_until + step, end), time.monotonic()
-        counts = Comparison()
-        yield from record_comparison(
+        counts = ReconciliationCounts()
+        yield from record_reconciliation(
             merchant=run.merchant,
             handler=run.handler,
             begin=run.compared_until,
@@ -66,7 +66,7 @@ def compare_day(run: ComparisonRun, *, actor: str) -> Iterator[Difference | Comp
             run.save()
         yield run
         step = next_step(step, took=timedelta(seconds=time.monotonic() - began))
-    look_again(merchant=run.merchant, handler=run.handler, seen_before=run_began, actor=actor)
+    recheck_findings(merchant=run.merchant, handler=run.handler, seen_before=run_began, actor=actor)
     recheck_reviews(run.merchant, run.handler, actor=actor)
     for discrepancy in check_mandates(run.merchant):
         run.for_a_person += 1

@@ -17,26 +17,26 @@ from orders.payments.restore.hold_orphan import hold_orphan
 from orders.payments.settle import settle
 from orders.payments.sync.provider_changes import (
     NOTHING_NEW,
-    ProviderSilent,
+    PaymentUnreadable,
     follow_contradiction,
     read_payment,
     sync_payment,
 )
-from orders.reconciliation.discrepancies import Difference
+from orders.reconciliation.discrepancies import Discrepancy
 
 MONEY = ("authorized", "captured")
 MAX_REVIEWS = 50
 
 
-def compare_payment(
+def reconcile_payment(
     merchant: Merchant, handler: str, payment: ProviderPayment, *, actor: str
-) -> Difference | None:
+) -> Discrepancy | None:
     """Sync a payment where possible. Return the discrepancy, or None if the records match."""
     order = Order.objects.filter(
         merchant=merchant, payment_handler=handler, payment_reference=payment.reference
     ).first()
     if order is not None:
-        return _compare_order(order, payment, actor=actor)
+        return _reconcile_order(order, payment, actor=actor)
     if not payment.is_made_for(merchant.id):
         return None  # made outside Sarvex, or by another merchant that shares the account
     operation = (
@@ -51,19 +51,19 @@ def compare_payment(
     return _contradiction(operation, payment, actor=actor)
 
 
-def _compare_order(order: Order, payment: ProviderPayment, *, actor: str) -> Difference | None:
+def _reconcile_order(order: Order, payment: ProviderPayment, *, actor: str) -> Discrepancy | None:
     if _matches(order, payment):
         return None
     change = sync_payment(order.id, actor=actor, request_id="")
     order.refresh_from_db()
-    return Difference(
+    return Discrepancy(
         kind=ORDER_DIFFERED,
         reference=payment.reference,
         order_id=order.id,
         detail=f"The provider has {payment.captured_amount} captured and"
         f" {payment.refunded_amount} refunded ({payment.status}); {change}.",
         mended=_matches(order, payment),
-        is_in_rows=bool(order.provider_differs),
+        is_detectable_locally=bool(order.provider_differs),
     )
 
 
@@ -86,7 +86,7 @@ def _amount_waiting(order: Order) -> int:
 
 def _orphan(
     merchant: Merchant, handler: str, payment: ProviderPayment, *, actor: str
-) -> Difference | None:
+) -> Discrepancy | None:
     """Hold the checkout of a charge whose operation is lost, until its order is created."""
     if not payment.may_have_money:
         return None
@@ -99,37 +99,37 @@ def _orphan(
     update_charged_twice(payment.checkout_id, origin=origin)
     status = "pending" if payment.is_undecided else payment.status
     money = format_amount(payment.amount, payment.currency)
-    return Difference(
+    return Discrepancy(
         kind="orphan_charge",
         reference=payment.reference,
         operation_id=payment.operation_id,
         detail=f"The provider has {money} {status} for an operation that is not in this"
         f" database. {'Its checkout is held.' if payment.checkout_id else 'It names no checkout.'}",
-        is_in_rows=True,
+        is_detectable_locally=True,
     )
 
 
-def _look_up(operation: Operation, payment: ProviderPayment, *, actor: str) -> Difference | None:
+def _look_up(operation: Operation, payment: ProviderPayment, *, actor: str) -> Discrepancy | None:
     if operation.submitted_at is None:
         return _adopt_payment(operation, payment, actor=actor)
     look_up.look_up(operation.id, actor=actor, now=database_now(), reference=payment.reference)
     operation.refresh_from_db()
     if operation.is_waiting:
         return None
-    return Difference(
+    return Discrepancy(
         kind="outcome_was_unknown",
         reference=payment.reference,
         operation_id=operation.id,
         order_id=operation.order_id or "",
         detail=f"The operation was open; it is {operation.status} now.",
         mended=operation.is_final,
-        is_in_rows=not operation.is_final,
+        is_detectable_locally=not operation.is_final,
     )
 
 
 def _adopt_payment(
     operation: Operation, payment: ProviderPayment, *, actor: str
-) -> Difference | None:
+) -> Discrepancy | None:
     """Link a queued operation to its existing payment, so that it is not sent again.
 
     This happens when a database restore has lost the record of its submission.
@@ -137,7 +137,7 @@ def _adopt_payment(
     if operation.reference or payment.status not in MONEY:
         return None
     settle(operation.id, outcome_of(payment), actor=actor, now=database_now())
-    return Difference(
+    return Discrepancy(
         kind="made_before_it_was_sent",
         reference=payment.reference,
         operation_id=operation.id,
@@ -148,7 +148,7 @@ def _adopt_payment(
 
 def _contradiction(
     operation: Operation, payment: ProviderPayment, *, actor: str
-) -> Difference | None:
+) -> Discrepancy | None:
     is_known = payment.reference == operation.contradicted_by
     if is_known:
         follow_contradiction(operation.id, payment, now=database_now())
@@ -156,18 +156,18 @@ def _contradiction(
         return None
     succeeded = operation.status == Operation.Status.SUCCEEDED
     may_have_order = not is_known and can_have_order(operation, payment.amount, payment.currency)
-    if payment.is_all_back and not may_have_order:
+    if payment.is_fully_reversed and not may_have_order:
         return None  # the payment cannot have an order, and has been fully returned
     if succeeded and operation.reference == payment.reference:
         return None  # the charge is recorded, and its order now has a different payment
     settle(operation.id, outcome_of(payment), actor=actor, now=database_now())
-    return Difference(
+    return Discrepancy(
         kind="second_charge" if succeeded else "charge_without_order",
         reference=payment.reference,
         operation_id=operation.id,
         detail=f"The operation is recorded as {operation.status}, but the provider has"
         f" {format_amount(payment.amount, payment.currency)} {payment.status} for it.",
-        is_in_rows=True,
+        is_detectable_locally=True,
     )
 
 
@@ -180,14 +180,14 @@ def recheck_reviews(merchant: Merchant, handler: str, *, actor: str) -> None:
         status__in=Order.UNSHIPPED,
     )
     # An unreadable provider leaves the warnings for the next reconciliation.
-    with suppress(ProviderSilent):
+    with suppress(PaymentUnreadable):
         for order_id in orders.order_by("?").values_list("id", flat=True)[:MAX_REVIEWS]:
             sync_payment(order_id, actor=actor, request_id="")
 
 
-def compare_older_payment(
+def reconcile_older_payment(
     merchant: Merchant, handler: str, reference: str, *, actor: str
-) -> Difference | None:
+) -> Discrepancy | None:
     """Sync the refunds and disputes of a payment that may predate the period."""
     order = Order.objects.filter(
         merchant=merchant, payment_handler=handler, payment_reference=reference
@@ -198,19 +198,19 @@ def compare_older_payment(
     order.refresh_from_db()
     if change == NOTHING_NEW and not order.provider_differs:
         return None
-    return Difference(
+    return Discrepancy(
         kind=ORDER_DIFFERED,
         reference=reference,
         order_id=order.id,
         detail=f"The payment changed at the provider; {change}.",
         mended=not order.provider_differs,
-        is_in_rows=bool(order.provider_differs),
+        is_detectable_locally=bool(order.provider_differs),
     )
 
 
 def _follow_older(
     merchant: Merchant, handler: str, reference: str, *, actor: str
-) -> Difference | None:
+) -> Discrepancy | None:
     """Track refunds, and failed refunds, of an older charge that has no order."""
     operations = Operation.objects.filter(
         merchant=merchant, handler=handler, contradicted_by=reference

@@ -15,18 +15,18 @@ from orders.models import ProviderComparison
 from orders.reconciliation import schedule
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.compare_payment import recheck_reviews
-from orders.reconciliation.discrepancies import Comparison
-from orders.reconciliation.record_comparison import look_again, record_comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
+from orders.reconciliation.record_comparison import recheck_findings, record_reconciliation
 
 log = structlog.get_logger(__name__)
 
 LEASE = timedelta(minutes=30)
 # How long to retry a batch in which individual payments failed. Later batches must still run before
 # the provider's idempotency keys expire.
-PATIENCE = timedelta(hours=20)
+RETRY_WINDOW = timedelta(hours=20)
 
 
-def compare_what_is_due(*, actor: str, now: datetime, at_most: timedelta) -> None:
+def reconcile_due_providers(*, actor: str, now: datetime, at_most: timedelta) -> None:
     """Reconcile batch after batch until none is due or the time is up."""
     _create_missing_cursors(now)
     due = schedule.lease_due(ProviderComparison, lease=LEASE, now=now, at_most=at_most)
@@ -53,15 +53,17 @@ def _reconcile_batch(progress: ProviderComparison, *, actor: str, now: datetime)
     )
     end = min(progress.compared_until + progress.step, current_period)
     if end <= progress.compared_until:  # the provider's lists are late, or our clock is ahead
-        _try_later(progress, now=now)
+        _schedule_retry(progress, now=now)
         return
-    merchant, counts, seen_before = progress.merchant, Comparison(), database_now()
+    merchant, counts, seen_before = progress.merchant, ReconciliationCounts(), database_now()
     scope: Any = {"merchant": merchant, "handler": progress.handler, "actor": actor}
     try:
-        for _ in record_comparison(**scope, begin=progress.compared_until, end=end, counts=counts):
+        for _ in record_reconciliation(
+            **scope, begin=progress.compared_until, end=end, counts=counts
+        ):
             pass  # each discrepancy is already recorded and logged
         if end >= current_period:
-            look_again(**scope, seen_before=seen_before)
+            recheck_findings(**scope, seen_before=seen_before)
             recheck_reviews(**scope)
             check_mandates(merchant)
     except Exception as error:
@@ -70,10 +72,10 @@ def _reconcile_batch(progress: ProviderComparison, *, actor: str, now: datetime)
             log.warning("provider_not_reconciled", merchant=merchant.id, error=str(error))
         else:
             log.exception("provider_not_reconciled", merchant=merchant.id)
-        _try_later(progress, now=now)
+        _schedule_retry(progress, now=now)
         return
-    if now - end < PATIENCE and counts.not_compared:
-        _try_later(progress, now=now)
+    if now - end < RETRY_WINDOW and counts.not_compared:
+        _schedule_retry(progress, now=now)
         return
     elapsed = timedelta(seconds=time.monotonic() - began)
     progress.compared_until, progress.step = end, schedule.next_step(progress.step, took=elapsed)
@@ -90,7 +92,7 @@ def _reconcile_batch(progress: ProviderComparison, *, actor: str, now: datetime)
     )
 
 
-def _try_later(progress: ProviderComparison, *, now: datetime) -> None:
+def _schedule_retry(progress: ProviderComparison, *, now: datetime) -> None:
     progress.due_at = now + schedule.RETRY_DELAY
     progress.save(update_fields=["due_at"])
 

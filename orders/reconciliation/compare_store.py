@@ -15,14 +15,14 @@ from functools import partial
 from django.db import transaction
 
 from orders.anomalies.anomaly_kinds import STORE_ORDER_DOUBLED, STORE_ORDER_UNKNOWN
-from orders.anomalies.record import see
+from orders.anomalies.record import upsert_findings
 from orders.anomalies.store_anomalies import KIND_BY_STATE, describe_order
 from orders.base import storable
 from orders.clock import database_now
 from orders.core import locks
 from orders.models import Finding, Order, Store, StoreOrder
 from orders.reconciliation import extra_copies
-from orders.reconciliation.discrepancies import Difference
+from orders.reconciliation.discrepancies import Discrepancy
 from orders.stores.base import ShippingDetails
 from orders.stores.compare import digest, shipping_digest
 from orders.stores.missed_syncs import has_closed_finding, schedule_missed_syncs
@@ -46,10 +46,10 @@ class StoreCounts:
     listed: int = 0
     compared: int = 0
     skipped: int = 0
-    differences: list[Difference] = field(default_factory=list)
+    differences: list[Discrepancy] = field(default_factory=list)
 
 
-def compare_store(store: Store, *, window: timedelta = WINDOW) -> Iterator[StoreCounts]:
+def reconcile_store(store: Store, *, window: timedelta = WINDOW) -> Iterator[StoreCounts]:
     """Reconcile the orders of the last `window` and those with an open finding.
 
     Yields the running counts after each batch and when the run is complete.
@@ -165,7 +165,7 @@ class _Run:
     def _record_copies(self, kind: str, order_id: str, finding: Finding | None) -> None:
         if finding:
             finding.occurred_at = self._began_at
-            see([finding], now=self._began_at)
+            upsert_findings([finding], now=self._began_at)
             self._report(kind, finding.subject, finding.detail)
         elif earlier := self._findings.get((kind, order_id)):
             # Unless a later run has seen it meanwhile.
@@ -176,7 +176,9 @@ class _Run:
     def _report(self, kind: str, subject: str, detail: str) -> None:
         closed = Finding.present().filter(merchant=self._store.merchant_id).exclude(closed_at=None)
         if not closed.filter(kind=kind, subject=subject, detail=detail).exists():
-            self._counts.differences.append(Difference(kind=kind, reference=subject, detail=detail))
+            self._counts.differences.append(
+                Discrepancy(kind=kind, reference=subject, detail=detail)
+            )
 
 
 def _is_being_synced(row: StoreOrder) -> bool:

@@ -8,11 +8,11 @@ from orders.anomalies.anomaly_kinds import NOT_COMPARED
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Difference:
+class Discrepancy:
     """A discrepancy. `kind` is a machine-readable code, and `detail` is a message for users.
 
     `mended` means that Sarvex's records now match the provider's; otherwise it needs review.
-    `is_in_rows` means that the anomaly checks can detect it from the database alone.
+    `is_detectable_locally` means that the anomaly checks can detect it from the database alone.
     """
 
     kind: str
@@ -21,7 +21,7 @@ class Difference:
     order_id: str = ""
     operation_id: str = ""
     mended: bool = False
-    is_in_rows: bool = False
+    is_detectable_locally: bool = False
     resource: str = ""  # the type of `reference`, if it is not a payment
 
     def line(self) -> str:
@@ -30,7 +30,7 @@ class Difference:
 
 
 @dataclass(slots=True)
-class Comparison:
+class ReconciliationCounts:
     """Counts of payments read, payments made through Sarvex, and discrepancies."""
 
     read: int = 0
@@ -39,7 +39,7 @@ class Comparison:
     for_a_person: int = 0
     not_compared: int = 0
 
-    def count(self, difference: Difference) -> None:
+    def count(self, difference: Discrepancy) -> None:
         self.mended += difference.mended
         self.for_a_person += not difference.mended
         self.not_compared += difference.kind == NOT_COMPARED

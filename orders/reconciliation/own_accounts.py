@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from orders.handlers.registry import handler_for, label_of, schema_of
 from orders.models import Operation, ProviderAccount, ProviderCredential
-from orders.payments.outcomes.absences import doubt_of_account
+from orders.payments.outcomes.absences import account_mismatch_code
 from orders.payments.outcomes.accounts import known_account
 
 
-def why_only_staff(operation: Operation) -> str:
+def staff_only_reason(operation: Operation) -> str:
     """Return "" for a purchase operation at a provider account that no other merchant shares.
 
     Sarvex must still have access to that account, or it would miss a late charge there. This may
@@ -24,7 +24,7 @@ def _reason(operation: Operation, provider: str) -> str:
     if schema_of(operation.handler) is None:
         return f"The {provider} credentials belong to this Sarvex installation."
     handler = handler_for(operation.handler, operation.merchant)
-    if doubt_of_account(operation, handler):
+    if account_mismatch_code(operation, handler):
         return f"Sarvex cannot confirm that it was sent to your current {provider} account."
     if _is_shared(operation, known_account(handler.credentials)):
         return f"This {provider} account is shared with another merchant."

@@ -16,12 +16,12 @@ from orders.payments.outcomes import absences, hand_offs
 from orders.payments.outcomes.absences import NOT_SEEN_YET
 
 SUCCEEDED, FAILED = "succeeded", "failed"
-BACK_FIRST = "Refund or void it in full in the {dashboard}, then mark it as failed here."
+REFUND_FIRST = "Refund or void it in full in the {dashboard}, then mark it as failed here."
 # The verdict that agrees with each provider result.
 SAME = {Result.SUCCEEDED: SUCCEEDED, Result.DECLINED: FAILED, Result.NOT_SENT: FAILED}
 
 
-class ProviderSaysOtherwise(ServiceError):
+class VerdictConflict(ServiceError):
     """The verdict conflicts with the operation's state at the provider."""
 
     code = "invalid_transition"
@@ -30,7 +30,7 @@ class ProviderSaysOtherwise(ServiceError):
 def can_be_settled(operation: Operation) -> bool:
     """Whether the operation is submitted and unresolved, and no process can still be sending it."""
     if operation.status == Operation.Status.SUBMITTING:
-        return look_up.sender_is_gone(operation, now=database_now())
+        return look_up.is_submission_stale(operation, now=database_now())
     return bool(operation.status == Operation.Status.INDETERMINATE)
 
 
@@ -48,43 +48,45 @@ def impossible_verdicts(operation: Operation, outcome: Outcome) -> dict[str, str
 
     A success stays possible if the provider returned no id, because the user may know the id.
     """
-    errors = {verdict: why_not(operation, verdict, outcome) for verdict in (SUCCEEDED, FAILED)}
-    if operation.names_itself and not outcome.reference:
+    errors = {
+        verdict: verdict_error(operation, verdict, outcome) for verdict in (SUCCEEDED, FAILED)
+    }
+    if operation.has_own_reference and not outcome.reference:
         errors[SUCCEEDED] = None
     return {verdict: error.detail for verdict, error in errors.items() if error}
 
 
-def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSaysOtherwise | None:
+def verdict_error(operation: Operation, verdict: str, outcome: Outcome) -> VerdictConflict | None:
     """Return the error that rules out the verdict, or None if the verdict is allowed."""
     if verdict == FAILED and hand_offs.is_stranded(operation, outcome, now=database_now()):
         return None  # `resolve_operation` makes the user accept that the buyer can still pay
     if outcome.result is Result.UNKNOWN and outcome.reference:
-        return ProviderSaysOtherwise(
+        return VerdictConflict(
             f"{outcome.reference} exists at the provider but is not final. Sarvex"
             " keeps checking until it finishes. To end it now, use the"
             f" {dashboard_name(operation.handler)}.",
             violations=["The outcome at the provider is not final."],
         )
     if outcome.waiting_for == PROVIDER and verdict == FAILED:
-        return ProviderSaysOtherwise(
+        return VerdictConflict(
             "The provider has accepted this request and has not reported its outcome yet.",
             violations=["The outcome at the provider is not final."],
         )
     is_unread = outcome.result is Result.UNKNOWN and outcome.code != NO_SUCH_ID
     if verdict == FAILED and is_unread and (known := _money_at_provider(operation)):
-        return ProviderSaysOtherwise(
+        return VerdictConflict(
             f"{known}, and it cannot be read right now. Try again later.",
             violations=["The outcome at the provider is not known."],
         )
     if reason := _wait_reason(operation, verdict, outcome):
-        return ProviderSaysOtherwise(
+        return VerdictConflict(
             f"The outcome cannot be confirmed yet: {reason}. Wait a minute.",
             violations=[f"{reason.capitalize()}."],
         )
     succeeded = outcome.result is Result.SUCCEEDED
     differs = _has_amount_mismatch(operation, outcome)
     if differs and not (verdict == FAILED and _can_fail_mismatch(operation, outcome)):
-        return ProviderSaysOtherwise(
+        return VerdictConflict(
             f"{outcome.reference} is for {format_amount(outcome.amount or 0, outcome.currency)},"
             f" but the operation is for {format_amount(operation.amount, operation.currency)}."
             f" {_advice(operation)}",
@@ -96,7 +98,7 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
         is_refund = operation.type == Operation.Type.REFUND
         if verdict == FAILED and (is_refund or _is_fully_returned(operation, outcome.reference)):
             return None
-        return ProviderSaysOtherwise(
+        return VerdictConflict(
             f"Another operation was settled with {outcome.reference}, which was made for this one."
             f" {_advice(operation)}",
             violations=["The provider's transaction is assigned to another operation."],
@@ -104,7 +106,7 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
     if not differs and SAME.get(outcome.result, verdict) != verdict:
         suffix = f" ({outcome.reference})" if outcome.reference else ""
         state = "succeeded" if succeeded else "failed"
-        return ProviderSaysOtherwise(
+        return VerdictConflict(
             f"The provider reports that it {state}{suffix}. Check its status to record that.",
             violations=[f"The provider reports that it {state}."],
         )
@@ -124,7 +126,7 @@ def _wait_reason(operation: Operation, verdict: str, outcome: Outcome) -> str:
     """Return why it is too early to resolve an unknown outcome, or an empty string."""
     is_unconfirmed_failure = outcome.result is Result.UNKNOWN and verdict == FAILED
     if outcome.code == NOT_SEEN_YET or (
-        is_unconfirmed_failure and not look_up.sender_is_gone(operation, now=database_now())
+        is_unconfirmed_failure and not look_up.is_submission_stale(operation, now=database_now())
     ):
         return "the request may still arrive at the provider"
     is_inaccessible = outcome.code in (NO_SUCH_ID, *absences.OTHER_ACCOUNTS)
@@ -144,7 +146,7 @@ def _can_fail_mismatch(operation: Operation, outcome: Outcome) -> bool:
 def _advice(operation: Operation) -> str:
     if operation.type == Operation.Type.REFUND:
         return "Mark it as failed here. The refunded amount is synced from the provider."
-    return BACK_FIRST.format(dashboard=dashboard_name(operation.handler))
+    return REFUND_FIRST.format(dashboard=dashboard_name(operation.handler))
 
 
 def was_other_refund(operation: Operation, outcome: Outcome) -> bool:
@@ -153,7 +155,7 @@ def was_other_refund(operation: Operation, outcome: Outcome) -> bool:
 
 
 def _has_amount_mismatch(operation: Operation, outcome: Outcome) -> bool:
-    return outcome.result is Result.SUCCEEDED and not operation.is_of(
+    return outcome.result is Result.SUCCEEDED and not operation.matches_amount(
         outcome.amount, outcome.currency
     )
 
@@ -167,7 +169,7 @@ def _is_reference_taken(operation: Operation, outcome: Outcome) -> bool:
         status=Operation.Status.SUCCEEDED,
         reference=outcome.reference,
     )
-    return operation.names_itself and others.exists()
+    return operation.has_own_reference and others.exists()
 
 
 def _is_fully_returned(operation: Operation, reference: str) -> bool:
@@ -175,4 +177,4 @@ def _is_fully_returned(operation: Operation, reference: str) -> bool:
     if operation.type != Operation.Type.CHARGE:
         return False
     payment = handler_for(operation.handler, operation.merchant).read_payment(reference)
-    return payment is not None and payment.is_all_back
+    return payment is not None and payment.is_fully_reversed

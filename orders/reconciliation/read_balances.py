@@ -34,13 +34,13 @@ LEASE = timedelta(minutes=10)
 # Periods overlap, because the provider's clock or list can lag.
 OVERLAP = timedelta(hours=1)
 # How long after importing a payout Sarvex keeps requesting its transactions.
-PAYOUTS_ARE_TOLD_WITHIN = timedelta(days=30)
+MAX_PAYOUT_REPORT_DELAY = timedelta(days=30)
 # How far an entry can be from its supplier payout, which returns after 30 days if unclaimed.
 PAYOUT_SPAN = timedelta(days=35)
-AT_ONCE = 500  # rows per write
+BATCH_SIZE = 500  # rows per write
 
 
-def read_what_is_due(*, at_most: timedelta) -> list[Merchant]:
+def read_due_balances(*, at_most: timedelta) -> list[Merchant]:
     """Import due balances for up to `at_most`, and return their merchants."""
     _create_missing_cursors()
     due = schedule.lease_due(BalanceReading, lease=LEASE, now=database_now(), at_most=at_most)
@@ -151,7 +151,7 @@ def _next_batch(transactions: Iterator[BalanceTransactionData]) -> list[BalanceT
     """Fetch the next batch without holding a database connection."""
     if not transaction.get_connection().in_atomic_block:
         connection.close()
-    return list(islice(transactions, AT_ONCE))
+    return list(islice(transactions, BATCH_SIZE))
 
 
 def _with_payout_ids(
@@ -222,7 +222,7 @@ def _read_payouts(reading: BalanceReading, handler: Handler, *, now: datetime) -
         handler=reading.handler,
     )
     payouts = transactions.filter(
-        is_payout, payout="", read_at__gte=now - PAYOUTS_ARE_TOLD_WITHIN
+        is_payout, payout="", read_at__gte=now - MAX_PAYOUT_REPORT_DELAY
     ).exclude(source="")
     for payout in payouts.order_by("made_at", "id"):
         try:
@@ -231,6 +231,6 @@ def _read_payouts(reading: BalanceReading, handler: Handler, *, now: datetime) -
             log.info("payout_not_read", payout=payout.source, error=str(error))
             continue
         references.append(payout.reference)
-        for first in range(0, len(references), AT_ONCE):
-            batch = references[first : first + AT_ONCE]
+        for first in range(0, len(references), BATCH_SIZE):
+            batch = references[first : first + BATCH_SIZE]
             transactions.filter(reference__in=batch).update(payout=payout.source)

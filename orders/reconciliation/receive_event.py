@@ -12,12 +12,12 @@ from datetime import datetime, timedelta
 
 import structlog
 
-from idempotency.fair_share import Turns
+from idempotency.fair_share import FairShare
 from orders.anomalies.unconfirmed_events import is_dismissed
 from orders.handlers.base import ProviderEventData
 from orders.models import Merchant, ProviderEvent
 from orders.payments.sync.provider_changes import (
-    ProviderSilent,
+    PaymentUnreadable,
 )
 from orders.reconciliation import stored_events
 from orders.reconciliation.apply_event import EventNotSettledYet, apply_event
@@ -25,11 +25,11 @@ from orders.reconciliation.lagging_reads import ReadLags
 
 log = structlog.get_logger(__name__)
 
-LATER = "stored, and takes effect later"
+DEFERRED = "stored, and takes effect later"
 NOT_CONFIRMED = "not confirmed by the provider's API, and closed by staff"
 MAX_INLINE = 5
 # Every deferred event calls the provider, so all of them count as slow.
-_turns = Turns(slow=0.0)
+_turns = FairShare(slow=0.0)
 
 
 def receive_event(
@@ -83,12 +83,12 @@ def receive_events(
             effects.append("seen before")
         else:
             effects.append(
-                _apply_or_defer(event, request_id=request_id) if index < inline else LATER
+                _apply_or_defer(event, request_id=request_id) if index < inline else DEFERRED
             )
     return "; ".join(dict.fromkeys(effects)) or "no events"
 
 
-def take_up_due_events(*, at_most: timedelta) -> int:
+def recover_due_events(*, at_most: timedelta) -> int:
     """Apply due events for up to `at_most`, and return the number attempted.
 
     Merchants take turns, so that one merchant's backlog or slow provider cannot delay the others.
@@ -111,18 +111,18 @@ def _apply_or_defer(event: ProviderEvent, *, request_id: str) -> str:
     try:
         notice = stored_events.notice_of(event)
         effect = apply_event(event.merchant, event, notice, request_id=request_id)
-    except (EventNotSettledYet, ProviderSilent, ReadLags) as reason:
+    except (EventNotSettledYet, PaymentUnreadable, ReadLags) as reason:
         if isinstance(reason, ReadLags) and is_dismissed(event):
             log.warning("event_not_confirmed", merchant=event.merchant_id, event_id=event.event_id)
-            stored_events.end(event, effect=NOT_CONFIRMED)
+            stored_events.mark_applied(event, effect=NOT_CONFIRMED)
             return NOT_CONFIRMED
         log.info("event_put_off", merchant=event.merchant_id, event_id=event.event_id)
-        stored_events.put_off(event, why=str(reason))
-        return LATER
+        stored_events.schedule_retry(event, why=str(reason))
+        return DEFERRED
     except Exception as error:
         # Retry this event later, without blocking the others.
         log.exception("event_failed", merchant=event.merchant_id, event_id=event.event_id)
-        stored_events.put_off(event, why=type(error).__name__)
-        return LATER
-    stored_events.end(event, effect=effect)
+        stored_events.schedule_retry(event, why=type(error).__name__)
+        return DEFERRED
+    stored_events.mark_applied(event, effect=effect)
     return effect

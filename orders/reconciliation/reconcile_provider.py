@@ -18,8 +18,8 @@ from orders.base.keywords import renamed
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
 from orders.payments.outcomes.accounts import account_of
-from orders.reconciliation.compare_payment import compare_older_payment, compare_payment
-from orders.reconciliation.discrepancies import Comparison, Difference
+from orders.reconciliation.compare_payment import reconcile_older_payment, reconcile_payment
+from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
 
 log = structlog.get_logger(__name__)
 
@@ -35,8 +35,8 @@ def reconcile_provider(
     begin: datetime,
     end: datetime,
     actor: str,
-    counts: Comparison,
-) -> Iterator[Difference]:
+    counts: ReconciliationCounts,
+) -> Iterator[Discrepancy]:
     """Yield a period's discrepancies, and sync them where possible. Safe to repeat.
 
     `counts` is updated as payments are read. The check for charges missing at the provider skips
@@ -53,8 +53,8 @@ def reconcile_provider(
             continue  # reconciled with the previous period
         counts.read += 1
         counts.ours += payment.is_made_for(merchant.id)
-        reconcile = partial(compare_payment, merchant, handler, payment, actor=actor)
-        for discrepancy in noted(merchant, payment.reference, reconcile):
+        reconcile = partial(reconcile_payment, merchant, handler, payment, actor=actor)
+        for discrepancy in try_reconcile(merchant, payment.reference, reconcile):
             if discrepancy.kind == ORDER_DIFFERED:
                 synced.add(payment.reference)
             yield discrepancy
@@ -63,7 +63,7 @@ def reconcile_provider(
     changed |= _exclude_ended_authorisations(
         merchant, handler, set(provider.reservations_ended(begin, end))
     )
-    yield from compare_older(merchant, handler, changed - synced - {""}, actor=actor)
+    yield from reconcile_older(merchant, handler, changed - synced - {""}, actor=actor)
     account_of(provider)  # store the account id now, before the key can be replaced
     yield from _missing(merchant, handler, references, begin=begin, end=end)
 
@@ -79,24 +79,24 @@ def _exclude_ended_authorisations(
     return references - set(ended_orders.values_list("payment_reference", flat=True))
 
 
-def compare_older(
+def reconcile_older(
     merchant: Merchant, handler: str, references: Iterable[str], *, actor: str
-) -> Iterator[Difference]:
+) -> Iterator[Discrepancy]:
     """Sync payments that may predate the period, and yield their discrepancies."""
     for reference in references:
-        reconcile = partial(compare_older_payment, merchant, handler, reference, actor=actor)
-        yield from noted(merchant, reference, reconcile)
+        reconcile = partial(reconcile_older_payment, merchant, handler, reference, actor=actor)
+        yield from try_reconcile(merchant, reference, reconcile)
 
 
-def noted(
-    merchant: Merchant, reference: str, compare: Callable[[], Difference | None]
-) -> Iterator[Difference]:
+def try_reconcile(
+    merchant: Merchant, reference: str, compare: Callable[[], Discrepancy | None]
+) -> Iterator[Discrepancy]:
     """Reconcile one payment. Report an exception as a discrepancy, so that the run continues."""
     try:
         discrepancy = compare()
     except Exception:
         log.exception("payment_not_compared", merchant=merchant.id, reference=reference)
-        discrepancy = Difference(
+        discrepancy = Discrepancy(
             kind=NOT_COMPARED,
             reference=reference,
             detail="The payment could not be reconciled. See the log for details.",
@@ -114,7 +114,7 @@ def noted(
 
 def _missing(
     merchant: Merchant, handler: str, references: set[str], *, begin: datetime, end: datetime
-) -> Iterator[Difference]:
+) -> Iterator[Discrepancy]:
     """Yield the successful charges that are missing from the provider's list."""
     charges = Operation.objects.filter(
         merchant=merchant,
@@ -129,7 +129,7 @@ def _missing(
     )
     for operation in charges.order_by("submitted_at").iterator():
         if operation.reference not in references:
-            yield Difference(
+            yield Discrepancy(
                 kind=NOT_AT_THE_PROVIDER,
                 reference=operation.reference,
                 operation_id=operation.id,

@@ -15,7 +15,7 @@ from orders.handlers.registry import handler_for
 from orders.models import Merchant
 from orders.payouts import reconcile as payouts
 from orders.payouts.sync import Sync, sync_payout
-from orders.reconciliation.discrepancies import Difference
+from orders.reconciliation.discrepancies import Discrepancy
 
 PAYOUT, CARD = "payout", "card"
 CARD_SYNCED = "card_synced"
@@ -24,7 +24,7 @@ PAYOUT_KINDS = {payouts.MISMATCH: SPENDING_DIFFERS, payouts.UNREADABLE: NOT_COMP
 
 def reconcile_spending(
     *, merchant: Merchant, handler: str, begin: datetime, end: datetime, actor: str
-) -> Iterator[Difference]:
+) -> Iterator[Discrepancy]:
     """Yield a period's payout and card discrepancies, and sync them where possible.
 
     Raises:
@@ -34,13 +34,13 @@ def reconcile_spending(
     is_restored = merchant.restored_since is not None
     if is_restored or merchant.beneficiaries.filter(handler=handler).exists():
         for payout in payouts.reconcile_payouts(merchant, handler, begin, end, actor):
-            yield Difference(
+            yield Discrepancy(
                 kind=PAYOUT_KINDS.get(payout.kind, payout.kind),
                 reference=payout.reference,
                 detail=payout.detail,
                 operation_id=payout.operation_id,
                 mended=payout.mended,
-                is_in_rows=payout.is_in_rows,
+                is_detectable_locally=payout.is_detectable_locally,
                 resource=PAYOUT,
             )
     may_be_lost = is_restored and merchant.mandates.exists()
@@ -49,7 +49,7 @@ def reconcile_spending(
         return
     try:
         for card in reconcile_cards(merchant, begin, end, actor, handler=handler):
-            yield Difference(
+            yield Discrepancy(
                 kind=CARD_SYNCED if card.mended else SPENDING_DIFFERS,
                 reference=card.reference,
                 detail=card.detail,
@@ -60,11 +60,11 @@ def reconcile_spending(
         if has_cards:
             raise
         # Most accounts have no Issuing, so this must not keep the merchant paused.
-        yield Difference(
+        yield Discrepancy(
             kind="cards_not_read",
             reference="",
             detail=f"Cards that the database has lost could not be looked for: {error}",
-            is_in_rows=True,
+            is_detectable_locally=True,
         )
 
 

@@ -9,29 +9,29 @@ from itertools import chain
 
 from django.db import transaction
 
-from orders.anomalies.anomaly_kinds import COMPARED
-from orders.anomalies.record import see
+from orders.anomalies.anomaly_kinds import RECONCILIATION_KINDS
+from orders.anomalies.record import upsert_findings
 from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.models import Finding, Merchant
-from orders.reconciliation.compare_payment import compare_payment
-from orders.reconciliation.discrepancies import Comparison, Difference
-from orders.reconciliation.reconcile_provider import noted, reconcile_provider
+from orders.reconciliation.compare_payment import reconcile_payment
+from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
+from orders.reconciliation.reconcile_provider import reconcile_provider, try_reconcile
 from orders.reconciliation.reconcile_spending import PAYOUT, payout_matches, reconcile_spending
 
 # The maximum number of findings to recheck per run. Each costs a provider request.
-MOST_AGAIN = 200
+MAX_RECHECKS = 200
 
 
-def record_comparison(
+def record_reconciliation(
     *,
     merchant: Merchant,
     handler: str,
     begin: datetime,
     end: datetime,
     actor: str,
-    counts: Comparison,
-) -> Iterator[Difference]:
+    counts: ReconciliationCounts,
+) -> Iterator[Discrepancy]:
     """Record and yield the discrepancies from `reconcile_provider` and `reconcile_spending`.
 
     Raises:
@@ -50,7 +50,9 @@ def record_comparison(
         yield discrepancy
 
 
-def look_again(*, merchant: Merchant, handler: str, seen_before: datetime, actor: str) -> None:
+def recheck_findings(
+    *, merchant: Merchant, handler: str, seen_before: datetime, actor: str
+) -> None:
     """Recheck the findings last detected before `seen_before`, and end the resolved ones.
 
     Absence from a provider's list proves nothing: the list may be truncated or cover another day.
@@ -58,11 +60,11 @@ def look_again(*, merchant: Merchant, handler: str, seen_before: datetime, actor
     now = database_now()
     earlier = Finding.present().filter(
         merchant=merchant,
-        kind__in=COMPARED,
+        kind__in=RECONCILIATION_KINDS,
         evidence__handler=handler,
         last_seen_at__lt=seen_before,
     )
-    for finding in earlier.order_by("?")[:MOST_AGAIN]:
+    for finding in earlier.order_by("?")[:MAX_RECHECKS]:
         resource = finding.evidence.get("resource")
         if not resource:
             _recheck(finding, merchant, handler, actor=actor, now=now)
@@ -71,9 +73,9 @@ def look_again(*, merchant: Merchant, handler: str, seen_before: datetime, actor
 
 
 @transaction.atomic
-def _record(discrepancy: Difference, merchant: Merchant, handler: str, *, now: datetime) -> None:
+def _record(discrepancy: Discrepancy, merchant: Merchant, handler: str, *, now: datetime) -> None:
     """Store a finding, unless the anomaly checks already detect the discrepancy."""
-    if discrepancy.is_in_rows:
+    if discrepancy.is_detectable_locally:
         return
     finding = Finding(
         merchant=merchant,
@@ -88,7 +90,7 @@ def _record(discrepancy: Difference, merchant: Merchant, handler: str, *, now: d
         },
         occurred_at=now,
     )
-    see([finding], now=now)
+    upsert_findings([finding], now=now)
     if discrepancy.mended:
         present = Finding.present().filter(merchant=merchant, subject=finding.subject)
         present.filter(kind=finding.kind).update(ended_at=now, ended_as=Finding.End.MENDED)
@@ -101,11 +103,11 @@ def _recheck(
     payment = handler_for(handler, merchant).read_payment(finding.subject)
     if payment is None:
         return
-    reconcile = partial(compare_payment, merchant, handler, payment, actor=actor)
+    reconcile = partial(reconcile_payment, merchant, handler, payment, actor=actor)
     present = Finding.present().filter(id=finding.id)
     if all(
-        discrepancy.mended or discrepancy.is_in_rows
-        for discrepancy in noted(merchant, finding.subject, reconcile)
+        discrepancy.mended or discrepancy.is_detectable_locally
+        for discrepancy in try_reconcile(merchant, finding.subject, reconcile)
     ):
         present.update(ended_at=now, ended_as=Finding.End.GONE)
     else:

@@ -14,16 +14,16 @@ from audit.record import record
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
-from orders.base.constraints import violated_rule
+from orders.base.constraints import violated_constraint
 from orders.core import audit_entries, events, locks
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.messages.operation_messages import RELEASED_UNCONFIRMED
 from orders.core.messages.wording import status_label
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.currencies import format_amount
 from orders.errors import Invalid, NotFound, ServiceError
-from orders.handlers.base import BUYER, BY_HAND, NO_SUCH_ID, OTHER_PAYMENT, Outcome, Result
+from orders.handlers.base import BUYER, NO_SUCH_ID, OTHER_PAYMENT, SETTLED_MANUALLY, Outcome, Result
 from orders.handlers.registry import handler_for, label_of
 from orders.models import Operation
 from orders.payments import look_up
@@ -31,17 +31,17 @@ from orders.payments.movements import MOVEMENTS
 from orders.payments.outcomes import mismatches
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
-from orders.payments.settle import ONE_MOVEMENT_ONE_OPERATION, settle, settle_locked
-from orders.payments.sync.provider_changes import ProviderSilent, sync_payment
-from orders.reconciliation.own_accounts import why_only_staff
+from orders.payments.settle import REFERENCE_CONSTRAINTS, settle, settle_locked
+from orders.payments.sync.provider_changes import PaymentUnreadable, sync_payment
+from orders.reconciliation.own_accounts import staff_only_reason
 from orders.reconciliation.possible_verdicts import (
     FAILED,
     SUCCEEDED,
-    ProviderSaysOtherwise,
+    VerdictConflict,
     can_be_settled,
     may_still_complete,
+    verdict_error,
     was_other_refund,
-    why_not,
 )
 
 
@@ -79,7 +79,7 @@ def resolve_operation(
         Invalid: the verdict is unknown, the reason or `accept_late_completion` is missing, or a
             success lacks a valid, unused reference.
         NotIndeterminate: the operation has ended, or may still be being submitted.
-        ProviderSaysOtherwise: the provider reports a different outcome or amount.
+        VerdictConflict: the provider reports a different outcome or amount.
         OnlyStaff: the actor is a merchant's user, and the account is not the merchant's alone.
         NotFound, KeyReused
     """
@@ -93,7 +93,7 @@ def resolve_operation(
         raise NotFound("No such operation.")
     try:
         _check_actor(operation, claim.actor)
-        provider_outcome = _ask_provider(operation, verdict, reference)
+        provider_outcome = _look_up_outcome(operation, verdict, reference)
         if provider_outcome is not None and verdict == FAILED:
             _record_error_charge(operation, provider_outcome, actor=claim.actor, now=now)
         if (
@@ -113,9 +113,9 @@ def resolve_operation(
             now=now,
         )
         response = keys.change_once(claim, resolve, now=now)
-    except (NotIndeterminate, OnlyStaff, ProviderSaysOtherwise) as rejection:
+    except (NotIndeterminate, OnlyStaff, VerdictConflict) as rejection:
         with transaction.atomic(durable=True):
-            entry = audit_entries.refused(
+            entry = audit_entries.rejected(
                 claim,
                 mutation_type="resolve_operation",
                 code=rejection.code,
@@ -127,7 +127,7 @@ def resolve_operation(
             record([entry])
         raise
     except IntegrityError as error:
-        if violated_rule(error) not in ONE_MOVEMENT_ONE_OPERATION:
+        if violated_constraint(error) not in REFERENCE_CONSTRAINTS:
             raise
         raise Invalid(
             "The provider's id belongs to another operation.",
@@ -157,7 +157,7 @@ def _check(verdict: str, reason: str) -> None:
 
 def _check_actor(operation: Operation, actor: str) -> None:
     is_merchant = actor.startswith("merchant:")
-    if is_merchant and not operation.is_final and (reason := why_only_staff(operation)):
+    if is_merchant and not operation.is_final and (reason := staff_only_reason(operation)):
         raise OnlyStaff(reason, violations=["Only staff can resolve it."])
 
 
@@ -169,23 +169,23 @@ def _is_unconfirmed_release(operation: Operation, verdict: str, outcome: Outcome
     return is_open or outcome.waiting_for == BUYER
 
 
-def _ask_provider(operation: Operation, verdict: str, reference: str) -> Outcome | None:
+def _look_up_outcome(operation: Operation, verdict: str, reference: str) -> Outcome | None:
     """Return the provider's outcome, or None if the operation cannot be resolved manually.
 
     Raises:
-        ProviderSaysOtherwise, Invalid
+        VerdictConflict, Invalid
     """
     if not can_be_settled(operation):
         return None
     if verdict == SUCCEEDED:
         _check_reference(operation, reference)
     provider_reference = reference if verdict == SUCCEEDED else ""
-    outcome = look_up.ask(operation, provider_reference)
+    outcome = look_up.fetch_outcome(operation, provider_reference)
     # If the provider no longer recognises an id that it issued, the account has changed.
     is_mistaken = outcome.code == NO_SUCH_ID and provider_reference not in ("", operation.reference)
     if outcome.code == OTHER_PAYMENT or is_mistaken:
         raise Invalid(outcome.message, errors={"reference": [outcome.message]})
-    if (rejection := why_not(operation, verdict, outcome)) is not None:
+    if (rejection := verdict_error(operation, verdict, outcome)) is not None:
         raise rejection
     return outcome
 
@@ -196,11 +196,11 @@ def _record_error_charge(
     """Record a payment of another amount and its refund, before its charge is marked as failed."""
     if operation.type != Operation.Type.CHARGE or outcome.result is not Result.SUCCEEDED:
         return
-    if not operation.is_of(outcome.amount, outcome.currency):
+    if not operation.matches_amount(outcome.amount, outcome.currency):
         settle(operation.id, outcome, actor=actor, now=now)  # stays unknown, with that amount
     charge = mismatches.refresh(operation.id, now=now)
     if charge is not None and not charge.is_returned:
-        raise ProviderSaysOtherwise(
+        raise VerdictConflict(
             f"The refund of {charge.money} cannot be confirmed right now. Try again later.",
             violations=["The amounts differ."],
         )
@@ -209,12 +209,12 @@ def _record_error_charge(
 def _sync_refund(operation: Operation, claim: Claim) -> None:
     """Sync the refund to its order. If the provider is down, reconciliation does so later."""
     assert operation.order_id is not None, "every refund has an order"
-    with suppress(ProviderSilent):
+    with suppress(PaymentUnreadable):
         sync_payment(operation.order_id, actor=claim.actor, request_id=claim.request_id)
 
 
 def _check_reference(operation: Operation, reference: str) -> None:
-    if not operation.names_itself:
+    if not operation.has_own_reference:
         return
     handler = handler_for(operation.handler, operation.merchant)
     prefixes, pattern = handler.id_prefixes.get(operation.type, ("",)), None
@@ -282,7 +282,7 @@ def _resolve(
     if is_unverified and (verdict == SUCCEEDED or is_checked):
         # Sync the payment once the provider is reachable, to detect a wrong verdict.
         rows.append(events.payment_check(operation, due_in=2 * settings.SARVEX_STALE_AFTER))
-    response = done(operation_document(operation))
+    response = success_response(operation_document(operation))
     return Change(rows=rows, answer=response, result_id=operation.id)
 
 
@@ -293,7 +293,7 @@ def _evidence(outcome: Outcome) -> dict[str, Any]:
 
 def _outcome(operation: Operation, verdict: str, reference: str, outcome: Outcome) -> Outcome:
     """Convert the verdict to an `Outcome` that is marked as manual."""
-    response = {BY_HAND: True}
+    response = {SETTLED_MANUALLY: True}
     if verdict == FAILED:
         message = "A manual check found that no money moved."
         if operation.may_complete_late:
@@ -310,7 +310,7 @@ def _outcome(operation: Operation, verdict: str, reference: str, outcome: Outcom
             )
         return Outcome(
             result=Result.DECLINED,
-            code=BY_HAND,
+            code=SETTLED_MANUALLY,
             message=message,
             reference=operation.reference,
             response=response,

@@ -18,7 +18,7 @@ from orders.currencies import format_amount
 from orders.mandates.change_mandate import RESUME, SUSPEND, apply_change
 from orders.models import ConfirmationIntent, Consent, Mandate, Merchant, OrphanCharge, OrphanPayout
 from orders.models.operations import mandate_digits
-from orders.reconciliation.discrepancies import Difference
+from orders.reconciliation.discrepancies import Discrepancy
 
 ACTOR = "system:after-restore"
 ACTIVE, SUSPENDED, NOT_COUNTED = "mandate_active", "mandate_suspended", "payment_not_counted"
@@ -57,7 +57,7 @@ def mark_counted(merchant: Merchant, *, actor: str) -> None:
                 write([mandate])
 
 
-def review_mandates(merchant: Merchant, *, suspend: bool, actor: str) -> list[Difference]:
+def review_mandates(merchant: Merchant, *, suspend: bool, actor: str) -> list[Discrepancy]:
     """Report each active or suspended mandate, suspending it first if `suspend` is set."""
     if suspend:
         suspend_mandates(merchant, actor=actor)
@@ -73,11 +73,11 @@ def review_mandates(merchant: Merchant, *, suspend: bool, actor: str) -> list[Di
             " or revocation that no log has is lost."
         )
         kind = ACTIVE if mandate.status == Mandate.Status.ACTIVE else SUSPENDED
-        findings.append(Difference(kind=kind, reference=mandate.id, detail=detail))
+        findings.append(Discrepancy(kind=kind, reference=mandate.id, detail=detail))
     return findings
 
 
-def uncounted_payments(merchant: Merchant) -> list[Difference]:
+def uncounted_payments(merchant: Merchant) -> list[Discrepancy]:
     """Report each lost payment that may have had a mandate, but counts towards none."""
     if not merchant.mandates.exists():
         return []
@@ -91,5 +91,5 @@ def uncounted_payments(merchant: Merchant) -> list[Difference]:
         if digits != "" and mandate_of(orphan) is None:
             cause = "its mandate was lost too" if digits else "an earlier release named none"
             detail = f"No mandate counts {format_amount(orphan.amount, orphan.currency)}: {cause}."
-            findings.append(Difference(kind=NOT_COUNTED, reference=str(orphan), detail=detail))
+            findings.append(Discrepancy(kind=NOT_COUNTED, reference=str(orphan), detail=detail))
     return findings

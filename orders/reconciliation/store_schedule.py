@@ -14,7 +14,7 @@ from idempotency.redis_client import redis_client
 from orders.anomalies.store_anomalies import IS_CURRENT
 from orders.clock import Stopwatch, database_now
 from orders.models import Store, StoreOrder
-from orders.reconciliation.compare_store import WINDOW, compare_store
+from orders.reconciliation.compare_store import WINDOW, reconcile_store
 from orders.reconciliation.schedule import MAX_DELAY, RETRY_DELAY
 from orders.stores.base import StoreError
 from orders.stores.transport import time_limit
@@ -67,7 +67,7 @@ def _reconcile(store: Store) -> None:
     context = {"merchant": store.merchant_id, "store": store.id}
     try:
         with time_limit(TIME_LIMIT.total_seconds()):
-            *_, counts = compare_store(store)
+            *_, counts = reconcile_store(store)
     except StoreError as error:
         log.warning("store_not_reconciled", **context, error=str(error))
     except Exception:  # one failure must not block the other stores

@@ -13,10 +13,10 @@ from orders.clock import database_now
 from orders.handlers.base import Outcome, ProviderEventData, Result
 from orders.models import Merchant, ProviderEvent
 
-LONGEST_EFFECT = 100
+MAX_EFFECT_LENGTH = 100
 # An event takes effect only once, even if its lease expires and two workers apply it.
 LEASE = timedelta(minutes=2)
-SHORTEST_PAUSE, LONGEST_PAUSE = timedelta(seconds=5), timedelta(hours=1)
+MIN_BACKOFF, MAX_BACKOFF = timedelta(seconds=5), timedelta(hours=1)
 # An allow-list: `action_url` is secret, and workers of the previous release reject new fields.
 OUTCOME_FIELDS = ("result", "reference", "amount", "captured_amount", "currency", "response")
 
@@ -102,21 +102,21 @@ def notice_of(event: ProviderEvent) -> ProviderEventData:
     )
 
 
-def end(event: ProviderEvent, *, effect: str) -> None:
+def mark_applied(event: ProviderEvent, *, effect: str) -> None:
     """Mark the event as applied, unless it already is."""
     ProviderEvent.objects.filter(id=event.id, processed_at=None).update(
         processed_at=timezone.now(),
-        effect=effect[:LONGEST_EFFECT],
+        effect=effect[:MAX_EFFECT_LENGTH],
         operation_id=event.operation_id,
         due_at=None,
         pending=None,
     )
 
 
-def put_off(event: ProviderEvent, *, why: str) -> None:
+def schedule_retry(event: ProviderEvent, *, why: str) -> None:
     """Schedule a retry, with a backoff that grows with the event's age."""
     now = database_now()
-    backoff = delay_by_age(now - event.received_at, shortest=SHORTEST_PAUSE, longest=LONGEST_PAUSE)
+    backoff = delay_by_age(now - event.received_at, shortest=MIN_BACKOFF, longest=MAX_BACKOFF)
     ProviderEvent.objects.filter(id=event.id, processed_at=None).update(
-        due_at=now + backoff, effect=f"waits: {why}"[:LONGEST_EFFECT]
+        due_at=now + backoff, effect=f"waits: {why}"[:MAX_EFFECT_LENGTH]
     )

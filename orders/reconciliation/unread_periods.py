@@ -8,9 +8,9 @@ from django.db import transaction
 
 from audit.record import record
 from orders.clock import database_now
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.models import UnreadPeriod
-from orders.models.orphan_charges import CLOCK_SLACK
+from orders.models.orphan_charges import MAX_CLOCK_SKEW
 from orders.reconciliation import after_restore
 from orders.reconciliation.restored_mandates import ACTOR, mark_counted, uncounted_payments
 
@@ -21,7 +21,7 @@ def read_skipped() -> list[str]:
     for period in UnreadPeriod.objects.filter(merchant__restored_since=None).order_by("id"):
         try:
             lines += _read(period)
-        except after_restore.NotComparable as error:
+        except after_restore.ReconciliationIncomplete as error:
             lines.append(f"{period}: not counted: {error}")
         else:
             end_period(period, is_read=True)
@@ -39,7 +39,7 @@ def end_period(period: UnreadPeriod, *, is_read: bool) -> None:
         UnreadPeriod.objects.filter(id=period.id).delete()
         facts, now = {"handler": period.handler, "is_read": is_read}, database_now()
         name, merchant_id = "end_unread_period", period.merchant_id
-        record([noted(name, actor=ACTOR, now=now, facts=facts, merchant_id=merchant_id)])
+        record([change_entry(name, actor=ACTOR, now=now, facts=facts, merchant_id=merchant_id)])
 
 
 def _read(period: UnreadPeriod) -> list[str]:
@@ -47,8 +47,13 @@ def _read(period: UnreadPeriod) -> list[str]:
     merchant.restored_since, merchant.closed_at = period.since, period.closed_at
     listed = {period.handler: after_restore.listed_until(merchant, period.handler)}
     after_restore.check_account(merchant, period.handler)
-    progress = after_restore.compare_slice(
-        merchant, listed, period.since, period.closed_at + CLOCK_SLACK, is_last=False, actor=ACTOR
+    progress = after_restore.reconcile_slice(
+        merchant,
+        listed,
+        period.since,
+        period.closed_at + MAX_CLOCK_SKEW,
+        is_last=False,
+        actor=ACTOR,
     )
     older = after_restore.reconcile_unfinished(
         merchant, [period.handler], until=progress.until, actor=ACTOR

@@ -11,18 +11,18 @@ from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.core import audit_entries, locks
 from orders.core.rules.item_rules import ItemChoice
-from orders.core.rules.order_rules import OrderRefusal
+from orders.core.rules.order_rules import OrderStateError
 from orders.errors import first_or_404
 from orders.mails.notices import refund_decided
 from orders.models import Operation, Order, RefundRequest
 from orders.payments.accept import move_money
 from orders.payments.modify import Refund
 from orders.refunds.refund_order import hold_refund
-from orders.refunds.refund_request_rules import refuse_decided
-from orders.refunds.store_request_rules import confirm_with_store, refuse_outdated
+from orders.refunds.refund_request_rules import require_undecided
+from orders.refunds.store_request_rules import confirm_with_store, reject_outdated
 
 
-class OwnRequest(OrderRefusal):
+class OwnRequest(OrderStateError):
     """A user cannot approve their own refund request."""
 
     code = "forbidden"
@@ -86,9 +86,9 @@ def _hold(
         )
     is_waiting = request.status == RefundRequest.Status.WAITING
     if not is_waiting and earlier is None:
-        refuse_decided(request)
+        require_undecided(request)
     if request.is_from_store and not (earlier and earlier.contradicted_by):
-        refuse_outdated(request, order)
+        reject_outdated(request, order)
     held_amount, rows = hold_refund(
         order,
         earlier,

@@ -14,9 +14,9 @@ from orders.accounting.shipping_holds import shipping_holds
 from orders.core import audit_entries, mail_events
 from orders.core.api_objects.order_documents import order_document
 from orders.core.failed_refunds import failed_refunds_of
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.item_rules import ItemChoice, are_free, plan_item_refund, value_of
-from orders.core.rules.order_rules import InvalidTransition, refuse_unless_allowed
+from orders.core.rules.order_rules import InvalidTransition, require_allowed
 from orders.currencies import format_amount
 from orders.errors import Invalid, ServiceError
 from orders.models import Order
@@ -90,7 +90,7 @@ def remove_free_items(*, claim: Claim, items: ItemChoice, now: datetime) -> Acti
     def choose(order: Order) -> ItemChoice:
         assert are_free(order, items)
         if not is_captured(order):
-            refuse_unless_allowed(order, "refund")
+            require_allowed(order, "refund")
         plan_item_refund(order, items)
         return items
 
@@ -125,12 +125,12 @@ def _remove_units(
         rows = [entry, *balance.items_changed(order, origin=origin)]
         rows += mail_events.items_removed(order, traceparent=origin.traceparent)
         document = order_document(order, holds=shipping_holds(order))
-        return Change(rows=rows, answer=done(document), result_id=order.id)
+        return Change(rows=rows, answer=success_response(document), result_id=order.id)
 
     try:
         response = keys.change_once(claim, change, now=now)
     except ServiceError as error:
-        keys.note_refusal(claim, error, None, now=now)
+        keys.record_rejection(claim, error, None, now=now)
         raise
     return keys.finish(claim, response, now=now)
 

@@ -14,8 +14,8 @@ from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.store_changes import StoreChanges
 from orders.clock import database_now
 from orders.core import audit_entries, events, locks
-from orders.core.noted_holds import note_refund_request
-from orders.core.responses import done
+from orders.core.noted_holds import update_refund_request_holds
+from orders.core.responses import success_response
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
@@ -27,8 +27,8 @@ from orders.payments.effects.reservations import follow_order
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
-from orders.refunds.refund_request_rules import refuse_decided
-from orders.refunds.store_request_rules import refuse_outdated
+from orders.refunds.refund_request_rules import require_undecided
+from orders.refunds.store_request_rules import reject_outdated
 
 NOTHING_OWED = "No failed refund is owed to the buyer."
 REQUEST_WAITS = "A refund of this order is awaiting approval. Finance must decide it first."
@@ -74,8 +74,8 @@ def record_request_as_paid(
 
     def pay(order: Order) -> tuple[int, Rows]:
         request = locks.refund_request(request_id)
-        refuse_decided(request)
-        refuse_outdated(request, order)
+        require_undecided(request)
+        reject_outdated(request, order)
         request.refuse()
         request.decided_by, request.decided_at = claim.actor, now
         request.note = "Paid another way."
@@ -85,7 +85,7 @@ def record_request_as_paid(
         if request.items:
             items = replace(ItemChoice.load(request.items), covers={OFFLINE: request.amount})
             refunded_items.without_refund(order, items)
-        rows = note_refund_request(
+        rows = update_refund_request_holds(
             order, is_waiting=False, origin=keys.origin(claim, None, now=now)
         )
         return request.amount, [request, *rows]
@@ -118,12 +118,12 @@ def _record(
             follow_order(order)
         event = events.update_event(order, traceparent=claim.traceparent)
         rows += [refund, order, entry, *shipping_rows, event]
-        return Change(rows=rows, answer=done(facts), result_id=order.id)
+        return Change(rows=rows, answer=success_response(facts), result_id=order.id)
 
     try:
         return keys.change_once(claim, record, now=now)
     except ServiceError as error:
-        keys.note_refusal(claim, error, None, now=now)
+        keys.record_rejection(claim, error, None, now=now)
         raise
 
 

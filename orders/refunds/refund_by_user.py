@@ -10,30 +10,34 @@ from django.db.models import Q, QuerySet
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.core.rules.item_rules import ItemChoice
-from orders.core.rules.order_rules import OrderRefusal
+from orders.core.rules.order_rules import OrderStateError
 from orders.currencies import format_amount
 from orders.models import Operation, Order, RefundRequest
 from orders.payments.accept import move_money
 from orders.payments.modify import Refund
 from orders.refunds.refund_order import hold_refund
-from orders.refunds.refund_request_rules import Seen, refuse_decided, refuse_unseen_offline_refund
+from orders.refunds.refund_request_rules import (
+    RefundTotalsSnapshot,
+    reject_unseen_offline_refund,
+    require_undecided,
+)
 
 # Marks a refund that counts towards the support limit.
 MARK = "within_support_limit"
 
 
-class AboveLimit(OrderRefusal):
+class AboveLimit(OrderStateError):
     """The refund exceeds the support limit. `amount_left` is the remaining allowance."""
 
     code = "forbidden"
 
 
-def refund_by_person(
+def refund_by_user(
     *,
     claim: Claim,
     amount: int | None,
     reason: str,
-    seen: Seen,
+    seen: RefundTotalsSnapshot,
     limited: bool,
     items: ItemChoice | None = None,
     now: datetime,
@@ -50,7 +54,7 @@ def refund_by_person(
         Any error from `refund_order`.
     """
     for refund_requests in _requests_under_key(claim):
-        refuse_decided(refund_requests)
+        require_undecided(refund_requests)
     refund = Refund(
         hold=partial(
             _hold, claim=claim, amount=amount, items=items, seen=seen, limited=limited, now=now
@@ -91,16 +95,16 @@ def _hold(
     claim: Claim,
     amount: int | None,
     items: ItemChoice | None,
-    seen: Seen,
+    seen: RefundTotalsSnapshot,
     limited: bool,
     now: datetime,
 ) -> tuple[int, Rows]:
     refund_requests = list(_requests_under_key(claim))
     for request in refund_requests:
-        refuse_decided(request)
+        require_undecided(request)
     is_recovery = earlier is not None and bool(earlier.contradicted_by)
     if not is_recovery:
-        refuse_unseen_offline_refund(order, seen)
+        reject_unseen_offline_refund(order, seen)
     left = left_within_limit(order, trying_again=earlier) if limited else order.amount_captured
     held_amount, rows = hold_refund(
         order,

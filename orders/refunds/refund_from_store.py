@@ -22,7 +22,7 @@ from orders.core.request_results import units_in_open_return
 from orders.core.rules.fee_rules import name_fees
 from orders.core.rules.item_rules import ItemChoice, amounts_left, plan_item_refund
 from orders.core.rules.order_rules import AmountRefundedChanged
-from orders.currencies import format_amount, row_of
+from orders.currencies import format_amount, get_currency
 from orders.errors import Invalid
 from orders.models import Operation, Order
 from orders.payments.accept import move_money
@@ -102,7 +102,7 @@ def _hold(
     entered = _item_choice(order, refund)
     items = entered and with_answers(entered, refund.answers)
     if not (earlier and earlier.contradicted_by):
-        if difference := _difference(order, refund):
+        if difference := _describe_discrepancy(order, refund):
             checks = [{"name": "amount_as_expected", "passed": False}]
             raise AmountRefundedChanged(difference, order=order, preconditions=checks)
         account = read_account(order)
@@ -119,7 +119,7 @@ def _hold(
     return hold_refund(order, earlier, amount=refund.amount, expected=None, items=items, now=now)
 
 
-def _difference(order: Order, refund: StoreRefund) -> str:
+def _describe_discrepancy(order: Order, refund: StoreRefund) -> str:
     """Describe money that only one side counts as returned to the buyer, or return ""."""
     money = partial(format_amount, currency=order.currency)
     if order.amount_refund_pending:
@@ -194,7 +194,7 @@ def _item_choice(order: Order, refund: StoreRefund) -> ItemChoice | None:
     """Return None for a form with only a total. The lines are scaled to the rounded total."""
     if not (refund.quantities or any(refund.amounts)):
         return None
-    step = row_of(order.currency).step
+    step = get_currency(order.currency).step
     split = spread(refund.amount, refund.amounts, step) if any(refund.amounts) else refund.amounts
     choice = ItemChoice(
         quantities=refund.quantities,

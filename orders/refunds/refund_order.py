@@ -11,8 +11,8 @@ from orders.core.rules.item_rules import ItemChoice, amount_for_items, plan_item
 from orders.core.rules.order_rules import (
     InvalidTransition,
     amount_to_refund,
-    refuse_other_refunded,
-    refuse_other_refunded_offline,
+    check_expected_refunded,
+    check_expected_refunded_offline,
 )
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order
@@ -20,10 +20,10 @@ from orders.payments.accept import move_money
 from orders.payments.effects import refunded_items
 from orders.payments.modify import Refund
 from orders.payments.movements.base import origin_of
-from orders.payments.movements.refund import no_longer_external
+from orders.payments.movements.refund import link_external_refund
 from orders.payments.retries.keys import KeyReused
-from orders.refunds.refund_request_rules import PaidMeanwhile
-from orders.refunds.unassigned_rules import refuse_if_perhaps_paid
+from orders.refunds.refund_request_rules import AlreadyRefundedOffline
+from orders.refunds.unassigned_rules import reject_if_possibly_refunded
 
 
 def refund_order(
@@ -97,19 +97,19 @@ def hold_refund(
     """
     if earlier and earlier.contradicted_by:
         # The provider has already made this refund, so the checks for a new one do not apply.
-        _refuse_other_amount(earlier, amount)
+        _require_same_amount(earlier, amount)
         origin = origin_of(earlier, now=now)
-        rows = no_longer_external(earlier, earlier.contradicted_by, order, origin=origin)
+        rows = link_external_refund(earlier, earlier.contradicted_by, order, origin=origin)
         is_covered = earlier.amount <= order.amount_kept
         held_amount = earlier.amount if is_covered else amount_to_refund(order, earlier.amount)
         refunded_items.bounced(earlier, order)  # this attempt takes them over
     else:
         rows = []
         if earlier:
-            _refuse_if_made_elsewhere(order, earlier)
-        refuse_other_refunded(order, expected, expected_pending=expected_pending)
+            _reject_if_refunded_externally(order, earlier)
+        check_expected_refunded(order, expected, expected_pending=expected_pending)
         if expected_offline is not None:
-            refuse_other_refunded_offline(order, expected_offline)
+            check_expected_refunded_offline(order, expected_offline)
         if items and earlier:
             plan_item_refund(order, items)  # another key may have refunded them since
         elif items:
@@ -118,19 +118,19 @@ def hold_refund(
         held_amount = amount_to_refund(order, earlier.amount if earlier else amount)
         if items:
             is_strict = not is_from_api or order.merchant.enforces_all_holds
-            refuse_if_perhaps_paid(order, items, is_strict=is_strict)
+            reject_if_possibly_refunded(order, items, is_strict=is_strict)
     refunded_items.hold_for_refund(order, items, held_amount, earlier)
     order.amount_refund_pending += held_amount
     order.updated_at = now
     return held_amount, rows
 
 
-def _refuse_if_made_elsewhere(order: Order, earlier: Operation) -> None:
+def _reject_if_refunded_externally(order: Order, earlier: Operation) -> None:
     """Reject a retry if the buyer was refunded outside Sarvex since the first attempt."""
     if order.amount_refunded_offline and (
         order.offline_refunds.filter(created_at__gte=earlier.record.first_seen_at).exists()
     ):
-        raise PaidMeanwhile(order)
+        raise AlreadyRefundedOffline(order)
     movement = ExternalMovement.made_instead_of(earlier).first()
     if movement is None:
         return
@@ -146,7 +146,7 @@ def _refuse_if_made_elsewhere(order: Order, earlier: Operation) -> None:
     )
 
 
-def _refuse_other_amount(earlier: Operation, amount: int | None) -> None:
+def _require_same_amount(earlier: Operation, amount: int | None) -> None:
     if amount not in (None, earlier.amount):
         raise KeyReused(
             "This idempotency key was used for a different refund of"

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from orders.core.rules.order_rules import InvalidTransition, OrderRefusal
+from orders.core.rules.order_rules import InvalidTransition, OrderStateError
 from orders.currencies import format_amount
 from orders.models import Order, RefundRequest
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Seen:
+class RefundTotalsSnapshot:
     """A snapshot of the refund totals shown to a user, in minor units."""
 
     refunded: int
@@ -18,13 +18,13 @@ class Seen:
     offline: int = 0  # paid another way
 
 
-class AlreadyDecided(OrderRefusal):
+class AlreadyDecided(OrderStateError):
     """The request has already been approved or rejected."""
 
     code = "invalid_transition"
 
 
-class PaidMeanwhile(InvalidTransition):
+class AlreadyRefundedOffline(InvalidTransition):
     """The buyer was paid another way after this refund was decided on."""
 
     def __init__(self, order: Order) -> None:
@@ -38,13 +38,13 @@ class PaidMeanwhile(InvalidTransition):
         )
 
 
-def refuse_unseen_offline_refund(order: Order, seen: Seen) -> None:
-    """Raise `PaidMeanwhile` if the offline refund total has changed since the form was shown."""
+def reject_unseen_offline_refund(order: Order, seen: RefundTotalsSnapshot) -> None:
+    """Raise `AlreadyRefundedOffline` if the offline refund total has changed since the form was shown."""
     if order.amount_refunded_offline != seen.offline:
-        raise PaidMeanwhile(order)
+        raise AlreadyRefundedOffline(order)
 
 
-def refuse_decided(request: RefundRequest) -> None:
+def require_undecided(request: RefundRequest) -> None:
     """Raise `AlreadyDecided` unless the request is awaiting approval."""
     if request.status == RefundRequest.Status.WAITING:
         return

@@ -12,17 +12,17 @@ from idempotency.rows import write
 from orders.accounting.store_changes import StoreChanges
 from orders.core import audit_entries, locks
 from orders.core.events import order_updated
-from orders.core.noted_holds import note_refund_request
+from orders.core.noted_holds import update_refund_request_holds
 from orders.errors import NotFound
 from orders.mails.notices import refund_decided
 from orders.models import RefundRequest
 from orders.payments.retries import keys
-from orders.refunds.refund_request_rules import refuse_decided
-from orders.refunds.store_request_rules import refuse_outdated
+from orders.refunds.refund_request_rules import require_undecided
+from orders.refunds.store_request_rules import reject_outdated
 
 
 @transaction.atomic(durable=True)
-def refuse_refund(*, request_id: str, claim: Claim, note: str, now: datetime) -> RefundRequest:
+def reject_refund(*, request_id: str, claim: Claim, note: str, now: datetime) -> RefundRequest:
     """Reject a pending request. In a race with an approval, exactly one takes effect.
 
     Raises:
@@ -37,13 +37,13 @@ def refuse_refund(*, request_id: str, claim: Claim, note: str, now: datetime) ->
     if request.status != RefundRequest.Status.WAITING:
         if request.status == RefundRequest.Status.REFUSED and request.decided_by == claim.actor:
             return request
-        refuse_decided(request)
+        require_undecided(request)
     if request.is_from_store:
-        refuse_outdated(request, order)
+        reject_outdated(request, order)
         order.store_changes = StoreChanges.of(order).declined(request.amount, request.units).dump()
     if order.store_changes:  # the sync then requests anything else that the store has taken off
         origin = keys.origin(claim, None, now=now)
-        rows = note_refund_request(order, is_waiting=False, origin=origin)
+        rows = update_refund_request_holds(order, is_waiting=False, origin=origin)
         write([*rows, *order_updated(order, origin=origin)])
     request.refuse()
     request.decided_by, request.decided_at, request.note = claim.actor, now, note

@@ -10,17 +10,21 @@ from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import audit_entries
 from orders.core.rules.item_rules import ItemChoice, amount_for_items
-from orders.core.rules.order_rules import OrderRefusal, amount_to_refund, refuse_other_refunded
+from orders.core.rules.order_rules import OrderStateError, amount_to_refund, check_expected_refunded
 from orders.errors import ServiceError
 from orders.mails.notices import refund_requested
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import new_refund_request_id
-from orders.payments.modify import note_refusal, order_of
+from orders.payments.modify import order_of, record_order_rejection
 from orders.payments.retries.keys import KeyReused
-from orders.refunds.refund_request_rules import Seen, refuse_decided, refuse_unseen_offline_refund
+from orders.refunds.refund_request_rules import (
+    RefundTotalsSnapshot,
+    reject_unseen_offline_refund,
+    require_undecided,
+)
 
 
-class AlreadyRequested(OrderRefusal):
+class AlreadyRequested(OrderStateError):
     """The order already has a refund request awaiting approval."""
 
     code = "operation_in_progress"
@@ -31,7 +35,7 @@ def request_refund(
     claim: Claim,
     amount: int | None,
     reason: str,
-    seen: Seen,
+    seen: RefundTotalsSnapshot,
     items: ItemChoice | None = None,
     now: datetime,
 ) -> RefundRequest:
@@ -51,7 +55,7 @@ def request_refund(
     try:
         return _request(claim, amount, items, reason, seen, now=now)
     except ServiceError as error:
-        note_refusal(claim, error, verb="refund", now=now)
+        record_order_rejection(claim, error, verb="refund", now=now)
         raise
 
 
@@ -61,7 +65,7 @@ def _request(
     amount: int | None,
     items: ItemChoice | None,
     reason: str,
-    snapshot: Seen,
+    snapshot: RefundTotalsSnapshot,
     *,
     now: datetime,
 ) -> RefundRequest:
@@ -71,12 +75,12 @@ def _request(
     ).first()
     if earlier is not None:
         return _repeated(earlier, claim, amount, items)
-    refuse_other_refunded(order, snapshot.refunded, expected_pending=snapshot.pending)
-    refuse_unseen_offline_refund(order, snapshot)
+    check_expected_refunded(order, snapshot.refunded, expected_pending=snapshot.pending)
+    reject_unseen_offline_refund(order, snapshot)
     requested_amount = amount_to_refund(
         order, amount_for_items(order, items, amount) if items else amount
     )
-    _refuse_second(order)
+    _reject_second_request(order)
     request = RefundRequest(
         id=new_refund_request_id(),
         merchant_id=order.merchant_id,
@@ -108,11 +112,11 @@ def _repeated(
     has_same_items = earlier.items == (items.dump() if items else None)
     if not (is_same and has_same_items and amount in {None, earlier.amount}):
         raise KeyReused("This form was already submitted with different values.")
-    refuse_decided(earlier)
+    require_undecided(earlier)
     return earlier
 
 
-def _refuse_second(order: Order) -> None:
+def _reject_second_request(order: Order) -> None:
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting is not None:
         author = "The store" if waiting.is_from_store else waiting.asked_by.removeprefix("staff:")

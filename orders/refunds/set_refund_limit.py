@@ -7,7 +7,7 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from orders.core import audit_entries, locks
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.currencies import TABLE, format_amount, is_currency
 from orders.errors import Invalid, NotFound
 from orders.mails.security_notices import notify_managers
@@ -39,7 +39,7 @@ def set_refund_limit(
         facts = {"before": before, "after": amount, "currency": code}
         entry = audit_entries.decided(claim, "set_refund_limit", facts=facts, now=now)
         limits = merchant.support_refund_limits
-        response = done(
+        response = success_response(
             {
                 "merchant_id": merchant_id,
                 "support_refund_limits": limits,

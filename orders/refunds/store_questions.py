@@ -16,7 +16,7 @@ from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
 from orders.models import Order
-from orders.refunds.unassigned_rules import doubt_about
+from orders.refunds.unassigned_rules import double_refund_warning
 
 # The line's index and quantity, and then its returned and unshipped units.
 UNITS_ANSWER = re.compile(r"units:([0-9]+):([0-9]+):([0-9]+):([0-9]+)")
@@ -114,6 +114,6 @@ def goodwill_questions(order: Order, account: Account, items: ItemChoice) -> Ite
 def unassigned_questions(order: Order, account: Account, items: ItemChoice) -> Iterator[Question]:
     """A refund that a restore lost may have had items, so a manager must assign it instead."""
     is_lost = any(refund.is_lost for refund in account.unassigned)
-    if not is_lost and (doubt := doubt_about(order, items, is_strict=True)):
+    if not is_lost and (doubt := double_refund_warning(order, items, is_strict=True)):
         answer = f"unrelated:{account.amount_unassigned}:{sum(items.split) + items.shipping}"
         yield Question(doubt, {answer: "That money was for something else"})

@@ -25,7 +25,7 @@ def confirm_with_store(request: RefundRequest) -> None:
         raise _outdated(row.order, CHANGED)
 
 
-def refuse_outdated(request: RefundRequest, order: Order) -> None:
+def reject_outdated(request: RefundRequest, order: Order) -> None:
     """Raise `InvalidTransition` if the locked order no longer owes the request's amount."""
     if request.amount > amount_unpaid(order, covered=order.amount_disputed):
         raise _outdated(order, CHANGED)

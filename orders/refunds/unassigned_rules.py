@@ -16,7 +16,7 @@ from orders.currencies import format_amount
 from orders.models import Order
 
 
-class PerhapsPaid(InvalidTransition):
+class PossiblyRefunded(InvalidTransition):
     """The buyer may already have been refunded for the items."""
 
 
@@ -27,14 +27,16 @@ def describe_unassigned(refund: SplitRefund, currency: str) -> str:
     return f"{format_amount(refund.unassigned, currency)} {verb}"
 
 
-def refuse_if_perhaps_paid(order: Order, choice: ItemChoice, *, is_strict: bool) -> None:
-    """Raise `PerhapsPaid` if the refund needs a confirmation that it lacks.
+def reject_if_possibly_refunded(order: Order, choice: ItemChoice, *, is_strict: bool) -> None:
+    """Raise `PossiblyRefunded` if the refund needs a confirmation that it lacks.
 
     Unless `is_strict`, only money with a particular link to the items counts. Programs that were
     written for earlier releases refund items after goodwill without a confirmation.
     """
-    if not choice.despite_unassigned and (doubt := doubt_about(order, choice, is_strict=is_strict)):
-        raise PerhapsPaid(
+    if not choice.despite_unassigned and (
+        doubt := double_refund_warning(order, choice, is_strict=is_strict)
+    ):
+        raise PossiblyRefunded(
             f"{doubt} Nothing was refunded. Assign that money first, or confirm this refund with"
             " despite_unassigned.",
             order=order,
@@ -43,7 +45,7 @@ def refuse_if_perhaps_paid(order: Order, choice: ItemChoice, *, is_strict: bool)
         )
 
 
-def doubt_about(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
+def double_refund_warning(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
     """Return why the buyer may already have been refunded for these items, or ""."""
     if not account_of(order).amount_unassigned:
         return ""

@@ -28,7 +28,7 @@ def dispute_taxes(
     events += [(max(each.updated_at, each.at), RETURNED, each) for each in won]
     total, step = (
         order.amount_captured or order.amount_total,
-        currencies.row_of(order.currency).step,
+        currencies.get_currency(order.currency).step,
     )
     balance = TaxBalance.paid(total, account.tax_captured)
     left = held = rates.captured  # after refunds, and after disputes too

@@ -8,8 +8,8 @@ from datetime import datetime
 import orjson
 from django.template.loader import render_to_string
 
-from audit.chain import seal_lines_of
-from audit.signed_archives import seal
+from audit.chain import seal_order_entries
+from audit.signed_archives import sign_archive
 from idempotency.request_log import flush_and_wait
 from orders.models import Order
 from orders.reports.evidence_blocks import evidence_blocks
@@ -38,7 +38,7 @@ class EvidenceFile:
         }
 
 
-def give_evidence(order: Order, *, now: datetime, as_pdf: bool = False) -> EvidenceFile:
+def export_evidence(order: Order, *, now: datetime, as_pdf: bool = False) -> EvidenceFile:
     """Return a signed archive with the evidence as JSON, HTML and PDF, or else only the PDF.
 
     Recent requests and audit entries are written and sealed first.
@@ -46,7 +46,7 @@ def give_evidence(order: Order, *, now: datetime, as_pdf: bool = False) -> Evide
     from orders.printing.pdf import render_pdf  # reportlab is slow to load
 
     flush_and_wait()
-    seal_lines_of(order.id)
+    seal_order_entries(order.id)
     evidence = purchase_evidence(order, now=now)
     title, blocks = f"Evidence of order {order.name}", evidence_blocks(order, evidence)
     name = f"evidence-{order.id}-{now:%Y%m%d-%H%M%S}"
@@ -58,4 +58,4 @@ def give_evidence(order: Order, *, now: datetime, as_pdf: bool = False) -> Evide
         PAGE: render_to_string("evidence.html", {"title": title, "blocks": blocks}).encode(),
         PDF: pdf,
     }
-    return EvidenceFile(f"{name}.zip", seal(files))
+    return EvidenceFile(f"{name}.zip", sign_archive(files))

@@ -13,7 +13,7 @@ from orders.core import audit_entries
 
 
 @transaction.atomic(durable=True)
-def note_export(*, name: str, filters: dict[str, str], claim: Claim, now: datetime) -> None:
+def record_export(*, name: str, filters: dict[str, str], claim: Claim, now: datetime) -> None:
     """Write an audit entry with the exported list's name and filters."""
     # A search text is often a buyer's name or address, and an entry cannot be erased.
     facts = {"list": name, "filters": filters | {"q": MASKED} if "q" in filters else filters}

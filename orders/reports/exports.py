@@ -27,7 +27,7 @@ from django.db.models import QuerySet
 
 from audit.models import MutationAttempt
 from orders.accounting.line_items import line_name, shop_sku
-from orders.core.paging import place_of, rows_after
+from orders.core.paging import position_of, rows_after
 from orders.core.purchase_status.states import UTC
 from orders.currencies import decimal_text
 from orders.models import BalanceTransaction, CheckoutSession, Operation, Order, Payout
@@ -51,7 +51,7 @@ class Figure(str):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Spelling:
+class CsvFormat:
     """The number and time format of an export.
 
     With a decimal comma, cells are separated by semicolons, as spreadsheets in those locales
@@ -77,7 +77,7 @@ class Spelling:
         return Figure(f"{moment.astimezone(self.zone):%Y-%m-%d %H:%M:%S}")
 
 
-PLAIN = Spelling()
+PLAIN = CsvFormat()
 
 
 Row = TypeVar("Row", Order, Operation, MutationAttempt, BalanceTransaction, CheckoutSession)
@@ -89,7 +89,7 @@ REVERSED = {
     "error_message": "The refund bounced: the money returned to the merchant's balance.",
 }
 LIVEMODE_CELLS = {True: "true", False: "false", None: ""}
-AT_ONCE = 2_000  # rows per query
+BATCH_SIZE = 2_000  # rows per query
 # Characters that start a spreadsheet formula, in ASCII and full-width forms.
 _FORMULA = "=+-@|%\uff1d\uff0b\uff0d\uff20"
 # Text that spreadsheets would alter as a number: leading zeros are dropped, digits after the
@@ -112,10 +112,10 @@ def _is_invisible(char: str) -> bool:
     return unicodedata.category(char)[0] in "ZC"
 
 
-def order_rows(rows: QuerySet[Order], *, spelling: Spelling = PLAIN) -> Iterator[list[str]]:
+def order_rows(rows: QuerySet[Order], *, spelling: CsvFormat = PLAIN) -> Iterator[list[str]]:
     """Yield the header and a line for each order, with the status that the UI shows."""
     yield list(ORDER_COLUMNS)
-    for batch in portions(rows.select_related("checkout"), NEWEST_FIRST):
+    for batch in iter_batches(rows.select_related("checkout"), NEWEST_FIRST):
         purchases = [
             ListedPurchase(checkout=order.checkout, order=order, at=order.created_at)
             for order in batch
@@ -127,7 +127,7 @@ def purchase_cells(
     purchases: Sequence[ListedPurchase],
     *,
     columns: dict[str, str] = ORDER_COLUMNS,
-    spelling: Spelling = PLAIN,
+    spelling: CsvFormat = PLAIN,
 ) -> Iterator[list[str]]:
     """Yield a line for each purchase, without a header. One with no order has no order id."""
     orders = [purchase.order for purchase in purchases if purchase.order]
@@ -139,7 +139,7 @@ def purchase_cells(
         state = states[row.id or row.checkout_id]
         holds = "; ".join(hold.code for hold in state.holds)
         values = {
-            "state.word": state.export_word,
+            "state.word": state.export_label,
             "shipping_holds": holds,
             **_items(row.line_items),
         }
@@ -188,25 +188,25 @@ def _items(line_items: list[dict[str, Any]]) -> dict[str, str]:
     }
 
 
-def short_order_rows(rows: QuerySet[Order], *, spelling: Spelling = PLAIN) -> Iterator[list[str]]:
+def short_order_rows(rows: QuerySet[Order], *, spelling: CsvFormat = PLAIN) -> Iterator[list[str]]:
     """Yield the header and a line for each order, with the columns of version 0.1.0."""
     yield list(SHORT_ORDER_COLUMNS)
-    for batch in portions(rows, NEWEST_FIRST):
+    for batch in iter_batches(rows, NEWEST_FIRST):
         for order in batch:
             yield _cells(order, SHORT_ORDER_COLUMNS, spelling, {})
 
 
 def operation_rows(
-    rows: QuerySet[Operation], *, spelling: Spelling = PLAIN, external: Iterable[Operation] = ()
+    rows: QuerySet[Operation], *, spelling: CsvFormat = PLAIN, external: Iterable[Operation] = ()
 ) -> Iterator[list[str]]:
     """Yield the header and a line for each operation, newest first.
 
     `external` are those made at the provider, newest first. A bounced refund shows as failed.
     """
     yield list(OPERATION_COLUMNS)
-    internal = (row for batch in portions(rows, NEWEST_FIRST) for row in batch)
+    internal = (row for batch in iter_batches(rows, NEWEST_FIRST) for row in batch)
     merged = heapq.merge(internal, external, key=attrgetter("created_at"), reverse=True)
-    while batch := list(islice(merged, AT_ONCE)):
+    while batch := list(islice(merged, BATCH_SIZE)):
         numbers = _order_numbers(row.order_id for row in batch)
         payout_ids = {row.payout_id for row in batch if row.payout_id}
         payouts = Payout.objects.select_related("beneficiary").in_bulk(payout_ids)
@@ -230,11 +230,11 @@ def _order_numbers(order_ids: Iterable[str | None]) -> dict[str, str]:
 
 
 def mutation_rows(
-    rows: QuerySet[MutationAttempt], *, spelling: Spelling = PLAIN
+    rows: QuerySet[MutationAttempt], *, spelling: CsvFormat = PLAIN
 ) -> Iterator[list[str]]:
     """Yield the header and a line for each attempt of the audit log."""
     yield list(MUTATION_COLUMNS)
-    for batch in portions(rows, OLDEST_FIRST):
+    for batch in iter_batches(rows, OLDEST_FIRST):
         numbers = _order_numbers(row.order_id for row in batch)
         for row in batch:
             values = {"order_number": numbers.get(row.order_id or "", "")}
@@ -242,7 +242,7 @@ def mutation_rows(
 
 
 def _cells(
-    row: Any, columns: dict[str, str], csv_format: Spelling, values: dict[str, str]
+    row: Any, columns: dict[str, str], csv_format: CsvFormat, values: dict[str, str]
 ) -> list[str]:
     """Return a row's cells. `values` supplies the columns that are not attributes of the row."""
     return [
@@ -251,7 +251,7 @@ def _cells(
     ]
 
 
-def _cell(row: Any, name: str, attribute: str, csv_format: Spelling) -> str:
+def _cell(row: Any, name: str, attribute: str, csv_format: CsvFormat) -> str:
     if attribute.startswith(("buyer.", "shipping_address.")):
         document, field = attribute.split(".")
         return (getattr(row, document) or {}).get(field) or ""
@@ -283,16 +283,16 @@ def csv_lines(rows: Iterable[list[str]], *, separator: str = ",") -> Iterator[by
         line.truncate()
 
 
-def portions(rows: QuerySet[Row], order: tuple[str, ...]) -> Iterator[list[Row]]:
+def iter_batches(rows: QuerySet[Row], order: tuple[str, ...]) -> Iterator[list[Row]]:
     """Yield all rows in order, in batches of one query each.
 
     A slow download then holds no cursor or pooled connection, and a large export stays within the
     statement timeout. Rows that are added during the export may be included.
     """
-    batch = list(rows.order_by(*order)[:AT_ONCE])
+    batch = list(rows.order_by(*order)[:BATCH_SIZE])
     while batch:
         yield batch
         if not transaction.get_connection().in_atomic_block:
             connection.close()
-        later = rows_after(rows, place_of(batch[-1], order), order)
-        batch = list(later.order_by(*order)[:AT_ONCE])
+        later = rows_after(rows, position_of(batch[-1], order), order)
+        batch = list(later.order_by(*order)[:BATCH_SIZE])

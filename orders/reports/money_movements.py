@@ -26,7 +26,7 @@ from orders.handlers.registry import (
 )
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, Order, Payout
 from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
-from orders.reports.exports import LIVEMODE_CELLS, Spelling, portions
+from orders.reports.exports import LIVEMODE_CELLS, CsvFormat, iter_batches
 from orders.reports.sales_tax import tax_by_transaction
 from orders.reports.supplier_payouts import BANK_PAYOUT, SUPPLIER_PAYOUT, payouts_behind
 from orders.search.merchant_scope import Merchants, owned_by
@@ -168,7 +168,7 @@ def _among(merchant_ids: Merchants) -> Q:
 def movement_rows(
     rows: QuerySet[BalanceTransaction],
     *,
-    spelling: Spelling,
+    spelling: CsvFormat,
     complete_until: datetime | None,
     unreported: Iterable[str] = (),
 ) -> Iterator[list[str]]:
@@ -179,7 +179,7 @@ def movement_rows(
     """
     yield list(COLUMNS)
     handlers: set[str] = set()
-    for batch in portions(rows, OLDEST_FIRST):
+    for batch in iter_batches(rows, OLDEST_FIRST):
         handlers.update(row.handler for row in batch)
         orders = _orders_of(batch)
         taxes = tax_by_transaction(orders)
@@ -230,7 +230,7 @@ def _taxes_before_conversion(
     return tax_by_transaction(converted, in_sale_currency=True)
 
 
-def _sale_cells(order: Order | None, tax: int | None, csv_format: Spelling) -> list[str]:
+def _sale_cells(order: Order | None, tax: int | None, csv_format: CsvFormat) -> list[str]:
     if order is None:
         return ["", "", ""]
     tax_cell = "" if tax is None else csv_format.money(tax, order.currency)
@@ -261,7 +261,7 @@ def _both_payouts(row: BalanceTransaction) -> list[BalanceTransaction]:
 
 
 def _line(
-    row: BalanceTransaction, order: Order | None, tax: int | None, csv_format: Spelling
+    row: BalanceTransaction, order: Order | None, tax: int | None, csv_format: CsvFormat
 ) -> list[str]:
     return [
         csv_format.time(row.made_at),

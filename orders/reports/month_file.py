@@ -7,12 +7,12 @@ from collections.abc import Iterator
 from orders.handlers.registry import label_of
 from orders.reports import month_report
 from orders.reports.csv_columns import MONTH_COLUMNS
-from orders.reports.exports import Figure, Spelling
+from orders.reports.exports import CsvFormat, Figure
 from orders.reports.month_report import FIGURES, Line, MonthReport
 from orders.reports.month_taxes import RateLine
 
 
-def month_rows(report: MonthReport, *, spelling: Spelling) -> Iterator[list[str]]:
+def month_rows(report: MonthReport, *, spelling: CsvFormat) -> Iterator[list[str]]:
     """Yield the header, the provider and total rows, the excluded amounts, and the tax rates."""
     yield list(MONTH_COLUMNS)
     month = f"{report.period.begin:%Y-%m}"
@@ -21,7 +21,7 @@ def month_rows(report: MonthReport, *, spelling: Spelling) -> Iterator[list[str]
         yield [cells.get(name, "") for name in MONTH_COLUMNS]
 
 
-def _rows(report: MonthReport, csv_format: Spelling) -> Iterator[dict[str, str]]:
+def _rows(report: MonthReport, csv_format: CsvFormat) -> Iterator[dict[str, str]]:
     for currency in report.currencies:
         for line in currency.providers:
             notes = " ".join([*report.gaps[line.provider].notes, *line.notes])
@@ -52,7 +52,7 @@ def _rows(report: MonthReport, csv_format: Spelling) -> Iterator[dict[str, str]]
             yield {"type": "tax_rate", **_rate_cells(rate, currency.currency, csv_format)}
 
 
-def _rate_cells(line: RateLine, currency: str, csv_format: Spelling) -> dict[str, str]:
+def _rate_cells(line: RateLine, currency: str, csv_format: CsvFormat) -> dict[str, str]:
     return {
         "country": line.country,
         "tax_rate": Figure(
@@ -63,7 +63,7 @@ def _rate_cells(line: RateLine, currency: str, csv_format: Spelling) -> dict[str
     }
 
 
-def _cells(line: Line, csv_format: Spelling) -> dict[str, str]:
+def _cells(line: Line, csv_format: CsvFormat) -> dict[str, str]:
     return {
         "provider": line.provider,
         "payments": Figure(line.payments),
@@ -72,7 +72,7 @@ def _cells(line: Line, csv_format: Spelling) -> dict[str, str]:
 
 
 def _figure_cells(
-    figures: dict[str, month_report.Figure], currency: str, csv_format: Spelling
+    figures: dict[str, month_report.Figure], currency: str, csv_format: CsvFormat
 ) -> dict[str, str]:
     return {
         "currency": currency.upper(),

@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 from django.db.models import Sum
 from django.utils import timezone
 
-from audit.snapshot import one_moment
+from audit.snapshot import consistent_snapshot
 from orders.handlers.registry import coverage_of
 from orders.models import BalanceTransaction, Merchant
 from orders.reports.daily_sums import Entry
@@ -93,7 +93,7 @@ def read_period(merchant: Merchant, *, first: date, last: date, with_tax: bool =
     zone = ZoneInfo(merchant.time_zone)
     begin, end = start_of_day(first, zone), start_of_day(last + timedelta(days=1), zone)
     sources = (*RECORDS, OFFLINE_REFUNDS) if with_tax else RECORDS
-    with one_moment():
+    with consistent_snapshot():
         return Period(
             merchant=merchant,
             begin=begin,

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 
 from django.conf import settings
 
-from audit.evidence import proven
+from audit.evidence import export_entries
 from audit.masking import MASKED, masked
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, OutboxEvent
@@ -21,13 +21,13 @@ from orders.core.api_objects.provider_documents import ExternalMovementDocument
 from orders.core.request_log import Requests, requests_about
 from orders.core.sent_keys import sender_fields
 from orders.models import Operation, Order, ProviderEvent, WebhookDelivery
-from orders.models.merchant_events import KEPT
+from orders.models.merchant_events import EVENT_RETENTION
 from orders.purchases.order_records import (
-    MOST,
-    events_out,
+    MAX_ROWS,
+    outbox_events,
     provider_events,
+    purchase_audit_entries,
     shown_evidence,
-    trail_lines,
     webhooks_of,
 )
 from orders.purchases.shipping_history import describe_correction
@@ -51,7 +51,7 @@ def purchase_evidence(order: Order, *, now: datetime) -> dict[str, Any]:
         requests_about(order.merchant_id, subject=order.id),
     ]
     keys = {key for group in requests for key in group.keys}
-    audit_entries = trail_lines(order.checkout, [order], keys | {order.idempotency_key})
+    audit_entries = purchase_audit_entries(order.checkout, [order], keys | {order.idempotency_key})
     charges = (row for row in operations if row.type == Operation.Type.CHARGE)
     consent = consent_evidence(next((row for row in charges if row.order_id == order.id), None))
     return {
@@ -98,8 +98,8 @@ def purchase_evidence(order: Order, *, now: datetime) -> dict[str, Any]:
             ExternalMovementDocument.of(movement)
             for movement in order.external_movements.order_by("id")
         ],
-        "events": _events(events_out([order], operations)),
-        "trail": proven(audit_entries),
+        "events": _events(outbox_events([order], operations)),
+        "trail": export_entries(audit_entries),
         "missing": [*_missing(order, requests, audit_entries, now=now), *missing_from(consent)],
     }
 
@@ -188,9 +188,9 @@ def _missing(
             f"Requests, events and audit entries from before {kept_since:%F} were deleted after"
             " their retention period."
         )
-    if order.checkout.created_at < now - KEPT:
-        yield f"Webhooks from before {now - KEPT:%F} were deleted after their retention period."
+    if order.checkout.created_at < now - EVENT_RETENTION:
+        yield f"Webhooks from before {now - EVENT_RETENTION:%F} were deleted after their retention period."
     if left_out := sum(group.left_out for group in requests):
         yield f"{left_out} requests are left out."
-    if len(audit_entries) >= MOST:
+    if len(audit_entries) >= MAX_ROWS:
         yield f"There may be more audit entries than the {len(audit_entries)} shown."

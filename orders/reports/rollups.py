@@ -17,7 +17,7 @@ from orders.reports.totals import start_of_day
 # A day is summed once no transaction or late list can add to it.
 CLOSED_AFTER = timedelta(days=1)
 # Recent days are summed again on every run, which repairs a write that raced the last run.
-REDONE = timedelta(days=7)
+RECOMPUTE_WINDOW = timedelta(days=7)
 # Short, because an invalidation waits for the batch while it holds an order's lock.
 BATCH = timedelta(days=7)
 # After this many interruptions, the rest is left to the next run.
@@ -61,7 +61,7 @@ def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> b
     rollups = stored.filter(excludes_tests=merchant.is_live)
     until = midnight(closed_before)
     if done_until := rollups.aggregate(at=Max("ends_at"))["at"]:
-        begin = min(done_until, until - REDONE)
+        begin = min(done_until, until - RECOMPUTE_WINDOW)
         earlier = rollups.filter(tax_by_rate__isnull=True)
         if source.tax_sign and (untaxed := earlier.aggregate(on=Min("day"))["on"]):
             begin = min(begin, start_of_day(untaxed, zone))  # summed by an earlier release

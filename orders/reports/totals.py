@@ -13,7 +13,7 @@ from django.db.models.functions import Coalesce, TruncDate
 from orders.core.mode_filters import IS_COUNTED
 from orders.models import Order
 
-RESERVED = Q(payment_status=Order.Payment.AUTHORIZED)
+IS_AUTHORISED = Q(payment_status=Order.Payment.AUTHORIZED)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,7 +58,7 @@ def daily_totals(merchant_id: str, *, days: int, time_zone: str, now: datetime) 
         .annotate(
             orders=Count("pk"),
             captured=Sum("amount_captured"),
-            reserved=Coalesce(Sum("amount_total", filter=RESERVED), 0),
+            reserved=Coalesce(Sum("amount_total", filter=IS_AUTHORISED), 0),
             refunded=Sum("amount_refunded"),
             disputed=Sum("amount_disputed"),
         )

@@ -52,7 +52,7 @@ def erase(entry: Revocation, now: datetime) -> Iterator[str]:
     Unfinished orders are no obstacle: they were finished or overridden in the lost period.
 
     Raises:
-        ErasureRefused, CacheUnavailable
+        ErasureRejected, CacheUnavailable
     """
     with transaction.atomic(durable=True):
         selection = selection_of(entry)

@@ -13,9 +13,9 @@ from django.db.models import QuerySet
 
 from audit.record import record
 from orders.clock import database_now
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import BATCH_SIZE, Kind, muted
-from orders.erasure.erase_buyer import CacheUnavailable, ErasureRefused
+from orders.erasure.erase_buyer import CacheUnavailable, ErasureRejected
 from orders.models import Merchant, Revocation
 from orders.reconciliation.restored_mandates import ACTOR
 from orders.revocations import access, buyers, spending
@@ -76,7 +76,7 @@ def apply_pending() -> tuple[list[str], list[str]]:
         try:
             with muted():
                 changes += [f"{scope}: {line}" for line in _apply(entry)]
-        except (ErasureRefused, CacheUnavailable) as error:
+        except (ErasureRejected, CacheUnavailable) as error:
             reason = str(error) or "Redis does not respond."
             waiting.append(f"{scope}: {entry} waits, and a worker will finish it: {reason}")
     return changes, waiting
@@ -94,5 +94,5 @@ def _apply(entry: Revocation) -> list[str]:
             facts = {"kind": entry.kind, "revoked_at": entry.created_at.isoformat()} | entry.details
             facts.pop("hint", None)
             name, merchant_id = "repeat_revocation", entry.merchant_id
-            record([noted(name, actor=ACTOR, now=now, facts=facts, merchant_id=merchant_id)])
+            record([change_entry(name, actor=ACTOR, now=now, facts=facts, merchant_id=merchant_id)])
     return lines

@@ -22,7 +22,7 @@ from .webhooks import Endpoint
 from .world import World
 
 # High GC thresholds: records have no reference cycles, and a full collection takes 0.1 seconds.
-COLLECT = (100_000, 20, 100)
+GC_THRESHOLDS = (100_000, 20, 100)
 OK = b'{"status":"ok"}'
 
 
@@ -66,7 +66,7 @@ async def run(
     world = World(Journal(state), origin, demo_key)
     world.start()
     gc.freeze()
-    gc.set_threshold(*COLLECT)
+    gc.set_threshold(*GC_THRESHOLDS)
     if endpoint is not None and all(
         other.url != endpoint.url for other in world.webhooks.endpoints
     ):

@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import Any
 
-KEPT = 20_000  # log size; summary counts are stored separately and never truncated
+MAX_LOGGED_REQUESTS = 20_000  # log size; summary counts are stored separately and never truncated
 
 
 @dataclass(slots=True)
-class Arrival:
+class LoggedRequest:
     """A logged API request."""
 
     at: float
@@ -33,13 +33,13 @@ class Arrival:
     number: int = field(default_factory=count(1).__next__)
 
 
-class Arrivals:
+class RequestLog:
     """The most recent requests, oldest first."""
 
     def __init__(self) -> None:
-        self.newest: deque[Arrival] = deque(maxlen=KEPT)
+        self.newest: deque[LoggedRequest] = deque(maxlen=MAX_LOGGED_REQUESTS)
 
-    def matching(self, filters: dict[str, str]) -> list[Arrival]:
+    def matching(self, filters: dict[str, str]) -> list[LoggedRequest]:
         """Return the requests whose fields match all filters."""
         found = list(self.newest)
         if "account" in filters:  # by far the most selective, and needs no conversion
@@ -56,7 +56,7 @@ class Arrivals:
             for entry in self.newest
             if account not in (None, entry.account) or handler not in (None, entry.handler)
         ]
-        self.newest = deque(others, maxlen=KEPT)
+        self.newest = deque(others, maxlen=MAX_LOGGED_REQUESTS)
 
 
 def _text(value: Any) -> str:

@@ -15,11 +15,11 @@ from .spending_client import ConnectControl, IssuingControl
 from .summary import Summary
 from .woocommerce_client import ShopControl
 
-PATIENCE = 600.0  # request timeout in seconds; longer than any wait below
+TIMEOUT = 600.0  # request timeout in seconds; longer than any wait below
 MAX_IDLE_CONNECTIONS = 64
 
 
-class SandboxRefused(Exception):
+class SandboxError(Exception):
     """A control request returned an error."""
 
 
@@ -36,7 +36,7 @@ def _transport(base_url: str, process_id: int) -> tuple[HTTPAdapter, Mapping[str
 class SandboxControl:
     """Controls one running sandbox. Outside `provider`, `account` is a Stripe secret key."""
 
-    def __init__(self, base_url: str, *, timeout: float = PATIENCE) -> None:
+    def __init__(self, base_url: str, *, timeout: float = TIMEOUT) -> None:
         self.base_url = base_url.rstrip("/")
         self._timeout = timeout
 
@@ -76,7 +76,7 @@ class SandboxControl:
     ) -> Any:
         """Send one control request and return its JSON.
 
-        Raises: SandboxRefused with the sandbox's reason.
+        Raises: SandboxError with the sandbox's reason.
         """
         url = f"{self.base_url}/_sandbox/{path}"
         request = requests.PreparedRequest()
@@ -84,7 +84,7 @@ class SandboxControl:
         adapter, options = _transport(self.base_url, os.getpid())
         response = adapter.send(request, timeout=self._timeout, **options)
         if response.status_code != 200:
-            raise SandboxRefused(f"{method} {path}: {response.status_code} {response.text}")
+            raise SandboxError(f"{method} {path}: {response.status_code} {response.text}")
         return response.json()
 
     def fault(self, action: str, *, times: int | None = 1, **settings: Any) -> str:
@@ -144,7 +144,7 @@ class SandboxControl:
         """Move the sandbox's clock; return its new time."""
         return int(self._call("POST", "clock", {"shift_s": seconds})["now"])
 
-    def right_clock(self) -> None:
+    def reset_clock(self) -> None:
         """Reset the sandbox's clock to the system time."""
         self._call("POST", "clock", {"offset_s": 0})
 

@@ -31,14 +31,14 @@ async def register(command: ControlRequest) -> Any:
         events=list(body.get("events") or ["*"]),
     )
     command.world.webhooks.endpoints.append(endpoint)
-    command.world.note_endpoints()
+    command.world.save_endpoints()
     return endpoint
 
 
 async def remove(command: ControlRequest) -> Any:
     """Remove one endpoint, or all."""
     removed = command.world.webhooks.remove(command.id or None)
-    command.world.note_endpoints()
+    command.world.save_endpoints()
     return {"removed": removed}
 
 

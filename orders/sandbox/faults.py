@@ -118,7 +118,7 @@ class Faults:
     def __init__(self) -> None:
         self.set: list[Fault] = []
 
-    def meeting(
+    def match_request(
         self, arrival: Arrival, metadata: dict[str, str] | None = None, card: str = ""
     ) -> list[Fault]:
         """Return the faults that match a request, and count it as a hit of each."""

@@ -24,7 +24,7 @@ SECRET_HEADERS = ("authorization", "api-key", "token")
 
 
 @dataclass(slots=True)
-class RecordedArrival(Arrival):
+class RecordedRequest(Arrival):
     """A log entry with both bodies. `params` holds the query."""
 
     headers: dict[str, str] = field(default_factory=dict)
@@ -53,7 +53,7 @@ async def serve(host: HostedSimulator, http_request: web.BaseRequest) -> web.Res
 
 
 async def _logged(host: HostedSimulator, request: Request) -> Response:
-    logged = RecordedArrival(
+    logged = RecordedRequest(
         host.world.clock.time(),
         request.method,
         request.path,
@@ -90,7 +90,7 @@ def _pipeline(host: HostedSimulator, request: Request, logged: Arrival) -> Pipel
     classification = host.simulator.classify(account, request)
     logged.kind, logged.token = classification.kind, classification.token
     logged.idempotency_key = request.key = classification.key
-    faults = host.world.faults.meeting(logged)
+    faults = host.world.faults.match_request(logged)
     return SimulatorPipeline(host, account, request, logged, faults)
 
 

@@ -17,7 +17,7 @@ import orjson
 from .provider import ProviderAccount
 
 # A larger journal is compacted into a snapshot at startup.
-COMPACT_BEYOND = 16 * 1024 * 1024
+COMPACTION_THRESHOLD = 16 * 1024 * 1024
 
 
 class JournalInUse(Exception):
@@ -53,7 +53,7 @@ class Journal:
         length = self._replay(accounts)
         self._file.truncate(length)
         self._file.seek(length)
-        if length > COMPACT_BEYOND:
+        if length > COMPACTION_THRESHOLD:
             self._compact(accounts)
 
     @staticmethod

@@ -21,7 +21,7 @@ from .clock import Clock
 from .identifiers import new_id
 from .provider import DEFAULT_HANDLER, Provider, ProviderAccount, ProviderEvent
 
-PATIENCE = 10.0  # delivery timeout in seconds
+TIMEOUT = 10.0  # delivery timeout in seconds
 RETRY_AFTER = (0.5, 2.0, 8.0, 30.0)  # seconds; real providers retry for days
 SEND_ERRORS = (aiohttp.ClientError, TimeoutError, OSError, ValueError)
 
@@ -140,7 +140,7 @@ class Webhooks:
     async def post(self, url: str, body: bytes, signed: Mapping[str, str]) -> int:
         """Send a body with its signed headers, and return the status. Raises: SEND_ERRORS."""
         if self._session is None:
-            timeout = aiohttp.ClientTimeout(total=PATIENCE)
+            timeout = aiohttp.ClientTimeout(total=TIMEOUT)
             self._session = aiohttp.ClientSession(timeout=timeout, trust_env=False)
         async with self._session.post(
             url, data=body, headers=signed, allow_redirects=False

@@ -87,7 +87,7 @@ class World:
         self.webhooks.remove(None)
         self.webhooks.held, self.webhooks.holding = [], False
         self.set_clock(0.0)
-        self.note_endpoints()
+        self.save_endpoints()
 
     def _delete_accounts(self, account: str | None, handler: str | None) -> None:
         for provider in self.providers.values():
@@ -103,6 +103,6 @@ class World:
         for provider in self.providers.values():
             provider.clock_moved()
 
-    def note_endpoints(self) -> None:
+    def save_endpoints(self) -> None:
         """Write the webhook endpoints to the journal."""
         self.journal.note({"endpoints": [asdict(endpoint) for endpoint in self.webhooks.endpoints]})

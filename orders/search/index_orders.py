@@ -19,7 +19,7 @@ from orders.clock import Stopwatch
 from orders.search.unindexed import CHECKOUTS, ORDERS, Backlog, Terms
 from orders.search_words import neighbours
 
-PORTION = 200  # rows that one statement locks
+BATCH_SIZE = 200  # rows that one statement locks
 # A checkout that is paid within this time is never indexed: its order is.
 CHECKOUT_DELAY = timedelta(seconds=5)
 # Names are written under their row's lock, so that an erasure comes before both or after both.
@@ -52,10 +52,10 @@ def index_orders(*, at_most: timedelta) -> int:
     ]
     while due and started_at.ago() < at_most:
         backlog, rows = due.pop(0)
-        batch = backlog.terms_of(rows[:PORTION])
+        batch = backlog.terms_of(rows[:BATCH_SIZE])
         written = write_terms(backlog, batch)
         count += written
-        if written and len(batch) == PORTION:
+        if written and len(batch) == BATCH_SIZE:
             due.append((backlog, rows))
     return count
 

@@ -15,7 +15,7 @@ from django.db.models.functions import Lower
 from django.db.models.lookups import Exact, In
 
 from audit.models import MutationAttempt
-from audit.queries import lines_of_attempt, lines_of_request
+from audit.queries import entries_for_attempt, entries_for_request
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
 from orders.base.id_formats import (
     API_KEY,
@@ -52,14 +52,14 @@ from orders.search.merchant_scope import Merchants, owned_by, probing
 
 Row = TypeVar("Row", bound=Model)
 
-MOST = 200
+MAX_MATCHES = 200
 # The foreign key from an operation, by id prefix.
 SUBJECTS = {"crd": "card", "ben": "beneficiary", "pyt": "payout"}
-MOST_OF_BUYER = 5_000
+MAX_BUYER_MATCHES = 5_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Named:
+class IdMatches:
     """The rows that match an id, newest first, and their related orders.
 
     `others` holds an audit entry, an outbox event, an API key or orphan charges. `is_sent_key`
@@ -106,7 +106,7 @@ def scope(merchant_id: str | None) -> list[str]:
     return list(Merchant.objects.values_list("id", flat=True))
 
 
-def named_by(text: str, *, merchants: Merchants, order_numbers: Sequence[str] = ()) -> Named:
+def find_by_id(text: str, *, merchants: Merchants, order_numbers: Sequence[str] = ()) -> IdMatches:
     """Return these merchants' rows that match an id of any kind.
 
     Idempotency keys and merchant order ids have no fixed format, so they are always looked up.
@@ -117,7 +117,7 @@ def named_by(text: str, *, merchants: Merchants, order_numbers: Sequence[str] = 
     return _with_sent_key(_by_stored_id(text, merchants, order_numbers), text, merchants)
 
 
-def _with_sent_key(matches: Named, text: str, merchants: Merchants) -> Named:
+def _with_sent_key(matches: IdMatches, text: str, merchants: Merchants) -> IdMatches:
     """Add the requests that were sent with this key, and their purchases."""
     uses = uses_of(text, merchants=merchants)
     if not uses:
@@ -145,15 +145,15 @@ def _merged(rows: list[Row], more: list[Row]) -> list[Row]:
     return list(dict.fromkeys([*rows, *more]))
 
 
-def _by_stored_id(text: str, merchants: Merchants, order_numbers: Sequence[str]) -> Named:
+def _by_stored_id(text: str, merchants: Merchants, order_numbers: Sequence[str]) -> IdMatches:
     if matches := _by_sarvex_id(text, merchants):
         return matches
-    matches = _by_id_format(text, merchants) if KEY.fullmatch(text) else Named()
+    matches = _by_id_format(text, merchants) if KEY.fullmatch(text) else IdMatches()
     spellings = sorted(
         {each for name in (text, *order_numbers) for each in (name, name.upper(), name.lower())}
     )
     orders = Order.objects.filter(probing(merchants), merchant_order_id__in=spellings)
-    matches.order_ids.update(orders.values_list("id", flat=True)[:MOST])
+    matches.order_ids.update(orders.values_list("id", flat=True)[:MAX_MATCHES])
     checkout_ids = {checkout.id for checkout in matches.checkouts}
     checkouts = CheckoutSession.objects.filter(
         In(MerchantOrderId("metadata"), spellings), probing(merchants)
@@ -181,19 +181,21 @@ def checkouts_of_buyer(email: str, *, merchants: Merchants) -> list[CheckoutSess
         probing(merchants),
     )
     # With ORDER BY, PostgreSQL may scan all charges in that order.
-    attempted_ids = set(charges.order_by().values_list("checkout_id", flat=True)[:MOST_OF_BUYER])
+    attempted_ids = set(
+        charges.order_by().values_list("checkout_id", flat=True)[:MAX_BUYER_MATCHES]
+    )
     condition = has_email(email, merchants=merchants) | Q(id__in=sorted(attempted_ids))
     return _unsettled_first(CheckoutSession.objects.filter(condition))
 
 
 def _unsettled_first(rows: QuerySet[CheckoutSession]) -> list[CheckoutSession]:
     completing = Case(When(status=CheckoutSession.Status.COMPLETING, then=0), default=1)
-    return list(rows.order_by(completing, "-created_at", "-id")[:MOST])
+    return list(rows.order_by(completing, "-created_at", "-id")[:MAX_MATCHES])
 
 
-def _by_sarvex_id(text: str, merchants: Merchants) -> Named:
+def _by_sarvex_id(text: str, merchants: Merchants) -> IdMatches:
     """Look up a mutation attempt, outbox event or API key, with its related rows."""
-    if ATTEMPT_ID.fullmatch(text) and (entries := lines_of_attempt(text, merchants=merchants)):
+    if ATTEMPT_ID.fullmatch(text) and (entries := entries_for_attempt(text, merchants=merchants)):
         return _touched(_trace_of(entries, []), merchants, others=entries[-1:])
     if EVENT_ID.fullmatch(text):
         events = OutboxEvent.objects.filter(owned_by(merchants), event_id=text)
@@ -205,11 +207,11 @@ def _by_sarvex_id(text: str, merchants: Merchants) -> Named:
             return _touched(trace, merchants, others=[event])
     if API_KEY.fullmatch(text):
         keys = ApiKey.objects.filter(owned_by(merchants), prefix=text)
-        return Named(others=list(keys.defer("hash")))
-    return Named()
+        return IdMatches(others=list(keys.defer("hash")))
+    return IdMatches()
 
 
-def _by_id_format(text: str, merchants: Merchants) -> Named:
+def _by_id_format(text: str, merchants: Merchants) -> IdMatches:
     named_keys = _expanded(text, merchants)
     operations = orders = Q(idempotency_key__in=named_keys) & probing(merchants)
     movements = _lost_refunds(named_keys, merchants)
@@ -228,7 +230,7 @@ def _by_id_format(text: str, merchants: Merchants) -> Named:
     if HANDLER_KEY.fullmatch(text):
         by_handler_key = Operation.objects.filter(probing(merchants), handler_key=text)
         by_handler_key = by_handler_key.filter(handler__in=list(settings.PAYMENT_HANDLERS))
-        operations |= Q(id__in=list(by_handler_key.values_list("id", flat=True)[:MOST]))
+        operations |= Q(id__in=list(by_handler_key.values_list("id", flat=True)[:MAX_MATCHES]))
     if _may_be_provider_id(text):
         movements += _movements(text, merchants)
         events = _events(text, merchants)
@@ -238,12 +240,12 @@ def _by_id_format(text: str, merchants: Merchants) -> Named:
         operations |= ~Q(contradicted_by=Inline("")) & Q(contradicted_by=text)
         orders |= Q(payment_reference__in=sorted(payments))
     matching = list(
-        Operation.objects.filter(operations, owned_by(merchants)).order_by("-id")[:MOST]
+        Operation.objects.filter(operations, owned_by(merchants)).order_by("-id")[:MAX_MATCHES]
     )
     orders |= Q(id__in={row.order_id for row in [*matching, *movements]} - {None})
     keys = {*named_keys, *(operation.idempotency_key for operation in matching)} - {""}
     ids = Order.objects.filter(orders, owned_by(merchants)).values_list("id", flat=True)
-    return Named(
+    return IdMatches(
         operations=matching,
         checkouts=_checkouts(
             {text, *(charge.checkout_session_id for charge in orphans)}, merchants
@@ -251,7 +253,7 @@ def _by_id_format(text: str, merchants: Merchants) -> Named:
         keys=_keys(keys, merchants),
         movements=movements,
         others=[charge for charge in orphans if charge.operation_id is None],
-        order_ids=set(ids[:MOST]),
+        order_ids=set(ids[:MAX_MATCHES]),
     )
 
 
@@ -278,7 +280,7 @@ def _lost_charges(text: str, keys: list[str], merchants: Merchants) -> list[Orph
     names |= Q(checkout_session_id=text) | Q(
         request_digits__in=_key_digests(keys, orphans, merchants)
     )
-    return list(orphans.filter(names).order_by("-id")[:MOST])
+    return list(orphans.filter(names).order_by("-id")[:MAX_MATCHES])
 
 
 def _lost_refunds(keys: list[str], merchants: Merchants) -> list[ExternalMovement]:
@@ -286,7 +288,7 @@ def _lost_refunds(keys: list[str], merchants: Merchants) -> list[ExternalMovemen
     is_lost = ~Q(request_digits=Inline("")) & Q(operation=None)
     refunds = ExternalMovement.objects.filter(owned_by(merchants), is_lost)
     matching = refunds.filter(request_digits__in=_key_digests(keys, refunds, merchants))
-    return list(matching.select_related("order").order_by("-id")[:MOST])
+    return list(matching.select_related("order").order_by("-id")[:MAX_MATCHES])
 
 
 def _key_digests(keys: list[str], lost: QuerySet[Row], merchants: Merchants) -> list[str]:
@@ -300,29 +302,32 @@ def _key_digests(keys: list[str], lost: QuerySet[Row], merchants: Merchants) -> 
     ]
 
 
-def _touched(trace: _Trace, merchants: Merchants, others: Sequence[Model] = ()) -> Named:
+def _touched(trace: _Trace, merchants: Merchants, others: Sequence[Model] = ()) -> IdMatches:
     rows = Operation.objects.filter(owned_by(merchants), id__in=sorted(trace.operation_ids))
-    operations = list(rows.order_by("-id")[:MOST])
+    operations = list(rows.order_by("-id")[:MAX_MATCHES])
     order_ids = trace.order_ids | {row.order_id for row in operations if row.order_id}
     orders = Order.objects.filter(
         Q(id__in=sorted(order_ids)) | Q(checkout_id__in=sorted(trace.checkout_ids)),
         owned_by(merchants),
     )
-    return Named(
+    return IdMatches(
         operations=operations,
         checkouts=_checkouts(trace.checkout_ids, merchants),
         keys=_keys(trace.keys, merchants),
         others=list(others),
-        order_ids=set(orders.values_list("id", flat=True)[:MOST]),
+        order_ids=set(orders.values_list("id", flat=True)[:MAX_MATCHES]),
     )
 
 
 def _trace(text: str, merchants: Merchants) -> _Trace:
-    entries = lines_of_request(text, merchants=merchants, at_most=MOST)
+    entries = entries_for_request(text, merchants=merchants, at_most=MAX_MATCHES)
     requests = Arrival.objects.all()
     # A key whose requests were all rejected appears only in the request log.
     by_key = requests.filter(probing(merchants), key__in=_expanded(text, merchants))
-    row_sets = [requests.filter(owned_by(merchants), request_id=text)[:MOST], by_key[:MOST]]
+    row_sets = [
+        requests.filter(owned_by(merchants), request_id=text)[:MAX_MATCHES],
+        by_key[:MAX_MATCHES],
+    ]
     return _trace_of(entries, [request for rows in row_sets for request in rows])
 
 
@@ -342,13 +347,15 @@ def _events(text: str, merchants: Merchants) -> list[ProviderEvent]:
     rows = ProviderEvent.objects.all()
     if text.startswith("evt_"):
         handlers = list(settings.PAYMENT_HANDLERS)
-        return list(rows.filter(probing(merchants), handler__in=handlers, event_id=text)[:MOST])
-    return list(rows.filter(owned_by(merchants), reference=text)[:MOST])
+        return list(
+            rows.filter(probing(merchants), handler__in=handlers, event_id=text)[:MAX_MATCHES]
+        )
+    return list(rows.filter(owned_by(merchants), reference=text)[:MAX_MATCHES])
 
 
 def _movements(text: str, merchants: Merchants) -> list[ExternalMovement]:
     rows = ExternalMovement.objects.filter(owned_by(merchants), reference=text)
-    return list(rows.select_related("order").order_by("-id")[:MOST])
+    return list(rows.select_related("order").order_by("-id")[:MAX_MATCHES])
 
 
 def _checkouts(ids: set[str], merchants: Merchants) -> list[CheckoutSession]:
@@ -356,11 +363,11 @@ def _checkouts(ids: set[str], merchants: Merchants) -> list[CheckoutSession]:
     if not checkout_ids:
         return []
     rows = CheckoutSession.objects.filter(owned_by(merchants), id__in=checkout_ids)
-    return list(rows.order_by("-id")[:MOST])
+    return list(rows.order_by("-id")[:MAX_MATCHES])
 
 
 def _keys(keys: set[str], merchants: Merchants) -> list[IdempotencyRecord]:
     if not keys:
         return []
     rows = IdempotencyRecord.objects.filter(probing(merchants), key__in=sorted(keys))
-    return list(rows.defer("answer_body", "answer_headers").order_by("-id")[:MOST])
+    return list(rows.defer("answer_body", "answer_headers").order_by("-id")[:MAX_MATCHES])

@@ -10,7 +10,7 @@ from django.db.models import Q, QuerySet
 from django.db.models.functions import Right
 
 from orders.base.inline import Inline
-from orders.base.order_numbers import respelt, serial_in
+from orders.base.order_numbers import serial_in, toggle_hash_prefix
 from orders.models import Order
 from orders.search.merchant_scope import owned_by, probing
 
@@ -33,7 +33,9 @@ def orders_by_name(
     numbers = wanted - matches.keys()
     probed = rows.filter(probing(merchants))
     own: dict[str | None, list[Order]] = defaultdict(list)
-    for order in probed.filter(merchant_order_id__in=sorted({*numbers, *map(respelt, numbers)})):
+    for order in probed.filter(
+        merchant_order_id__in=sorted({*numbers, *map(toggle_hash_prefix, numbers)})
+    ):
         own[order.merchant_order_id].append(order)
     # An order that has or awaits a store's number does not count by its serial: in the store's
     # exports, that number means another order.
@@ -47,7 +49,7 @@ def orders_by_name(
     for order, suffix in _by_id_suffix(rows, suffixes):
         by_suffix[suffix].append(order)
     for name in numbers:
-        orders = own.get(name) or [*own[respelt(name)], *by_suffix[name.lower()]]
+        orders = own.get(name) or [*own[toggle_hash_prefix(name)], *by_suffix[name.lower()]]
         if orders := list(dict.fromkeys([*orders, *by_serial[serial_in(name)]])):
             matches[name] = orders
     return matches

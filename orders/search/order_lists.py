@@ -21,7 +21,7 @@ _HAS_MONEY_LEFT = Q(amount_captured=0) | Q(
     amount_captured__gt=F("amount_refunded") + F("amount_refund_pending")
 )
 # Counting stops here, so that its cost does not grow with the table.
-COUNTED = 1_000
+MAX_COUNT = 1_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +102,7 @@ def shown_with_payment(payment: str) -> Q:
     return Q(payment_status=Inline(payment), amount_disputed=0)
 
 
-def counted(rows: QuerySet[Order], *, at_most: int = COUNTED) -> Count:
+def capped_count(rows: QuerySet[Order], *, at_most: int = MAX_COUNT) -> Count:
     """Count rows up to `at_most`, which bounds the cost on large tables."""
     number = rows.order_by()[: at_most + 1].count()
     return Count(min(number, at_most), number <= at_most)

@@ -16,12 +16,12 @@ from orders.search.labels import (
 from orders.search.phones import split_phone
 from orders.search.postcodes import postcodes_in
 
-MOST_WORDS = 12  # longer queries are not split into an amount and a date
-LONGEST_DAY = 4  # words, as in `on 10 December 2026`
+MAX_WORDS = 12  # longer queries are not split into an amount and a date
+MAX_DATE_WORDS = 4  # words, as in `on 10 December 2026`
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Reading:
+class ParsedQuery:
     """One interpretation of a query: the words, amounts and dates that a purchase must match.
 
     `amounts` maps minor units to their possible currencies. With `is_number`, the words are digits
@@ -37,47 +37,49 @@ class Reading:
     days: list[Span] = field(default_factory=list)
 
 
-def readings(text: str, *, today: date) -> Iterator[Reading]:
+def parse_query(text: str, *, today: date) -> Iterator[ParsedQuery]:
     """Yield every interpretation of a query. A purchase may match any of them."""
     text = without_titles(text)
-    yield from _literal_readings(text, today)
+    yield from _literal_queries(text, today)
     if number := without_id_label(text):
-        yield Reading(words=number, is_number=number.isdigit())
+        yield ParsedQuery(words=number, is_number=number.isdigit())
     if (bare := without_amount_label(text)) != text:
-        yield from (parsed for parsed in _literal_readings(bare, today) if parsed.amounts)
+        yield from (parsed for parsed in _literal_queries(bare, today) if parsed.amounts)
     phone, remaining = split_phone(number or text)
     if phone and not spans(text, today=today):
-        yield Reading(words=remaining, phone=phone)
+        yield ParsedQuery(words=remaining, phone=phone)
     if not number:
-        yield from (Reading(words=words, postcode=code) for code, words in postcodes_in(text))
+        yield from (ParsedQuery(words=words, postcode=code) for code, words in postcodes_in(text))
 
 
-def _literal_readings(text: str, today: date) -> Iterator[Reading]:
+def _literal_queries(text: str, today: date) -> Iterator[ParsedQuery]:
     parts = text.split()
     if amounts := spoken_amounts(text):
-        yield Reading(amounts=amounts)
+        yield ParsedQuery(amounts=amounts)
         if "".join(parts).isdigit():
-            yield Reading(words=text, is_number=True)
+            yield ParsedQuery(words=text, is_number=True)
         return
     if days := spans(text, today=today):
-        yield Reading(days=days)
+        yield ParsedQuery(days=days)
         if text.isalpha():  # "Friday" can also be a name
-            yield Reading(words=text)
+            yield ParsedQuery(words=text)
         return
-    yield Reading(words=text)
-    if 1 < len(parts) <= MOST_WORDS:
+    yield ParsedQuery(words=text)
+    if 1 < len(parts) <= MAX_WORDS:
         remaining, days = _without_days(parts, today)
         if days:
             amounts = spoken_amounts(" ".join(remaining))
-            yield Reading(words="" if amounts else " ".join(remaining), amounts=amounts, days=days)
+            yield ParsedQuery(
+                words="" if amounts else " ".join(remaining), amounts=amounts, days=days
+            )
         remaining, amounts = _without_amount(remaining)
         if remaining and amounts:
-            yield Reading(words=" ".join(remaining), amounts=amounts, days=days)
+            yield ParsedQuery(words=" ".join(remaining), amounts=amounts, days=days)
 
 
 def _without_days(parts: list[str], today: date) -> tuple[list[str], list[Span]]:
     """Extract dates from the parts. Return the remaining parts and the dates."""
-    for length in range(min(LONGEST_DAY, len(parts) - 1), 0, -1):
+    for length in range(min(MAX_DATE_WORDS, len(parts) - 1), 0, -1):
         for start in range(len(parts) - length + 1):
             remaining = parts[:start] + parts[start + length :]
             words = " ".join(parts[start : start + length])

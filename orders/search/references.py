@@ -7,10 +7,10 @@ import re
 from django.db.models import Q
 
 from orders.base.inline import Inline
-from orders.base.order_numbers import respelt, serial_in
+from orders.base.order_numbers import serial_in, toggle_hash_prefix
 from orders.models import ExternalMovement, Operation, Order
 from orders.search.labels import without_id_label
-from orders.search.lookups import MOST, Named, named_by
+from orders.search.lookups import MAX_MATCHES, IdMatches, find_by_id
 from orders.search.merchant_scope import Merchants, owned_by, probing
 
 BANK_REFERENCE = re.compile(r"(?=.*\d)[0-9A-Za-z]{6,100}")
@@ -19,12 +19,12 @@ SERIAL_WAS_SHOWN = (
 )
 
 
-def find_named(text: str, *, merchants: Merchants) -> tuple[Named, bool]:
+def find_by_reference(text: str, *, merchants: Merchants) -> tuple[IdMatches, bool]:
     """Return the rows that match the text as an id, and whether it is labelled as an id."""
-    named, number = named_by(text, merchants=merchants), without_id_label(text)
+    named, number = find_by_id(text, merchants=merchants), without_id_label(text)
     if number and not named:
         # A shop may store its order numbers with a leading #.
-        named = named_by(number, merchants=merchants, order_numbers=[f"#{number}"])
+        named = find_by_id(number, merchants=merchants, order_numbers=[f"#{number}"])
     named.order_ids.update(_refunded_under(number or text, merchants))
     is_labelled = bool(number and (named.order_ids or named.checkout_ids))
     for order_id, checkout_id, is_shown in _numbered(number or text, merchants):
@@ -43,11 +43,11 @@ def _numbered(number: str, merchants: Merchants) -> list[tuple[str, str, bool]]:
     serial = serial_in(number)
     if serial is None:
         return []
-    own = (number, respelt(number))
+    own = (number, toggle_hash_prefix(number))
     orders = Order.objects.filter(probing(merchants)).order_by()
     rows = orders.values_list("created_at", "id", "checkout_id", "merchant_order_id")
     by_serial = rows.filter(SERIAL_WAS_SHOWN, serial=serial)
-    matches = rows.filter(merchant_order_id__in=own)[:MOST].union(by_serial[:MOST])
+    matches = rows.filter(merchant_order_id__in=own)[:MAX_MATCHES].union(by_serial[:MAX_MATCHES])
     newest_first = sorted(matches, reverse=True)
     ranked = sorted(newest_first, key=lambda row: (row[3] not in own, bool(row[3])))
     return [(pk, checkout, not shown or shown in own) for _, pk, checkout, shown in ranked]
@@ -61,7 +61,7 @@ def _refunded_under(text: str, merchants: Merchants) -> set[str]:
     spellings = sorted({text, compact, compact.upper()})
     condition = ~Q(trace_reference=Inline("")) & Q(trace_reference__in=spellings)
     internal, external = (
-        rows.filter(condition, owned_by(merchants)).values_list("order", flat=True)[:MOST]
+        rows.filter(condition, owned_by(merchants)).values_list("order", flat=True)[:MAX_MATCHES]
         for rows in (Operation.objects.exclude(order=None), ExternalMovement.objects.all())
     )
     return set(internal.union(external, all=True))

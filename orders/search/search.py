@@ -12,14 +12,14 @@ from dataclasses import dataclass, field
 
 from django.db.models import Case, Q, When
 
-from orders.base.id_formats import LONGEST, PART_OF_ORDER_ID, unquoted
+from orders.base.id_formats import MAX_TERM_LENGTH, PART_OF_ORDER_ID, unquoted
 from orders.models import CheckoutSession, Merchant, Order
-from orders.search.lookups import Named
+from orders.search.lookups import IdMatches
 from orders.search.merchant_scope import Merchants, owned_by
 from orders.search.order_lists import NEWEST_FIRST, Count
 from orders.search.spending import Spending, spending_matches
 from orders.search.text_matches import (
-    VERY_MANY,
+    SCAN_THRESHOLD,
     Scope,
     Selection,
     matching,
@@ -29,7 +29,7 @@ from orders.search.unindexed import is_index_behind
 
 __all__ = ["SearchResult", "matching", "search"]
 
-MOST_MERCHANTS = 50
+MAX_MERCHANTS = 50
 MAX_COUNTED = 1_000  # an exact count reads every matching order
 NO_PURCHASES = Count(0, True)
 # Money may have moved: these come first, however old they are.
@@ -53,7 +53,7 @@ class SearchResult:
     are_similar: bool = False
     is_complete: bool = True
     merchants: list[Merchant] = field(default_factory=list)
-    named: Named = field(default_factory=Named)
+    named: IdMatches = field(default_factory=IdMatches)
     spending: list[Spending] = field(default_factory=list)
 
     @property
@@ -70,8 +70,8 @@ def search(
     themselves.
     """
     text = unquoted(text.replace("\0", ""))
-    if not text or len(text) > LONGEST:
-        return SearchResult(text=text[:LONGEST])
+    if not text or len(text) > MAX_TERM_LENGTH:
+        return SearchResult(text=text[:MAX_TERM_LENGTH])
     is_complete = not is_index_behind(merchants)  # first: the indexer may catch up meanwhile
     named, matches = purchase_matches(text, Scope.of(merchants, time_zone))
     orders = matches.orders
@@ -109,7 +109,7 @@ def _purchases(
     if len(rows) < limit:
         return rows, Count(len(rows), True)
     if orders.conditions or checkouts.conditions:
-        return rows[:limit], Count(VERY_MANY, False)
+        return rows[:limit], Count(SCAN_THRESHOLD, False)
     if len(orders.ids) > MAX_COUNTED:
         return rows[:limit], Count(MAX_COUNTED, False)
     ordered = with_order.order_by().values_list("checkout_id", flat=True)
@@ -130,7 +130,7 @@ def _is_settled(checkout: CheckoutSession) -> bool:
 def _merchants(text: str) -> list[Merchant]:
     """Match merchants by id or part of their name. The table is small enough to scan."""
     rows = Merchant.objects.filter(Q(id=text.lower()) | Q(name__icontains=text))
-    return list(rows.only("id", "name").order_by("id")[:MOST_MERCHANTS])
+    return list(rows.only("id", "name").order_by("id")[:MAX_MERCHANTS])
 
 
 def _ids_with_prefix(prefix: str, merchants: Merchants, limit: int) -> list[str]:

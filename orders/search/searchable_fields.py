@@ -43,7 +43,7 @@ def order_search(order: Order, charge: Operation | None) -> str:
             order.merchant_order_id,
             *(parcel["carrier"] for parcel in parcels),
             *_item_terms(order.line_items),
-            *_card_words(charge),
+            *_card_terms(charge),
         ],
         ids=[
             order.id,
@@ -69,7 +69,7 @@ def checkout_search(checkout: CheckoutSession, charge: Operation | None = None) 
             *(_contact_terms(paid_by, None) if paid_by != checkout.buyer else []),
             checkout.merchant_order_id,
             *_item_terms(checkout.line_items),
-            *_card_words(charge),
+            *_card_terms(charge),
         ],
         ids=[
             checkout.id,
@@ -77,7 +77,7 @@ def checkout_search(checkout: CheckoutSession, charge: Operation | None = None) 
             *_attempt_ids(charge),
             *_phones(paid_by or checkout.buyer, checkout.shipping_address),
         ],
-        marks=[total_mark(checkout.amount_total), *_last_digits(charge)],
+        marks=[total_term(checkout.amount_total), *_last_digits(charge)],
     )
 
 
@@ -114,7 +114,7 @@ def order_number_search(order: Order) -> str | None:
     )
 
 
-def total_mark(amount: int) -> str:
+def total_term(amount: int) -> str:
     """Return the search term for a checkout's total, regardless of currency."""
     return f"${amount}"
 
@@ -140,7 +140,7 @@ def _phones(buyer: dict[str, Any], address: dict[str, Any] | None) -> list[str |
     return [buyer.get("phone"), (address or {}).get("phone")]
 
 
-def _card_words(charge: Operation | None) -> list[str]:
+def _card_terms(charge: Operation | None) -> list[str]:
     """Return the card's brand, and the wallet that it was in."""
     payment = charge.payment_method if charge else {}
     return [payment[name].replace("_", " ") for name in ("brand", "wallet") if payment.get(name)]

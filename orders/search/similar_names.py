@@ -10,13 +10,13 @@ from functools import lru_cache
 
 import structlog
 
-from idempotency.write_buffer import LaterWriter
+from idempotency.write_buffer import WriteBuffer
 from orders.models import NameWord
 from orders.search_words import is_one_letter_off, names_in, neighbours
 
 log = structlog.get_logger(__name__)
 
-MOST = 30  # the maximum number of suggestions for one word
+MAX_SUGGESTIONS = 30  # the maximum number of suggestions for one word
 
 
 def _write(words: Sequence[str]) -> None:
@@ -24,32 +24,32 @@ def _write(words: Sequence[str]) -> None:
     NameWord.objects.bulk_create(rows, ignore_conflicts=True)
 
 
-_writer: LaterWriter[str] = LaterWriter("names", _write)
+_writer: WriteBuffer[str] = WriteBuffer("names", _write)
 
 
-def note_names(texts: Iterable[str | None]) -> None:
+def queue_names(texts: Iterable[str | None]) -> None:
     """Queue the names of purchases that bypass the indexer, such as seeded ones."""
     for text in filter(None, texts):
         try:
-            _note_name(text)
+            _queue_name(text)
         except Exception:
             log.exception("name_not_indexed")
 
 
 @lru_cache(maxsize=20_000)
-def _note_name(name: str) -> None:
+def _queue_name(name: str) -> None:
     for word in names_in(name):
-        _note_word(word)
+        _queue_word(word)
 
 
 @lru_cache(maxsize=50_000)
-def _note_word(word: str) -> None:
+def _queue_word(word: str) -> None:
     _writer.add(word)
 
 
 def write_names() -> None:
     """Flush the queued names to the database."""
-    _writer.write_out()
+    _writer.flush()
 
 
 def similar_names(text: str, *, also: Collection[str] = ()) -> dict[str, list[str]]:
@@ -64,4 +64,4 @@ def similar_names(text: str, *, also: Collection[str] = ()) -> dict[str, list[st
 def _similar_to(word: str, also: Collection[str]) -> list[str]:
     rows = NameWord.objects.filter(neighbours__overlap=neighbours(word))
     names = sorted({*rows.values_list("word", flat=True), *also} - {word})
-    return [name for name in names if is_one_letter_off(word, name)][:MOST]
+    return [name for name in names if is_one_letter_off(word, name)][:MAX_SUGGESTIONS]

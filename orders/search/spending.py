@@ -12,7 +12,7 @@ from django.db.models import Q
 
 from orders.base.id_formats import SPENDING_ID, looks_like_an_id
 from orders.models import Beneficiary, Card, CardAuthorization, ConfirmationIntent, Mandate, Payout
-from orders.search.lookups import Named
+from orders.search.lookups import IdMatches
 from orders.search.merchant_scope import Merchants, owned_by, probing
 
 Spending = Mandate | Card | Beneficiary | Payout | ConfirmationIntent
@@ -24,11 +24,11 @@ MODELS: dict[str, type[Spending]] = {
     "ci": ConfirmationIntent,
 }
 LAST_FOUR = re.compile(r"(?:[•*.]+ ?)?([0-9]{4})")
-MOST = 50  # of each type
-SHORTEST_NAME = 3
+MAX_MATCHES = 50  # of each type
+MIN_NAME_LENGTH = 3
 
 
-def spending_matches(text: str, named: Named, *, merchants: Merchants) -> list[Spending]:
+def spending_matches(text: str, named: IdMatches, *, merchants: Merchants) -> list[Spending]:
     """Return these merchants' matching objects, by type and then newest first.
 
     `named` holds the rows that match the text as an id or key. Their subjects match too.
@@ -41,11 +41,11 @@ def spending_matches(text: str, named: Named, *, merchants: Merchants) -> list[S
     for prefix, model in MODELS.items():
         if own := [pk for pk in ids if pk.startswith(f"{prefix}_")]:
             rows = model.objects.filter(owned_by(merchants), id__in=own)
-            matches += rows.order_by("-id")[:MOST]
+            matches += rows.order_by("-id")[:MAX_MATCHES]
     return matches
 
 
-def _subjects(named: Named) -> Iterable[str]:
+def _subjects(named: IdMatches) -> Iterable[str]:
     yield from (operation.subject_id for operation in named.operations)
     yield from (key.result_id or key.subject for key in named.keys if not key.operation_id)
     yield from (getattr(row, "subject", "") for row in named.others)  # an event's
@@ -54,7 +54,7 @@ def _subjects(named: Named) -> Iterable[str]:
 def _ids_by_text(text: str, merchants: Merchants) -> Iterable[str]:
     spellings = sorted({text, text.lower(), text.upper()})
     beneficiaries = Q(destination__in=spellings)
-    if len(text) >= SHORTEST_NAME and not looks_like_an_id(text):
+    if len(text) >= MIN_NAME_LENGTH and not looks_like_an_id(text):
         beneficiaries |= Q(name__icontains=text)
     agents = sorted({*spellings, text.removeprefix("agent:")})
     conditions: list[tuple[type[Spending], Q]] = [
@@ -72,7 +72,7 @@ def _ids_by_text(text: str, merchants: Merchants) -> Iterable[str]:
     first, *others = (
         model.objects.filter(condition, owned_by(merchants))
         .order_by("-id")
-        .values_list("id", flat=True)[:MOST]
+        .values_list("id", flat=True)[:MAX_MATCHES]
         for model, condition in conditions
     )
     return first.union(*others, all=True)

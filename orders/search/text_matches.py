@@ -17,15 +17,15 @@ from zoneinfo import ZoneInfo
 from django.db.models import BooleanField, F, Field, Func, Q, QuerySet
 from django.utils import timezone
 
-from orders.base.id_formats import ADDRESS, LONGEST, looks_like_an_id, unquoted
+from orders.base.id_formats import FULL_EMAIL, MAX_TERM_LENGTH, looks_like_an_id, unquoted
 from orders.base.inline import Inline
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order
-from orders.search.lookups import Named, checkouts_of_buyer, has_email
+from orders.search.lookups import IdMatches, checkouts_of_buyer, has_email
 from orders.search.merchant_scope import Merchants, is_among, owned_by, probing
-from orders.search.parse import Reading, readings
+from orders.search.parse import ParsedQuery, parse_query
 from orders.search.postcodes import has_postcode, postcode_query
-from orders.search.references import find_named
-from orders.search.searchable_fields import total_mark
+from orders.search.references import find_by_reference
+from orders.search.searchable_fields import total_term
 from orders.search.similar_names import similar_names
 from orders.search.unindexed import CHECKOUTS, ORDERS, Unindexed
 from orders.search_words import query
@@ -33,7 +33,7 @@ from orders.search_words import query
 Row = TypeVar("Row", Order, CheckoutSession)
 
 # With this many matches in a million rows, a scan from the newest row fills a page quickly.
-VERY_MANY = 5_000
+SCAN_THRESHOLD = 5_000
 WITHOUT_ORDER = ~Q(status=CheckoutSession.Status.COMPLETED)
 
 
@@ -128,12 +128,12 @@ def matching(
     return rows.filter(matches.checkouts.condition | Q(pk__in=ordered.values("checkout_id")))
 
 
-def purchase_matches(text: str, scope: Scope) -> tuple[Named, Matches]:
+def purchase_matches(text: str, scope: Scope) -> tuple[IdMatches, Matches]:
     """Return the id matches, and all matching purchases including those matched by id."""
     text = unquoted(text.replace("\0", ""))
-    if not text or len(text) > LONGEST:
-        return Named(), NO_MATCHES
-    named, is_labelled = find_named(text, merchants=scope.limit)
+    if not text or len(text) > MAX_TERM_LENGTH:
+        return IdMatches(), NO_MATCHES
+    named, is_labelled = find_by_reference(text, merchants=scope.limit)
     is_id = is_labelled or looks_like_an_id(text)
     matches = NO_MATCHES if is_id else text_matches(text, scope, now=timezone.now())
     return named, Matches(
@@ -145,19 +145,21 @@ def purchase_matches(text: str, scope: Scope) -> tuple[Named, Matches]:
 
 def text_matches(text: str, scope: Scope, *, now: datetime) -> Matches:
     """Match purchases by words, amounts and dates, under every interpretation of the query."""
-    is_email = ADDRESS.fullmatch(text) is not None
+    is_email = FULL_EMAIL.fullmatch(text) is not None
     if is_email and (matches := _match_email(text, scope)):
         return matches
-    interpretations = list(readings(text, today=now.astimezone(ZoneInfo(scope.time_zone)).date()))
+    interpretations = list(
+        parse_query(text, today=now.astimezone(ZoneInfo(scope.time_zone)).date())
+    )
     unindexed = Unindexed(ORDERS, scope.limit), Unindexed(CHECKOUTS, scope.limit)
-    if matches := _match_readings(
+    if matches := _match_queries(
         interpretations, scope, unindexed, similar={}, are_similar=is_email
     ):
         return matches
     new_names = {name for table in unindexed for row in table.terms for name in row.names}
     if similar := similar_names(text, also=new_names):
         interpretations = [parsed for parsed in interpretations if parsed.words]
-        matches = _match_readings(
+        matches = _match_queries(
             interpretations, scope, unindexed, similar=similar, are_similar=True
         )
     return matches or NO_MATCHES
@@ -173,8 +175,8 @@ def _match_email(email: str, scope: Scope) -> Matches:
     )
 
 
-def _match_readings(
-    interpretations: list[Reading],
+def _match_queries(
+    interpretations: list[ParsedQuery],
     scope: Scope,
     unindexed: tuple[Unindexed, Unindexed],
     *,
@@ -206,7 +208,7 @@ def _match_readings(
             has_words = _has_words(words, new_checkouts)
             checkouts |= _selected(CheckoutSession, in_error & WITHOUT_ORDER & has_words)
         # Checkout totals are indexed only as search terms.
-        totals = " | ".join([f"'{total_mark(amount)}'" for amount in parsed.amounts])
+        totals = " | ".join([f"'{total_term(amount)}'" for amount in parsed.amounts])
         both = " & ".join([f"({part})" for part in (words, totals) if part])
         has_words = _has_words(both, new_checkouts)
         indexed = own & has_words if has_words else probing(scope.limit)
@@ -219,7 +221,7 @@ def _has_words(words: str, unindexed: Unindexed) -> Q:
     return Q(HasWords(words)) | is_among("pk", unindexed.matching(words)) if words else Q()
 
 
-def _has_amount(parsed: Reading, amount: str, currency: str) -> Q:
+def _has_amount(parsed: ParsedQuery, amount: str, currency: str) -> Q:
     amounts = [
         Q(**{amount: Inline(units), f"{currency}__in": codes})
         for units, codes in parsed.amounts.items()
@@ -227,13 +229,13 @@ def _has_amount(parsed: Reading, amount: str, currency: str) -> Q:
     return reduce(or_, amounts, Q())
 
 
-def _on_days(parsed: Reading, scope: Scope, *fields: str) -> Q:
+def _on_days(parsed: ParsedQuery, scope: Scope, *fields: str) -> Q:
     zone = ZoneInfo(scope.time_zone)
     days = [span.within(field, zone) for span in parsed.days for field in ("created_at", *fields)]
     return reduce(or_, days, Q())
 
 
-def _moved_amount(parsed: Reading, scope: Scope) -> QuerySet[Any, Any]:
+def _moved_amount(parsed: ParsedQuery, scope: Scope) -> QuerySet[Any, Any]:
     """Return the ids of orders with the amount captured, refunded, disputed or charged in error.
 
     A day may be that movement's or the order's.
@@ -249,12 +251,12 @@ def _moved_amount(parsed: Reading, scope: Scope) -> QuerySet[Any, Any]:
 
 def _orders_among(ids: QuerySet[Any, Any], condition: Q) -> Selection:
     """Like `_selected`, but without a condition the orders themselves need not be read."""
-    if not condition and len(rows := list(ids[: VERY_MANY + 1])) <= VERY_MANY:
+    if not condition and len(rows := list(ids[: SCAN_THRESHOLD + 1])) <= SCAN_THRESHOLD:
         return Selection(frozenset(order_id for (order_id,) in rows if order_id))
     return _selected(Order, Q(pk__in=ids) & condition)
 
 
-def _charged_in_error(parsed: Reading, scope: Scope) -> QuerySet[Operation]:
+def _charged_in_error(parsed: ParsedQuery, scope: Scope) -> QuerySet[Operation]:
     """Return the charges for which the provider took the amount instead of the checkout's total."""
     amount = _has_amount(parsed, "mismatch_amount", "mismatch_currency")
     return Operation.objects.filter(owned_by(scope.limit), amount, _on_days(parsed, scope))
@@ -268,5 +270,5 @@ def _selected(
     `using` only leads the first query to an index. It would keep later ones from scanning by time.
     """
     rows = model._default_manager.filter(condition, using or Q()).order_by()
-    ids = frozenset(rows.values_list("pk", flat=True)[: VERY_MANY + 1])
-    return Selection(conditions=(condition,)) if len(ids) > VERY_MANY else Selection(ids)
+    ids = frozenset(rows.values_list("pk", flat=True)[: SCAN_THRESHOLD + 1])
+    return Selection(conditions=(condition,)) if len(ids) > SCAN_THRESHOLD else Selection(ids)

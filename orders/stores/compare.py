@@ -33,16 +33,16 @@ def is_edited(order: OrderSnapshot, stored: StoredOrder) -> bool:
     return stored.total != order.total or not all(refund.reference for refund in stored.refunds)
 
 
-def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
+def find_discrepancies(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
     """Describe each discrepancy in the store's copy. `stored` is None if it was deleted."""
     if stored is None or stored.status == StoredStatus.DELETED:
         where = "is in the store's trash" if stored else "was deleted in the store"
         return [] if is_closed(order) else [f"The order {where}."]
     is_settled = _is_lowered_and_refunded(order, stored)
-    amounts = [] if is_settled else _amount_differences(order, stored)
-    messages = [*amounts, _status_difference(order, stored)]
+    amounts = [] if is_settled else _amount_discrepancies(order, stored)
+    messages = [*amounts, _status_discrepancy(order, stored)]
     if not is_closed(order):
-        messages += ["" if is_settled else _tax_difference(order, stored), *stored.problems]
+        messages += ["" if is_settled else _tax_discrepancy(order, stored), *stored.problems]
         if order.is_shipped_short and stored.status == StoredStatus.SHIPPED:
             messages.append(SHIPPED_SHORT)
     return list(filter(None, messages))
@@ -94,7 +94,7 @@ def shipping_digest(stored: StoredOrder) -> str:
     return digest_of((stored.recipient, stored.parcels_status), length=8)
 
 
-def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
+def _amount_discrepancies(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
     def money(amount: int) -> str:
         return format_amount(amount, order.currency)
 
@@ -115,7 +115,7 @@ def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
     return messages
 
 
-def _tax_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
+def _tax_discrepancy(order: OrderSnapshot, stored: StoredOrder) -> str:
     """Compare the tax, but only if the store quoted it."""
     if order.quote is None or stored.tax is None or stored.currency != order.currency:
         return ""
@@ -129,7 +129,7 @@ def _tax_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
     )
 
 
-def _status_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
+def _status_discrepancy(order: OrderSnapshot, stored: StoredOrder) -> str:
     if stored.status == StoredStatus.CANCELLED:
         if is_repaid(order):
             return ""

@@ -13,12 +13,12 @@ from urllib3.util import parse_url
 
 from audit.record import record
 from orders.core import locks
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.errors import Invalid
 from orders.mails.security_notices import notify_managers
 from orders.models import Merchant, Store, StoreOrder
 from orders.models.secrets import SecretUnreadable, encrypt
-from orders.outbound.address_guard import AddressRefused, checked_url, host_of, port_of
+from orders.outbound.address_guard import AddressRejected, checked_url, host_of, port_of
 from orders.stores import cache
 from orders.stores.base import StoreError
 from orders.stores.plugin_keys import revoke_plugin_key
@@ -77,7 +77,9 @@ def set_store(
             "moved": moved,
             "checked": check and store is not None,
         }
-        record([noted("set_store", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+        record(
+            [change_entry("set_store", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
+        )
         if not _has_settings(previous, kind, url, secrets):
             source = store.public_url if store else "the built-in catalogue"
             change = f"set the store connection to {source}"
@@ -145,7 +147,7 @@ def error_in(name: str, value: object) -> str:
     if name == "url":
         try:
             checked_url(text)
-        except AddressRefused as error:
+        except AddressRejected as error:
             return str(error)
     return ""
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from orders.accounting.line_items import line_name
 from orders.accounting.replacements import parcel_purpose
 from orders.base.order_items import ItemQuantity, Parcel
-from orders.currencies import format_amount, row_of
+from orders.currencies import format_amount, get_currency
 from orders.stores import adjustments
 from orders.stores.compare import is_repaid
 from orders.stores.records import (
@@ -152,7 +152,7 @@ def item_notes(order: OrderSnapshot, restocks: list[Refund]) -> Iterator[Note]:
         sum(part.tax for refund in refunds for part in refund.parts)
         for refunds in (order.refunds, order.items.refunds)
     )
-    rounding = row_of(order.currency).step * (len(order.line_items) + 1)
+    rounding = get_currency(order.currency).step * (len(order.line_items) + 1)
     if abs(written - assigned) > rounding:
         before, after = (format_amount(tax, order.currency) for tax in (written, assigned))
         text = (

@@ -64,15 +64,15 @@ class _Position:
 
     @classmethod
     def load(cls, cursor: str) -> _Position:
-        with paging.own_cursors_only():
-            batch, skip, *listed = paging.read_cursor("groups", cursor)
+        with paging.translate_cursor_errors():
+            batch, skip, *listed = paging.decode_cursor("groups", cursor)
             if not re.fullmatch("[0-9]{1,3}", skip):
                 raise ValueError("Not a position in a batch.")
         return cls(batch, int(skip), tuple(listed))
 
     def dump(self) -> str:
         parts = [self.batch, str(self.skip), *self.listed[-MAX_REMEMBERED:]]
-        return paging.spell_cursor("groups", parts)
+        return paging.encode_cursor("groups", parts)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,13 +17,13 @@ from orders.base.erased import may_be_erased
 from orders.base.geography.places import is_reformatted
 from orders.core import audit_entries, events, locks
 from orders.core.audit_entries import Origin
-from orders.core.buyers.address_books import note_stored_address
+from orders.core.buyers.address_books import sync_stored_address
 from orders.models import Order, StockHold, StoreOrder
 from orders.models.refund_requests import STORE
 from orders.payments.effects.shipping_corrections import record_correction
 from orders.search.searchable_fields import order_number_search
 from orders.stores import health
-from orders.stores.compare import differences, digest, shipping_digest
+from orders.stores.compare import digest, find_discrepancies, shipping_digest
 from orders.stores.leases import Lease
 from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
 from orders.stores.retry_schedule import AFTER_REJECTION, backoff
@@ -132,7 +132,7 @@ def _postpone(lease: Lease, due_at: object, detail: str) -> None:
 
 def verdict(snapshot: OrderSnapshot, stored: StoredOrder | None) -> tuple[str, str]:
     """Return the sync state and its detail for a fully written copy."""
-    discrepancies = differences(snapshot, stored)
+    discrepancies = find_discrepancies(snapshot, stored)
     if not discrepancies:
         return State.SYNCED, ""
     is_deleted = stored is None or stored.status == StoredStatus.DELETED
@@ -152,7 +152,7 @@ def _origin() -> Origin:
 
 def _apply_store_changes(order: Order, row: StoreOrder, stored: StoredOrder) -> None:
     _apply_order_number(order, stored)
-    note_stored_address(order, stored.address, now=timezone.now())
+    sync_stored_address(order, stored.address, now=timezone.now())
     apply_address(order, stored, origin=_origin())
     apply_shipment(order, row, stored, origin=_origin())
 

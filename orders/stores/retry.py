@@ -15,7 +15,7 @@ from orders.errors import first_or_404
 from orders.models import Order, Store, StoreOrder
 
 
-def writes_again(row: StoreOrder, order: Order) -> bool:
+def recreates_copy(row: StoreOrder, order: Order) -> bool:
     """Whether a retry recreates the copy. Never for a shipped order, which would ship twice."""
     return row.state == StoreOrder.State.MISSING and order.status != Order.Status.SHIPPED
 
@@ -32,7 +32,7 @@ def retry_store_order(*, order_id: str, actor: str, now: datetime) -> None:
     order = locks.order(order_id)
     rows = StoreOrder.objects.filter(order=order)
     row = first_or_404(rows.select_for_update(no_key=True), "The order is not written to a store.")
-    if writes_again(row, order):
+    if recreates_copy(row, order):
         rows.update(
             state=StoreOrder.State.PENDING,
             detail="",

@@ -9,7 +9,7 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.models import Order, Store, StoreOrder
 from orders.stores.records import StoredOrder, StoredStatus
 
@@ -32,6 +32,8 @@ def set_shipped_statuses(
             return
         rows.update(shipped_statuses=after)
         facts, action = {"before": before, "after": after}, "set_shipped_statuses"
-        record([noted(action, actor=actor, now=now, facts=facts, merchant_id=store.merchant_id)])
+        record(
+            [change_entry(action, actor=actor, now=now, facts=facts, merchant_id=store.merchant_id)]
+        )
     # After the commit: this locks the rows of running syncs, which also update their store.
     StoreOrder.wake(store.orders.filter(order__status__in=Order.UNSHIPPED))

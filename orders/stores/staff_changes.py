@@ -12,10 +12,10 @@ from orders.accounting.store_changes import StoreChanges, amount_unpaid, on_line
 from orders.base.shares import portion
 from orders.core.audit_entries import Origin
 from orders.core.events import order_updated
-from orders.core.noted_holds import note_refund_request
+from orders.core.noted_holds import update_refund_request_holds
 from orders.mails.store_notices import changed_in_store
 from orders.models import Order, RefundRequest, Store, StoreOrder
-from orders.models.refund_requests import LONGEST_WAIT
+from orders.models.refund_requests import MAX_UNSENT_AGE
 from orders.stores.adjustments import CODES
 from orders.stores.base import OrderLines
 from orders.stores.compare import is_closed, is_edited
@@ -50,7 +50,7 @@ def follow_staff_changes(
     requests = order.refund_requests.select_for_update(no_key=True)
     earlier = requests.filter(status=RefundRequest.Status.WAITING).first()
     waiting = update_request(order, earlier, stored, origin=origin)
-    rows = note_refund_request(order, is_waiting=waiting is not None, origin=origin)
+    rows = update_refund_request_holds(order, is_waiting=waiting is not None, origin=origin)
     has_grown = any(amount > before.entries.get(key, 0) for key, amount in changes.entries.items())
     is_new = has_grown or (changes.is_cancelled and not before.is_cancelled)
     if (waiting and not earlier) or (is_new and (amount_unpaid(order) or order.is_free)):
@@ -78,7 +78,7 @@ def read_unsettled_again(store: Store) -> None:
         due_at=None,
         synced_at__lt=Now() - READ_AGAIN_AFTER,
         order__store_changes__isnull=False,
-        order__updated_at__gt=Now() - LONGEST_WAIT,
+        order__updated_at__gt=Now() - MAX_UNSENT_AGE,
     )
     StoreOrder.wake(rows)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from orders.accounting.store_changes import part_key, rounding_of
-from orders.currencies import row_of
+from orders.currencies import get_currency
 from orders.stores.records import OrderSnapshot, StoredOrder
 
 TOTAL = "total"
@@ -24,7 +24,7 @@ def lowered_by(order: OrderSnapshot, stored: StoredOrder) -> int:
     rounding = rounding_of(order.currency, len(order.line_items))
     if order.quote is None:  # the store may have no decimals
         rounding = max(
-            rounding, (len(order.line_items) + 2) * 10 ** row_of(order.currency).exponent // 2
+            rounding, (len(order.line_items) + 2) * 10 ** get_currency(order.currency).exponent // 2
         )
     is_repriced = lowered > rounding and (stored.is_paid or stored.edits.shipping)
     return lowered if is_repriced or any(stored.edits.removed.values()) else 0

@@ -6,10 +6,11 @@ import structlog
 from django.conf import settings
 from django.db import connection
 from django.utils import timezone
+from django.utils.module_loading import import_string
 
 from idempotency.models import OutboxEvent
 from orders.cards import follow_up as cards
-from orders.checkouts.recover_charge import take_up_charge
+from orders.checkouts.recover_charge import recover_late_charge
 from orders.clock import database_now
 from orders.core.events import ORDER_INTENT
 from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, CheckoutCanceled
@@ -25,7 +26,7 @@ log = structlog.get_logger(__name__)
 ACTOR = "system:guardian"
 SWEEP_BATCH_SIZE = 500
 
-# Matches a subset of the events for which `guard_intention` does nothing: change them together.
+# Matches a subset of the events for which `recover_operation` does nothing: change them together.
 # The subquery keeps the plan on the operations' primary key, and NOT LIKE on `events_to_claim`.
 _SWEEP = """
 UPDATE idempotency_outboxevent
@@ -53,7 +54,8 @@ def sweep_finished() -> int:
     Those are first attempts that reached a final status without a lookup or a contradiction.
     Whatever changes one of them later writes its own `payment_check`.
     """
-    if settings.OUTBOX_SUBSCRIBERS.get(ORDER_INTENT) != [f"{__name__}.guard_intention"]:
+    subscribers = settings.OUTBOX_SUBSCRIBERS.get(ORDER_INTENT, ())
+    if [import_string(path) for path in subscribers] != [recover_operation]:
         return 0  # a custom subscriber must see every event
     with connection.cursor() as cursor:
         final = [status.value for status in Operation.FINAL]
@@ -61,7 +63,7 @@ def sweep_finished() -> int:
         return int(cursor.rowcount)
 
 
-def guard_intention(event: OutboxEvent) -> None:
+def recover_operation(event: OutboxEvent) -> None:
     """Bring the event's operation to a final status, or follow up on a finished one.
 
     An unsent operation is submitted. One that may have been sent is looked up, once no process can
@@ -77,7 +79,7 @@ def guard_intention(event: OutboxEvent) -> None:
         (cards if operation.card_id else payouts).follow_up(operation, actor=ACTOR)
         return
     if operation.is_final:
-        is_late = operation.was_found_late or operation.was_made_before
+        is_late = operation.was_found_late or operation.is_recovery
         has_late_charge = operation.type == Operation.Type.CHARGE and bool(
             operation.contradicted_by
         )
@@ -110,7 +112,7 @@ def _recover_late_charge(operation: Operation) -> None:
     If the checkout cannot have this order, the charge remains an anomaly.
     """
     try:
-        take_up_charge(operation.id, actor=ACTOR, now=timezone.now())
+        recover_late_charge(operation.id, actor=ACTOR, now=timezone.now())
     except (CheckoutAlreadyCompleted, CheckoutCanceled) as error:
         log.warning("stray_charge", operation=operation.id, code=error.code)
         _check_extra_payment(operation)

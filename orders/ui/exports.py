@@ -23,9 +23,9 @@ from idempotency.responses import Claim
 from orders.core.mode_filters import IS_COUNTED
 from orders.models import Merchant, Operation, Order
 from orders.reconciliation.read_balances import read_balance
-from orders.reports.export_list import note_export
+from orders.reports.export_list import record_export
 from orders.reports.exports import (
-    Spelling,
+    CsvFormat,
     csv_lines,
     mutation_rows,
     operation_rows,
@@ -42,7 +42,7 @@ from orders.reports.money_movements import (
 from orders.reports.provider_operations import provider_operations
 from orders.reports.totals import start_of_day
 from orders.ui.merchant_choice import MerchantField, suggested_merchants
-from orders.ui.viewer import NO_COPY, Viewer
+from orders.ui.viewer import NO_STORE, Viewer
 
 MONTHS = 24  # in the period menu
 # The bounds of an export's date range.
@@ -50,7 +50,7 @@ EARLIEST, LATEST = date(2000, 1, 1), date(2999, 12, 31)
 COMMA = "comma"
 NUMBER_FORMATS = [("point", "1234.56"), (COMMA, "1234,56")]
 # How long an export waits for the provider's latest transactions before it is marked incomplete.
-ASK_FOR = timedelta(seconds=10)
+SYNC_TIMEOUT = timedelta(seconds=10)
 # The last row of a file of search results, while the index is behind.
 INCOMPLETE_SEARCH = (
     "Not complete: some purchases are still being indexed, so matches may be missing. Export"
@@ -59,14 +59,14 @@ INCOMPLETE_SEARCH = (
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Wanted:
+class ExportScope:
     """An export's merchants, time range and format. `end` is exclusive."""
 
     merchant: Merchant | None
     merchant_ids: list[str]
     begin: datetime
     end: datetime
-    spelling: Spelling
+    spelling: CsvFormat
 
     def within(self, name: str) -> dict[str, Any]:
         """Return the conditions for rows whose time is in the column `name`."""
@@ -82,13 +82,13 @@ class File(NamedTuple):
 
     words: str
     permission: str
-    rows: Callable[[Wanted], Iterator[list[str]]]
+    rows: Callable[[ExportScope], Iterator[list[str]]]
 
 
-def _movements(scope: Wanted) -> Iterator[list[str]]:
+def _movements(scope: ExportScope) -> Iterator[list[str]]:
     until = min(scope.end, timezone.now())
     if scope.merchant is not None and not _is_synced(scope, until):
-        read_balance(scope.merchant, at_most=ASK_FOR)
+        read_balance(scope.merchant, at_most=SYNC_TIMEOUT)
     synced_until = known_until(scope.merchant_ids) or scope.begin
     return movement_rows(
         movements(scope.merchant_ids, begin=scope.begin, end=scope.end),
@@ -100,23 +100,23 @@ def _movements(scope: Wanted) -> Iterator[list[str]]:
     )
 
 
-def _is_synced(scope: Wanted, until: datetime) -> bool:
+def _is_synced(scope: ExportScope, until: datetime) -> bool:
     synced_until = known_until(scope.merchant_ids)
     return synced_until is not None and synced_until >= until
 
 
-def _orders(scope: Wanted) -> Iterator[list[str]]:
+def _orders(scope: ExportScope) -> Iterator[list[str]]:
     rows = Order.objects.filter(IS_COUNTED, **scope.within("created_at"))
     return order_rows(rows, spelling=scope.spelling)
 
 
-def _operations(scope: Wanted) -> Iterator[list[str]]:
+def _operations(scope: ExportScope) -> Iterator[list[str]]:
     rows = Operation.objects.filter(IS_COUNTED, **scope.within("created_at"))
     external = provider_operations(IS_COUNTED, **scope.within("at"))
     return operation_rows(rows, spelling=scope.spelling, external=external)
 
 
-def _audit_log(scope: Wanted) -> Iterator[list[str]]:
+def _audit_log(scope: ExportScope) -> Iterator[list[str]]:
     rows = attempts_between(scope.merchant_ids, begin=scope.begin, end=scope.end)
     return mutation_rows(rows, spelling=scope.spelling)
 
@@ -217,8 +217,8 @@ def _send(request: HttpRequest, viewer: Viewer, form: ExportForm) -> HttpRespons
     merchant = viewer.merchant or data["merchant"]
     zone = ZoneInfo(merchant.time_zone) if merchant else viewer.clock.zone
     first, last = form.days()
-    spelling = Spelling(zone=zone, has_decimal_comma=data["numbers"] == COMMA)
-    scope = Wanted(
+    spelling = CsvFormat(zone=zone, has_decimal_comma=data["numbers"] == COMMA)
+    scope = ExportScope(
         merchant=merchant,
         merchant_ids=[merchant.id] if merchant else viewer.merchant_ids,
         begin=start_of_day(first, zone),
@@ -248,7 +248,7 @@ def send_file(
     label: str,
     merchant_id: str,
     filters: Mapping[str, str],
-    spelling: Spelling,
+    spelling: CsvFormat,
     is_search_incomplete: bool = False,
 ) -> StreamingHttpResponse:
     """Audit the export and stream its rows. `label` is the file name without `.csv`."""
@@ -264,13 +264,13 @@ def send_file(
         request_id=getattr(request, "request_id", ""),
         traceparent=getattr(request, "traceparent", ""),
     )
-    note_export(name=name, filters=dict(filters), claim=claim, now=timezone.now())
+    record_export(name=name, filters=dict(filters), claim=claim, now=timezone.now())
     return StreamingHttpResponse(
         csv_lines(rows, separator=spelling.separator),
         content_type="text/csv; charset=utf-8",
         headers={
             "Content-Disposition": f'attachment; filename="{label}.csv"',
-            "Cache-Control": NO_COPY,
+            "Cache-Control": NO_STORE,
             "X-Content-Type-Options": "nosniff",
             **({"Search-Incomplete": "true"} if is_search_incomplete else {}),
         },

@@ -27,7 +27,7 @@ from orders.ui.times import Clock
 from orders.ui.viewer import Viewer
 
 # Long enough for a double click, as with a new API key.
-SHOWN_AGAIN_SECONDS = 60
+REPLAY_SECONDS = 60
 DELIVERY_PROBLEMS: dict[str, str] = {
     Mail.Status.REFUSED: "Email failed",
     Mail.Status.UNKNOWN: "Email may not have been sent",
@@ -74,7 +74,7 @@ def issued_response(
     """Confirm that the invitation was emailed, or show its link once."""
     invitation, now = issued.invitation, timezone.now()
     age = (now - invitation.created_at).total_seconds()
-    if not invitation.is_usable(now) or age > SHOWN_AGAIN_SECONDS:
+    if not invitation.is_usable(now) or age > REPLAY_SECONDS:
         messages.info(request, "This form was already submitted. No new invitation was created.")
     elif invitation.mail_id:
         messages.success(request, f"Invitation sent to {invitation.email}.")

@@ -20,7 +20,7 @@ from orders.currencies import format_amount
 from orders.models import Merchant, Payout
 from orders.reconciliation.read_balances import read_balance
 from orders.reports.balance_gaps import late_syncs
-from orders.reports.exports import Spelling
+from orders.reports.exports import CsvFormat
 from orders.reports.money_movements import known_until, reading_errors
 from orders.reports.month_file import month_rows
 from orders.reports.month_report import (
@@ -34,11 +34,11 @@ from orders.reports.month_report import (
 from orders.reports.month_taxes import OFFLINE_FIGURES, RATE_FIGURES, RateLine
 from orders.reports.totals import start_of_day
 from orders.ui.exports import (
-    ASK_FOR,
     COMMA,
     EARLIEST,
     LATEST,
     NUMBER_FORMATS,
+    SYNC_TIMEOUT,
     next_month,
     recent_months,
     send_file,
@@ -113,8 +113,8 @@ def _send(
     zone = ZoneInfo(merchant.time_zone)
     synced_until = known_until([merchant.id])
     if synced_until is None or synced_until < start_of_day(next_month(month), zone):
-        read_balance(merchant, at_most=ASK_FOR)
-    spelling = Spelling(zone=zone, has_decimal_comma=request.POST.get("numbers") == COMMA)
+        read_balance(merchant, at_most=SYNC_TIMEOUT)
+    spelling = CsvFormat(zone=zone, has_decimal_comma=request.POST.get("numbers") == COMMA)
     return send_file(
         request,
         month_rows(month_report(merchant, month, now=now), spelling=spelling),

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from django.http import HttpRequest, HttpResponseBase
 from django.template.response import SimpleTemplateResponse
 
-from audit.snapshot import one_moment
+from audit.snapshot import consistent_snapshot
 
 View = Callable[..., HttpResponseBase]
 AnyView = TypeVar("AnyView", bound=View)
@@ -24,7 +24,7 @@ def from_one_snapshot(view: View) -> View:
     def reading(request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
         if request.method not in ("GET", "HEAD"):
             return view(request, *args, **kwargs)
-        with one_moment():
+        with consistent_snapshot():
             response = view(request, *args, **kwargs)
             # A template can run queries too.
             return response.render() if isinstance(response, SimpleTemplateResponse) else response

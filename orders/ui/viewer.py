@@ -22,7 +22,7 @@ from orders.models import CheckoutSession, Merchant, Order
 from orders.ui.times import Clock
 
 # Pages show private data, which must not remain in a cache after sign-out.
-NO_COPY = "no-store, private"
+NO_STORE = "no-store, private"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -110,7 +110,7 @@ class Viewer:
             "section": section,
         }
         response = render(request, template, {**base_context, **context}, status=status)
-        response.headers["Cache-Control"] = NO_COPY
+        response.headers["Cache-Control"] = NO_STORE
         return response
 
 

@@ -1,6 +1,6 @@
 """Lease due webhook deliveries, with concurrency limits so that no endpoint delays the others.
 
-A healthy endpoint can have `SHARE` deliveries in flight across all processes. A failing endpoint
+A healthy endpoint can have `MAX_PER_ENDPOINT` deliveries in flight across all processes. A failing endpoint
 gets one, with a backoff after each failure, and failing endpoints share a limited number of
 threads. Each merchant is limited to two shares, and its agents' platforms to two more. Simultaneous
 claims can exceed a share by one claim's size, but never lease the same delivery.
@@ -20,7 +20,7 @@ from idempotency.wake_ups import wake_senders
 from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
 
-SHARE = 8
+MAX_PER_ENDPOINT = 8
 # Longer than any attempt. A crashed sender's deliveries are retried when their leases expire.
 LEASE = timedelta(seconds=60)
 
@@ -83,7 +83,7 @@ def claim_due(*, failing: bool, at_most: int) -> list[WebhookDelivery]:
     if at_most <= 0:
         return []
     parameters: dict[str, Any] = {
-        "share": 1 if failing else SHARE,
+        "share": 1 if failing else MAX_PER_ENDPOINT,
         "failing": failing,
         "at_most": at_most,
         "lease": LEASE,
@@ -94,7 +94,7 @@ def claim_due(*, failing: bool, at_most: int) -> list[WebhookDelivery]:
     return list(claimed.filter(id__in=ids).order_by("event_id")) if ids else []
 
 
-def give_back(deliveries: Sequence[WebhookDelivery]) -> None:
+def release_leases(deliveries: Sequence[WebhookDelivery]) -> None:
     """Expire the leases so that other senders can claim them. The attempt is not counted."""
     leased(deliveries).update(lease_until=Now())
 

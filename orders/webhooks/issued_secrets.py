@@ -9,14 +9,16 @@ from hashlib import sha256
 import orjson
 
 from idempotency.responses import ActionResponse
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.models import WebhookEndpoint
 from orders.webhooks.webhook_documents import NewWebhookEndpointDocument
 
 
 def response_to_store(endpoint: WebhookEndpoint, secret: str, *, status: int) -> ActionResponse:
     """Return the response with a digest in place of the secret."""
-    return done(NewWebhookEndpointDocument.of(endpoint, secret=_digest(secret)), status=status)
+    return success_response(
+        NewWebhookEndpointDocument.of(endpoint, secret=_digest(secret)), status=status
+    )
 
 
 def with_secret(stored: ActionResponse, *, now: datetime) -> ActionResponse:

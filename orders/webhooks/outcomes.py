@@ -13,11 +13,11 @@ from django.db.models.functions import Now
 
 from idempotency.rows import write
 from orders.clock import database_now
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.mails.notices import webhook_disabled
 from orders.models import WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.claims import leased, release_backlog
-from orders.webhooks.retry_schedule import next_pause, rest_of_endpoint
+from orders.webhooks.retry_schedule import endpoint_backoff, next_backoff
 
 log = structlog.get_logger(__name__)
 
@@ -43,12 +43,12 @@ def record_outcome(attempt: WebhookAttempt, *, retry_after: timedelta = timedelt
         release_backlog(delivery.endpoint_id)
         changes: dict[str, Any] = {"status": Status.DELIVERED, "delivered_at": Now()}
     else:
-        backoff = next_pause(tries=delivery.attempts - delivery.early_attempts, random=_random)
+        backoff = next_backoff(tries=delivery.attempts - delivery.early_attempts, random=_random)
         changes = (
             {"due_at": Now() + max(backoff, retry_after)} if backoff else {"status": Status.PARKED}
         )
         is_gone = attempt.response_status == GONE
-        _note_failure(delivery, is_gone=is_gone, is_last=backoff is None, retry_after=retry_after)
+        _record_failure(delivery, is_gone=is_gone, is_last=backoff is None, retry_after=retry_after)
     if not leased([delivery]).update(lease_until=None, **changes):
         log.warning("webhook_lease_lost", deliveries=[delivery.id])
     attempt.save(force_insert=True)
@@ -85,7 +85,7 @@ def _record_delivered(attempts: list[WebhookAttempt]) -> None:
     WebhookAttempt.objects.bulk_create(attempts)
 
 
-def _note_failure(
+def _record_failure(
     delivery: WebhookDelivery, *, is_gone: bool, is_last: bool, retry_after: timedelta
 ) -> None:
     """Back off, or disable the endpoint after a 410 or prolonged failure."""
@@ -93,7 +93,7 @@ def _note_failure(
     now = database_now()
     endpoint.failing_since = endpoint.failing_since or now
     failing_for = now - endpoint.failing_since
-    backoff = max(rest_of_endpoint(failing_for=failing_for), retry_after)
+    backoff = max(endpoint_backoff(failing_for=failing_for), retry_after)
     # A concurrent request may have received a longer `Retry-After`.
     endpoint.rests_until = max(now + backoff, endpoint.rests_until or now)
     # An event that failed right after a success says nothing about the endpoint.
@@ -103,7 +103,7 @@ def _note_failure(
         endpoint.disabled_at = now
         endpoint.disabled_reason = Reason.GONE if is_gone else Reason.FAILING
         facts = {"webhook_endpoint_id": endpoint.id, "reason": endpoint.disabled_reason}
-        entry = noted(
+        entry = change_entry(
             "disable_webhook_endpoint",
             actor=ACTOR,
             now=now,

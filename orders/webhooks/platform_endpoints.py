@@ -16,10 +16,10 @@ from orders.models.secrets import SecretUnreadable, decrypt, encrypt
 from orders.models.webhooks import PLATFORM_ORDERS
 from orders.webhooks.platform_formats import shared_secret_platforms
 from orders.webhooks.webhook_endpoints import (
+    audit_endpoint,
+    check_webhook_url,
     lock_endpoint,
-    note_endpoint,
     notify_endpoint,
-    refuse_url,
     resume_deliveries,
 )
 
@@ -57,7 +57,7 @@ def subscribe(
     """
     if len(subscription.url) > MAX_URL_LENGTH or not subscription.url.isprintable():
         raise invalid("url", f"Must be at most {MAX_URL_LENGTH} printable characters.")
-    refuse_url(subscription.url)
+    check_webhook_url(subscription.url)
     endpoint = _of_actor(subscription).filter(platform=subscription.platform).first()
     if endpoint and not secret and _is_current(endpoint, subscription):
         return endpoint
@@ -82,7 +82,7 @@ def subscribe(
         endpoint.save(force_insert=True)
         if secret:
             notify_endpoint("created", endpoint, actor=actor, now=now)
-        note_endpoint("create_webhook_endpoint", endpoint, actor=actor, now=now)
+        audit_endpoint("create_webhook_endpoint", endpoint, actor=actor, now=now)
         return endpoint
 
 
@@ -132,7 +132,7 @@ def _update(
         return endpoint
     if secret and not is_repeat:
         notify_endpoint("changed", endpoint, actor=actor, now=now)
-    note_endpoint("update_webhook_endpoint", endpoint, actor=actor, now=now)
+    audit_endpoint("update_webhook_endpoint", endpoint, actor=actor, now=now)
     reasons = WebhookEndpoint.DisabledReason
     if endpoint.failing_since and endpoint.disabled_reason not in (reasons.MERCHANT, reasons.STAFF):
         return resume_deliveries(endpoint, actor=actor, now=now)

@@ -14,8 +14,8 @@ from orders.models.webhooks import is_success
 from orders.outbound.guarded_http import RequestFailed, request
 
 TIMEOUT = 15.0  # seconds, for the whole response
-MOST_READ = 1024  # bytes of the response body to log
-MOST_SENT = 65_536  # maximum bytes received, including headers
+MAX_LOGGED_BYTES = 1024  # bytes of the response body to log
+MAX_RESPONSE_BYTES = 65_536  # maximum bytes received, including headers
 MAX_DELAY = timedelta(hours=24)
 
 
@@ -45,8 +45,8 @@ def post(url: str, body: bytes, headers: Mapping[str, str]) -> Outcome:
             headers=headers,
             body=body,
             timeout=TIMEOUT,
-            max_bytes=MOST_SENT,
-            read=MOST_READ,
+            max_bytes=MAX_RESPONSE_BYTES,
+            read=MAX_LOGGED_BYTES,
         )
         status, text = response.status, response.body
         delay = retry_after(response.headers, now=timezone.now())

@@ -6,7 +6,7 @@ from django.db import transaction
 from django.db.models.functions import Now
 
 from orders.models import MerchantEvent, WebhookAttempt, WebhookDelivery
-from orders.models.merchant_events import KEPT
+from orders.models.merchant_events import EVENT_RETENTION
 
 BATCH = 1000  # events per transaction
 
@@ -16,7 +16,9 @@ def prune_events() -> int:
 
     Uses the database's clock, because the trigger `merchant_events_stand` rejects early deletion.
     """
-    old = MerchantEvent.objects.filter(created_at__lt=Now() - KEPT).order_by("created_at")
+    old = MerchantEvent.objects.filter(created_at__lt=Now() - EVENT_RETENTION).order_by(
+        "created_at"
+    )
     deleted = 0
     while ids := list(old.values_list("id", flat=True)[:BATCH]):
         with transaction.atomic(durable=True):

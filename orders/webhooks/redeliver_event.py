@@ -14,15 +14,15 @@ from idempotency.delivery import redeliver
 from idempotency.models import OutboxEvent
 from idempotency.relay import relays
 from idempotency.responses import ActionResponse, Claim
-from idempotency.wake_ups import nudge_later, wake_senders
+from idempotency.wake_ups import wake_senders, wake_workers
 from orders.core import audit_entries
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import NotFound
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 from orders.webhooks.send_webhook import redeliver_event as redeliver_webhooks
 
-AT_ONCE = 500  # events in one transaction
+BATCH_SIZE = 500  # events in one transaction
 
 
 def redeliver_event(*, event_id: str, claim: Claim, now: datetime) -> ActionResponse:
@@ -34,10 +34,10 @@ def redeliver_event(*, event_id: str, claim: Claim, now: datetime) -> ActionResp
 
     def make_due(key: ClaimedKey | None) -> Change:
         _make_due(event_id)
-        transaction.on_commit(nudge_later)
+        transaction.on_commit(wake_workers)
         facts = {"event_id": event_id}
         entry = audit_entries.decided(claim, "redeliver_event", facts=facts, now=now)
-        return Change(rows=[entry], answer=done(facts), result_id=event_id)
+        return Change(rows=[entry], answer=success_response(facts), result_id=event_id)
 
     return keys.change_once(claim, make_due, now=now)
 
@@ -54,7 +54,7 @@ def redeliver_events(*, event_ids: Sequence[str], actor: str, now: datetime) -> 
     for event_id in event_ids:
         _make_due(event_id)
     record(
-        audit_entries.noted(
+        audit_entries.change_entry(
             "redeliver_event",
             actor=actor,
             now=now,
@@ -63,22 +63,22 @@ def redeliver_events(*, event_ids: Sequence[str], actor: str, now: datetime) -> 
         )
         for event_id in event_ids
     )
-    transaction.on_commit(nudge_later)
+    transaction.on_commit(wake_workers)
 
 
-def redeliver_parked(*, topic: str = "", actor: str, now: datetime) -> Iterator[int]:
+def redeliver_dead_lettered(*, topic: str = "", actor: str, now: datetime) -> Iterator[int]:
     """Queue dead-lettered events, optionally of one topic. Yield the size of each batch.
 
     If interrupted, the remaining events stay dead-lettered.
     """
-    event_ids = list(parked_events(topic).values_list("event_id", flat=True))
-    for begin in range(0, len(event_ids), AT_ONCE):
-        batch = event_ids[begin : begin + AT_ONCE]
+    event_ids = list(dead_lettered_events(topic).values_list("event_id", flat=True))
+    for begin in range(0, len(event_ids), BATCH_SIZE):
+        batch = event_ids[begin : begin + BATCH_SIZE]
         redeliver_events(event_ids=batch, actor=actor, now=now)
         yield len(batch)
 
 
-def parked_events(topic: str = "") -> QuerySet[OutboxEvent]:
+def dead_lettered_events(topic: str = "") -> QuerySet[OutboxEvent]:
     """Return the dead-lettered events, oldest first."""
     events = OutboxEvent.objects.filter(parked_at__isnull=False).order_by("parked_at", "id")
     return events.filter(topic=topic) if topic else events

@@ -17,7 +17,7 @@ from opentelemetry.trace import SpanKind
 
 from idempotency.traces import span, traceparent_of
 from orders.models import WebhookAttempt, WebhookDelivery
-from orders.webhooks.claims import SHARE, claim_due, give_back
+from orders.webhooks.claims import MAX_PER_ENDPOINT, claim_due, release_leases
 from orders.webhooks.outcomes import record_delivered, record_outcome
 from orders.webhooks.platform_formats import NotSendable
 from orders.webhooks.platform_messages import prepare
@@ -29,18 +29,18 @@ log = structlog.get_logger(__name__)
 
 # The limits per process on all deliveries in flight, and on those that are not slow. A thread that
 # waits for a response costs only memory; the others also need CPU and a database connection.
-THREADS, AT_ONCE = 256, 64
+THREADS, MAX_ACTIVE = 256, 64
 SLOW = 2.0  # seconds
 FAILING_THREADS = 16  # for endpoints that fail
 BUSY, IDLE = 0.05, 0.5  # polling intervals in seconds
 # A round costs about as much for one event as for ten, so let events collect after a small one.
 BATCH_DELAY = 0.1  # seconds
 # The grace period at shutdown, in seconds. Deliveries that take longer are sent again.
-LAST_PATIENCE = 2.0
+SHUTDOWN_TIMEOUT = 2.0
 
 
 @dataclass(frozen=True, slots=True)
-class InHand:
+class InFlight:
     """A delivery in flight, with its start time."""
 
     delivery: WebhookDelivery
@@ -60,7 +60,7 @@ class Sender:
 
     def __init__(self, wait_for_work: Callable[[], None] = lambda: None) -> None:
         self._wait_for_work = wait_for_work
-        self._in_flight: dict[Future[WebhookAttempt | None], InHand] = {}
+        self._in_flight: dict[Future[WebhookAttempt | None], InFlight] = {}
 
     def run(
         self, stop: Event, *, once: bool = False, each_round: Callable[[], None] | None = None
@@ -82,13 +82,17 @@ class Sender:
                 events, claimed = Round(), []
                 connection.close()
             now = time.monotonic()
-            self._in_flight |= {threads.submit(_send, item): InHand(item, now) for item in claimed}
+            self._in_flight |= {
+                threads.submit(_send, item): InFlight(item, now) for item in claimed
+            }
             sent += len(claimed)
             if once and not (events.published or self._in_flight):
                 break
             is_sending = any(not item.is_slow for item in self._in_flight.values())
             is_busy = is_sending or events.has_more
-            is_small = 0 < len(self._in_flight) < SHARE and events.published < SHARE
+            is_small = (
+                0 < len(self._in_flight) < MAX_PER_ENDPOINT and events.published < MAX_PER_ENDPOINT
+            )
             self._wait(stop, BUSY if is_busy else IDLE)
             if is_small and not (self._in_flight or once):
                 stop.wait(BATCH_DELAY)
@@ -104,7 +108,7 @@ class Sender:
     def _claim(self) -> list[WebhookDelivery]:
         in_flight = self._in_flight.values()
         active = sum(not item.is_slow for item in in_flight)
-        capacity = min(AT_ONCE - active, THREADS - len(in_flight))
+        capacity = min(MAX_ACTIVE - active, THREADS - len(in_flight))
         failing = sum(item.is_failing for item in in_flight)
         probes = claim_due(failing=True, at_most=min(capacity, FAILING_THREADS - failing))
         return probes + claim_due(failing=False, at_most=capacity - len(probes))
@@ -126,9 +130,9 @@ class Sender:
 
     def _release_leases(self) -> None:
         """Wait briefly, then release unfinished deliveries to other senders."""
-        self._record(wait(self._in_flight, timeout=LAST_PATIENCE).done)
+        self._record(wait(self._in_flight, timeout=SHUTDOWN_TIMEOUT).done)
         with suppress(DatabaseError):  # the leases then expire by themselves
-            give_back([item.delivery for item in self._in_flight.values()])
+            release_leases([item.delivery for item in self._in_flight.values()])
         connection.close()
 
 

@@ -13,10 +13,10 @@ from django.db.models.functions import Now
 from audit.record import record
 from idempotency.models import new_event_id
 from orders.base.json_documents import time_text
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.errors import Invalid, first_or_404
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
-from orders.models.merchant_events import KEPT
+from orders.models.merchant_events import EVENT_RETENTION
 from orders.webhooks.claims import make_due
 from orders.webhooks.platform_events import events_for_platform
 from orders.webhooks.webhook_endpoints import lock_endpoint
@@ -99,7 +99,7 @@ def events_since(endpoint: WebhookEndpoint, since: datetime) -> QuerySet[Merchan
         merchant=endpoint.merchant_id,
         sequence__isnull=False,
         created_at__gte=since,
-        created_at__gt=Now() - KEPT,
+        created_at__gt=Now() - EVENT_RETENTION,
     )
     if endpoint.platform:
         events = events_for_platform(events, endpoint)
@@ -138,5 +138,7 @@ def redeliver_event(event_id: str) -> bool:
 
 
 def _audit_redelivery(merchant_id: str, *, actor: str, now: datetime, **facts: str | None) -> None:
-    entry = noted("redeliver_webhooks", actor=actor, now=now, facts=facts, merchant_id=merchant_id)
+    entry = change_entry(
+        "redeliver_webhooks", actor=actor, now=now, facts=facts, merchant_id=merchant_id
+    )
     record([entry])

@@ -16,20 +16,20 @@ from urllib3.util import parse_url
 from audit.record import record
 from orders.base.inline import Inline
 from orders.core import locks
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_revocation
 from orders.errors import Invalid, NotFound, first_or_404
 from orders.mails.security_notices import notify_managers
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.models.secrets import decrypt, encrypt
 from orders.models.webhooks import new_endpoint_id, new_webhook_secret
-from orders.outbound.address_guard import AddressRefused, checked_url
+from orders.outbound.address_guard import AddressRejected, checked_url
 from orders.webhooks.claims import make_due
 
-MOST_ENDPOINTS = 16  # per merchant, excluding its agents' platforms
+MAX_ENDPOINTS = 16  # per merchant, excluding its agents' platforms
 # How long the previous secret keeps signing after a rotation.
-BOTH_SIGN = timedelta(days=1)
-MOST_PREVIOUS = 8  # maximum number of previous secrets that still sign
+ROTATION_OVERLAP = timedelta(days=1)
+MAX_PREVIOUS_SECRETS = 8  # maximum number of previous secrets that still sign
 CANNOT_ROTATE = "Sarvex issues no secret for a platform's endpoint, so it cannot rotate one."
 
 
@@ -51,15 +51,15 @@ def create_endpoint(
         Invalid: the URL is not allowed, or the merchant has too many endpoints.
         NotFound: the id belongs to another merchant.
     """
-    refuse_url(url)
+    check_webhook_url(url)
     merchant = locks.merchant(merchant_id)
     assert merchant is not None, "merchants are never deleted"
     if created := WebhookEndpoint.objects.filter(id=endpoint_id).first():
         if created.merchant_id != merchant_id or created.platform:
             raise NotFound("No such webhook endpoint.")
         return created, decrypt(created.secret_sealed)
-    if merchant.webhook_endpoints.filter(deleted_at=None, platform="").count() >= MOST_ENDPOINTS:
-        raise Invalid(f"A merchant can have at most {MOST_ENDPOINTS} webhook endpoints.")
+    if merchant.webhook_endpoints.filter(deleted_at=None, platform="").count() >= MAX_ENDPOINTS:
+        raise Invalid(f"A merchant can have at most {MAX_ENDPOINTS} webhook endpoints.")
     secret = new_webhook_secret()
     endpoint = WebhookEndpoint(
         id=endpoint_id or new_endpoint_id(),
@@ -70,15 +70,15 @@ def create_endpoint(
     )
     endpoint.save(force_insert=True)
     notify_endpoint("created", endpoint, actor=actor, now=now)
-    note_endpoint("create_webhook_endpoint", endpoint, actor=actor, now=now)
+    audit_endpoint("create_webhook_endpoint", endpoint, actor=actor, now=now)
     return endpoint, secret
 
 
-def refuse_url(url: str) -> None:
+def check_webhook_url(url: str) -> None:
     """Raise `Invalid` unless webhooks may be sent to the URL."""
     try:
         checked_url(url)
-    except AddressRefused as error:
+    except AddressRejected as error:
         raise Invalid(f"url: {error}", errors={"url": [str(error)]}) from error
 
 
@@ -89,7 +89,7 @@ def delete_endpoint(*, merchant_id: str, endpoint_id: str, actor: str, now: date
     endpoint.deleted_at = now
     endpoint.save(update_fields=["deleted_at"])
     log_revocation(Kind.DELETE_ENDPOINT, merchant_id, endpoint=endpoint.id)
-    note_endpoint("delete_webhook_endpoint", endpoint, actor=actor, now=now)
+    audit_endpoint("delete_webhook_endpoint", endpoint, actor=actor, now=now)
 
 
 @transaction.atomic
@@ -110,14 +110,16 @@ def rotate_secret(
         raise Invalid(CANNOT_ROTATE)
     if replaces and replaces != digest_of_secret(endpoint):
         return endpoint, decrypt(endpoint.secret_sealed)
-    endpoint.previous_secret_sealed = encrypt(" ".join(endpoint.secrets_at(now)[:MOST_PREVIOUS]))
-    endpoint.previous_secret_until = now + BOTH_SIGN
+    endpoint.previous_secret_sealed = encrypt(
+        " ".join(endpoint.secrets_at(now)[:MAX_PREVIOUS_SECRETS])
+    )
+    endpoint.previous_secret_until = now + ROTATION_OVERLAP
     endpoint.secret_sealed = encrypt(secret)
     endpoint.save(
         update_fields=["secret_sealed", "previous_secret_sealed", "previous_secret_until"]
     )
     notify_endpoint("rotated the secret of", endpoint, actor=actor, now=now)
-    note_endpoint("rotate_webhook_secret", endpoint, actor=actor, now=now)
+    audit_endpoint("rotate_webhook_secret", endpoint, actor=actor, now=now)
     return endpoint, secret
 
 
@@ -141,7 +143,7 @@ def disable_endpoint(
         endpoint.disabled_at, endpoint.disabled_reason = now, reason
         endpoint.save(update_fields=["disabled_at", "disabled_reason"])
         log_revocation(Kind.DISABLE_ENDPOINT, merchant_id, endpoint=endpoint.id, reason=reason)
-        note_endpoint(
+        audit_endpoint(
             "disable_webhook_endpoint", endpoint, actor=actor, now=now, reason=reason.value
         )
     return endpoint
@@ -165,7 +167,7 @@ def resume_deliveries(endpoint: WebhookEndpoint, *, actor: str, now: datetime) -
     endpoint.save(update_fields=["disabled_at", "disabled_reason", "failing_since", "rests_until"])
     # Deliveries without an attempt are already due, so a large backlog needs no update.
     make_due(_undelivered(endpoint).filter(attempts__gt=0))
-    note_endpoint("enable_webhook_endpoint", endpoint, actor=actor, now=now)
+    audit_endpoint("enable_webhook_endpoint", endpoint, actor=actor, now=now)
     return endpoint
 
 
@@ -187,8 +189,10 @@ def notify_endpoint(action: str, endpoint: WebhookEndpoint, *, actor: str, now: 
     notify_managers(endpoint.merchant_id, change, actor=actor, now=now)
 
 
-def note_endpoint(
+def audit_endpoint(
     verb: str, endpoint: WebhookEndpoint, *, actor: str, now: datetime, **details: str
 ) -> None:
     facts = {"webhook_endpoint_id": endpoint.id, **details}
-    record([noted(verb, actor=actor, now=now, facts=facts, merchant_id=endpoint.merchant_id)])
+    record(
+        [change_entry(verb, actor=actor, now=now, facts=facts, merchant_id=endpoint.merchant_id)]
+    )

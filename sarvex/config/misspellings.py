@@ -21,7 +21,7 @@ SYNONYMS = {
 }
 
 
-def misspelt_variables() -> dict[str, str]:
+def misspelled_variables() -> dict[str, str]:
     """Map each variable that nothing has read to the setting that it resembles."""
     known = {*variables.names_read, *OTHER_VARIABLES}
     referenced = set(re.findall(r"\$\{?(\w+)", " ".join(os.environ.values())))

@@ -31,7 +31,7 @@ from sarvex.database.read_only import WriteProbe
 from sarvex.database.timestamps import UtcLoader
 
 # psycopg raises these as InternalError. Other availability errors are already OperationalError.
-CANNOT_SERVE = (ReadOnlySqlTransaction, IdleInTransactionSessionTimeout, TransactionTimeout)
+AVAILABILITY_ERRORS = (ReadOnlySqlTransaction, IdleInTransactionSessionTimeout, TransactionTimeout)
 
 IN_USE = Gauge(
     "sarvex_database_connections_in_use",
@@ -115,7 +115,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
                     self.connection.close()  # Django still assumes autocommit mode
                     raise
 
-    def give_up_if_useless(self, error: BaseException) -> None:
+    def discard_if_unusable(self, error: BaseException) -> None:
         """Discard the connection if this error has made it unusable.
 
         A read-only connection was opened before a switchover, as was the rest of the pool.
@@ -146,7 +146,7 @@ class _Errors(DatabaseErrorWrapper):
         if error is None:
             return
         if isinstance(error, psycopg.Error):
-            self.wrapper.give_up_if_useless(error)
-        if isinstance(error, CANNOT_SERVE):
+            self.wrapper.discard_if_unusable(error)
+        if isinstance(error, AVAILABILITY_ERRORS):
             raise OperationalError(*error.args).with_traceback(traceback) from error
         super().__exit__(kind, error, traceback)

@@ -22,7 +22,7 @@ from psycopg.abc import PQGen
 from psycopg.errors import Diagnostic, _WaitTimeout, error_from_result
 from psycopg.pq import ExecStatus, TransactionStatus
 
-from sarvex.database.deadlines import limit_wait, note_response, note_timeout
+from sarvex.database.deadlines import limit_wait, record_response, record_timeout
 
 Result = TypeVar("Result")
 
@@ -60,7 +60,7 @@ class Connection(psycopg.Connection[Any]):
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
         self._sync_warnings: list[str] = []
-        self.add_notice_handler(partial(_note_sync_warning, self._sync_warnings))
+        self.add_notice_handler(partial(_record_sync_warning, self._sync_warnings))
 
     @classmethod
     def connect(cls, conninfo: str = "", **options: Any) -> Self:
@@ -93,9 +93,9 @@ class Connection(psycopg.Connection[Any]):
             result = super().wait(gen, interval, None if timeout == math.inf else timeout)
         except _WaitTimeout:
             self.close()
-            note_timeout()
+            record_timeout()
             raise ResponseTimeout(f"no response after {timeout:.1f} seconds") from None
-        note_response()
+        record_response()
         if self._sync_warnings:
             self.close()
             raise UnconfirmedCommit("the commit was not confirmed by a synchronous standby")
@@ -152,7 +152,7 @@ class Connection(psycopg.Connection[Any]):
         return b"on" in (status(b"default_transaction_read_only"), status(b"in_hot_standby"))
 
 
-def _note_sync_warning(warnings: list[str], notice: Diagnostic) -> None:
+def _record_sync_warning(warnings: list[str], notice: Diagnostic) -> None:
     """PostgreSQL only warns, and reports success, when the wait for a standby is cancelled."""
     if notice.source_function == "SyncRepWaitForLSN" and notice.severity_nonlocalized == "WARNING":
         warnings.append(notice.message_primary or "")

@@ -53,13 +53,13 @@ def limit_wait(seconds: float, *, extension: float = 0.0) -> float:
     return min(seconds, max(left, 0.0 if deadline.is_stalled else deadline.late_wait))
 
 
-def note_timeout() -> None:
+def record_timeout() -> None:
     """Allow no more waits beyond the current deadline."""
     if deadline := _current.get():
         deadline.is_stalled = True
 
 
-def note_response() -> None:
+def record_response() -> None:
     """Allow a late wait again if the database has recovered before the deadline."""
     deadline = _current.get()
     if deadline and deadline.is_stalled and time.monotonic() < deadline.ends_at:

@@ -10,13 +10,13 @@ from django.conf import settings
 from psycopg_pool import ConnectionPool, PoolTimeout, TooManyRequests
 
 from sarvex.database.connection import Connection
-from sarvex.database.deadlines import limit_wait, note_timeout
+from sarvex.database.deadlines import limit_wait, record_timeout
 from sarvex.database.read_only import WriteProbe
 
 # All in seconds.
 PING_AFTER = 1.0  # idle time; a busy pool makes no extra round trip
 RENEWAL_INTERVAL = 1.0
-SHORTEST_WAIT = 0.001  # with 0, the pool would refuse even an idle connection
+MIN_WAIT = 0.001  # with 0, the pool would refuse even an idle connection
 
 
 class Pool(ConnectionPool[Connection]):
@@ -67,10 +67,10 @@ class Pool(ConnectionPool[Connection]):
         if is_stalled and not self._stalled_waiters.acquire(blocking=False):
             raise TooManyRequests("too many threads are waiting for an unresponsive database")
         try:
-            connection = super().getconn(max(timeout, SHORTEST_WAIT))
+            connection = super().getconn(max(timeout, MIN_WAIT))
         except PoolTimeout:
             self._is_stalled = True
-            note_timeout()
+            record_timeout()
             raise
         finally:
             if is_stalled:

@@ -15,7 +15,7 @@ from typing import Any
 import psycopg
 
 from sarvex.database.connection import Connection
-from sarvex.database.deadlines import limit_wait, note_timeout
+from sarvex.database.deadlines import limit_wait, record_timeout
 
 TIMEOUT = 5.0  # seconds
 # The session's age in seconds, or no row if it accepts writes.
@@ -49,7 +49,7 @@ class WriteProbe:
             try:
                 can_write = result.result(give_up_at - time.monotonic())
             except TimeoutError:
-                note_timeout()
+                record_timeout()
                 return False
             if started_at >= called_at:
                 return can_write

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 
 
 @dataclass(frozen=True)
@@ -59,9 +59,9 @@ def server_account(data: Path) -> Account:
     try:
         entry = pwd.getpwnam(name)
     except KeyError:
-        raise Refused(f"SARVEX_SERVER_ACCOUNT: user {name!r} does not exist") from None
+        raise DevError(f"SARVEX_SERVER_ACCOUNT: user {name!r} does not exist") from None
     if entry.pw_uid == 0:
-        raise Refused("SARVEX_SERVER_ACCOUNT must not be root: PostgreSQL refuses it")
+        raise DevError("SARVEX_SERVER_ACCOUNT must not be root: PostgreSQL refuses it")
     return Account(name, entry.pw_uid, entry.pw_gid)
 
 
@@ -69,7 +69,7 @@ def _by_uid(uid: int) -> Account:
     try:
         entry = pwd.getpwuid(uid)
     except KeyError:
-        raise Refused(
+        raise DevError(
             f"user id {uid} has no name on this machine, and PostgreSQL needs one:"
             " set DATABASE_URL and REDIS_URL, or run as a user of /etc/passwd"
         ) from None

@@ -16,8 +16,8 @@ from typing import Any, NoReturn
 from urllib.parse import urlencode
 
 from sarvex.dev import demo
-from sarvex.dev.client import Answer, Api, Failed, is_retryable, keyed_headers
-from sarvex.dev.console import say, show
+from sarvex.dev.client import Api, ApiResponse, DemoError, is_retryable, keyed_headers
+from sarvex.dev.console import print_status, show
 from sarvex.dev.demos.demo_buyers import NAMES, contact_of
 
 REQUESTS = 50
@@ -69,10 +69,10 @@ def new_session() -> dict[str, Any]:
     return SESSION | contact_of(secrets.choice(NAMES))
 
 
-def at_once(send: Callable[[int], Answer]) -> list[Answer]:
+def send_concurrently(send: Callable[[int], ApiResponse]) -> list[ApiResponse]:
     """Call `send` from fifty threads at the same instant, and return the responses."""
     barrier = threading.Barrier(REQUESTS)
-    responses: list[Answer] = []
+    responses: list[ApiResponse] = []
 
     def send_one(number: int) -> None:
         barrier.wait()
@@ -99,7 +99,9 @@ def naive(provider: Api) -> Row:
     }
     body = urlencode(form).encode()
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
-    responses = at_once(lambda _: provider.ask("POST", "/v1/payment_intents", body, headers))
+    responses = send_concurrently(
+        lambda _: provider.ask("POST", "/v1/payment_intents", body, headers)
+    )
     charges = count_charges(provider, "purchase", purchase)
     # A shop without idempotency creates an order for each successful response.
     orders = sum(response.status == 200 for response in responses)
@@ -111,7 +113,7 @@ def sarvex(merchant: Api, agent: Api, provider: Api) -> Row:
     return _purchase(merchant, agent, PAYMENT, partial(count_charges, provider, "sarvex_checkout"))
 
 
-def through(handler: str, merchant: Api, agent: Api, sandbox: Api) -> Row:
+def buy_through(handler: str, merchant: Api, agent: Api, sandbox: Api) -> Row:
     """Buy once through a handler, and count the new charges at its simulator."""
     request = {"handler": handler, "amount": AMOUNT, "currency": "usd", "behaviour": "succeed"}
     token = sandbox.create("/_sandbox/tokens", request)["token"]
@@ -131,18 +133,18 @@ def _purchase(
     checkout = merchant.create("/checkout", new_session())["id"]
     path, body = f"/checkout/{checkout}/complete", json.dumps(payment).encode()
     headers = keyed_headers()
-    responses = at_once(lambda _: agent.post_with_retries(path, body, headers))
+    responses = send_concurrently(lambda _: agent.post_with_retries(path, body, headers))
     if responses[0].code == MANDATE_REQUIRED:
-        raise Failed("the demo agent needs a mandate", MANDATE_REQUIRED)
+        raise DemoError("the demo agent needs a mandate", MANDATE_REQUIRED)
     for status in sorted({response.status for response in responses} - {200}):
         matching = [response for response in responses if response.status == status]
-        say(f"{len(matching)} requests ended with {matching[0]}")
+        print_status(f"{len(matching)} requests ended with {matching[0]}")
     # Orders first: a payment that ends between the two counts must not look like a free order.
     orders = len(orders_of(merchant, checkout))
     return tally(responses, orders=orders, charges=charges_of(checkout))
 
 
-def tally(responses: list[Answer], *, orders: int, charges: int) -> Row:
+def tally(responses: list[ApiResponse], *, orders: int, charges: int) -> Row:
     """Count each request's last response."""
     paid = [response for response in responses if response.document.get("object") == "order"]
     same = max(Counter(response.body for response in paid).values(), default=0)
@@ -190,9 +192,9 @@ def main() -> None:
     rows = []
     for handler in demo_state.handlers:
         try:
-            rows.append(through(handler, *clients_of(demo_state)))
-        except Failed as failure:
-            say(f"skipping the demo for {handler}: {failure}")
+            rows.append(buy_through(handler, *clients_of(demo_state)))
+        except DemoError as failure:
+            print_status(f"skipping the demo for {handler}: {failure}")
     show("\n".join(["", *table(rows), ""]))
     check(rows)
 
@@ -205,7 +207,7 @@ def check(rows: list[Row]) -> None:
 
 
 def exit_broken(reason: str) -> NoReturn:
-    say(f"broken guarantee: {reason}")
+    print_status(f"broken guarantee: {reason}")
     sys.exit(BROKEN)
 
 

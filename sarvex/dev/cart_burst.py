@@ -10,8 +10,8 @@ from typing import Any
 
 from orders.currencies import decimal_text, format_amount
 from sarvex.dev import demo
-from sarvex.dev.burst import BUSY, PAYMENT, Row, at_once, count_charges, orders_of
-from sarvex.dev.client import Answer, Api, is_retryable, keyed_headers
+from sarvex.dev.burst import BUSY, PAYMENT, Row, count_charges, orders_of, send_concurrently
+from sarvex.dev.client import Api, ApiResponse, is_retryable, keyed_headers
 from sarvex.dev.demos.demo_buyers import NAMES, contact_of
 
 LIMIT = 10_000  # the mandate's, in cents
@@ -60,7 +60,7 @@ class CartResult:
 
 
 def buy_cart(merchant: Api, agent: Api, sandbox: Api, *, profile_url: str) -> CartResult:
-    """Create a cart and a mandate, and complete the cart. Raises `Failed` if Sarvex refuses one.
+    """Create a cart and a mandate, and complete the cart. Raises `DemoError` if Sarvex refuses one.
 
     The mandate has room for three such carts, so its limit is not what prevents a second charge.
     """
@@ -74,10 +74,10 @@ def buy_cart(merchant: Api, agent: Api, sandbox: Api, *, profile_url: str) -> Ca
     agent.read("GET", f"/ucp/checkout-sessions/{checkout}", headers=ucp_agent)
     requests = _completions(checkout, mandate, ucp_agent)
 
-    def send(number: int) -> Answer:
+    def send(number: int) -> ApiResponse:
         return agent.send("POST", *requests[number % len(requests)], retry_if=asks_for_retry)
 
-    responses = at_once(send)
+    responses = send_concurrently(send)
     orders = orders_of(merchant, checkout)
     charges = count_charges(sandbox, "sarvex_checkout", checkout)
     outcomes = Counter(map(outcome_of, responses))
@@ -94,7 +94,7 @@ def buy_cart(merchant: Api, agent: Api, sandbox: Api, *, profile_url: str) -> Ca
     )
 
 
-def contradicts(response: Answer, order_ids: list[str]) -> bool:
+def contradicts(response: ApiResponse, order_ids: list[str]) -> bool:
     """Whether a response about a charged cart names another order, or is a decline."""
     outcome = outcome_of(response)
     if outcome == PAID:
@@ -103,7 +103,7 @@ def contradicts(response: Answer, order_ids: list[str]) -> bool:
     return response.status == 402 or "declined" in outcome or not codes.isdisjoint(DECLINES)
 
 
-def asks_for_retry(response: Answer) -> bool:
+def asks_for_retry(response: ApiResponse) -> bool:
     """MCP, UCP and ACP can report a pending payment with the status 200."""
     is_marked = result_of(response).get("retryable") is True
     return is_retryable(response) or is_marked or outcome_of(response) in RETRYABLE
@@ -138,7 +138,7 @@ def _completions(
     return [(path, json.dumps(body).encode(), common | own) for path, body, own in requests]
 
 
-def outcome_of(response: Answer) -> str:
+def outcome_of(response: ApiResponse) -> str:
     """Return `PAID`, or else the error code or status in a response of any protocol."""
     result = result_of(response)
     if result.get("object") == "order" or result.get("order"):
@@ -147,7 +147,7 @@ def outcome_of(response: Answer) -> str:
     return str(code or (f"HTTP {response.status}" if response.status else NO_RESPONSE))
 
 
-def result_of(response: Answer) -> dict[str, Any]:
+def result_of(response: ApiResponse) -> dict[str, Any]:
     """Return the response's JSON without MCP's envelope."""
     document = response.document
     return dict(document.get("result", {}).get("structuredContent", document))

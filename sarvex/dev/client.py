@@ -12,13 +12,13 @@ from dataclasses import dataclass, replace
 from typing import Any
 from urllib.parse import urlsplit
 
-PATIENCE = 60.0  # seconds for one response: more than SARVEX_DUPLICATE_WAIT plus a provider call
+TIMEOUT = 60.0  # seconds for one response: more than SARVEX_DUPLICATE_WAIT plus a provider call
 RETRIES = 30  # about five minutes, enough for Sarvex to prove that a lost request had no effect
 FIRST_BACKOFF, MAX_BACKOFF = 0.25, 8.0  # seconds
 
 
 @dataclass(frozen=True)
-class Answer:
+class ApiResponse:
     """A response, with the status 0 if the connection was lost."""
 
     status: int
@@ -46,7 +46,7 @@ class Answer:
         return f"{self.status or 'no response'}: {self.body.decode('utf-8', 'replace')[:300]}"
 
 
-class Failed(Exception):
+class DemoError(Exception):
     """A demo could not run. This does not mean that a guarantee is broken."""
 
     def __init__(self, message: str, code: str = "") -> None:
@@ -54,7 +54,7 @@ class Failed(Exception):
         self.code = code
 
 
-def is_retryable(response: Answer) -> bool:
+def is_retryable(response: ApiResponse) -> bool:
     """Whether the request has no final result yet, and can get one without the buyer."""
     if response.status == 202:
         return not response.document.get("next_action")
@@ -62,7 +62,7 @@ def is_retryable(response: Answer) -> bool:
     return is_unavailable or response.document.get("retryable") is True
 
 
-def backoff(response: Answer) -> float:
+def backoff(response: ApiResponse) -> float:
     """Return the seconds to wait before the next retry."""
     delay = min(FIRST_BACKOFF * 2.0**response.retries, MAX_BACKOFF)
     return max(response.retry_after, delay) * random.uniform(1, 1.25)  # noqa: S311
@@ -87,10 +87,10 @@ class Api:
         path: str,
         body: bytes | None = None,
         headers: dict[str, str] | None = None,
-    ) -> Answer:
+    ) -> ApiResponse:
         """Send a request once, over a new connection."""
         url = urlsplit(self.base)
-        connection = http.client.HTTPConnection(url.hostname or "", url.port, timeout=PATIENCE)
+        connection = http.client.HTTPConnection(url.hostname or "", url.port, timeout=TIMEOUT)
         try:
             all_headers = {"Authorization": f"Bearer {self.key}", **(headers or {})}
             connection.request(method, path, body, all_headers)
@@ -98,11 +98,11 @@ class Api:
             replayed = response.headers.get("Idempotent-Replayed") == "true"
             retry_after = int(response.headers.get("Retry-After", 0))
             location = response.headers.get("Location", "")
-            return Answer(
+            return ApiResponse(
                 response.status, response.read(), replayed, retry_after, location=location
             )
         except (OSError, http.client.HTTPException) as error:
-            return Answer(0, str(error).encode())
+            return ApiResponse(0, str(error).encode())
         finally:
             connection.close()
 
@@ -113,8 +113,8 @@ class Api:
         body: bytes | None = None,
         headers: dict[str, str] | None = None,
         *,
-        retry_if: Callable[[Answer], bool] = is_retryable,
-    ) -> Answer:
+        retry_if: Callable[[ApiResponse], bool] = is_retryable,
+    ) -> ApiResponse:
         """Repeat a request unchanged until its response is final, or the retries run out."""
         response = self.ask(method, path, body, headers)
         while retry_if(response) and response.retries < RETRIES:
@@ -122,14 +122,14 @@ class Api:
             response = replace(self.ask(method, path, body, headers), retries=response.retries + 1)
         return response
 
-    def post_with_retries(self, path: str, body: bytes, headers: dict[str, str]) -> Answer:
+    def post_with_retries(self, path: str, body: bytes, headers: dict[str, str]) -> ApiResponse:
         return self.send("POST", path, body, headers)
 
     def read(self, method: str, path: str, **arguments: Any) -> dict[str, Any]:
-        """Send a request with retries, and return its JSON. Raises `Failed` unless it succeeds."""
+        """Send a request with retries, and return its JSON. Raises `DemoError` unless it succeeds."""
         response = self.send(method, path, **arguments)
         if response.status not in {200, 201}:
-            raise Failed(f"{method} {self.base}{path} returned {response}", response.code)
+            raise DemoError(f"{method} {self.base}{path} returned {response}", response.code)
         return response.document
 
     def create(self, path: str, body: dict[str, Any]) -> dict[str, Any]:

@@ -18,10 +18,10 @@ def progress(activity: str, *, announce: bool = True) -> Iterator[None]:
 
     def report() -> None:
         while not done.wait(PROGRESS_INTERVAL):
-            say(f"  still {activity} ({time.monotonic() - started_at:.0f} s)")
+            print_status(f"  still {activity} ({time.monotonic() - started_at:.0f} s)")
 
     if announce:
-        say(activity)
+        print_status(activity)
     reporter = threading.Thread(target=report, daemon=True)
     reporter.start()
     try:
@@ -31,7 +31,7 @@ def progress(activity: str, *, announce: bool = True) -> Iterator[None]:
         reporter.join()
 
 
-def say(line: str) -> None:
+def print_status(line: str) -> None:
     """Print and flush a status line. A closed pipe is ignored."""
     show(f"sarvex: {line}" if line else "")
 

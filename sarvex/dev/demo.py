@@ -137,7 +137,7 @@ def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> De
     return read(home)
 
 
-def tell(demo: Demo, address: str) -> None:
+def show_details(demo: Demo, address: str) -> None:
     """Print the local demo's URLs, passwords and API keys."""
     show(f"  MCP URL      {address}/merchants/{MERCHANT}/mcp   API docs {address}/docs")
     for title, path, kind, users in (

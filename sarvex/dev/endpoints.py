@@ -45,7 +45,7 @@ def write(home: Path, endpoints: Endpoints) -> None:
     _write_env(path_in(home), variables)
 
 
-def forget(home: Path) -> None:
+def clear(home: Path) -> None:
     path_in(home).unlink(missing_ok=True)
 
 
@@ -60,7 +60,7 @@ def write_sandbox(
     _write_env(home / "sandbox.env", values)
 
 
-def forget_sandbox(home: Path) -> None:
+def clear_sandbox(home: Path) -> None:
     """Delete the saved sandbox URLs."""
     (home / "sandbox.env").unlink(missing_ok=True)
 

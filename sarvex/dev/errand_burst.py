@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from sarvex.dev.burst import Row, at_once
+from sarvex.dev.burst import Row, send_concurrently
 from sarvex.dev.cart_burst import PAID, outcome_of, result_of
-from sarvex.dev.client import Answer, Api
+from sarvex.dev.client import Api, ApiResponse
 from sarvex.dev.demos.assistant import SAVED, Assistant
 
 FIRST_SKU, ERRAND_SKU = SKUS = ("MUG", "COFFEE")
@@ -14,19 +14,19 @@ NOTE = "  One errand in 50 new carts, each with a new key, under a budget that c
 
 
 def run_errand(merchant: Api, assistant: Assistant, sandbox: Api) -> Row:
-    """Have the buyer grant a budget, and count the charges and orders after it. Raises `Failed`."""
+    """Have the buyer grant a budget, and count the charges and orders after it. Raises `DemoError`."""
     assistant.get_budget(sandbox, sku=FIRST_SKU, limit=LIMIT)
     summary = f"/_sandbox/summary?account={sandbox.key}"
     before, carts = sandbox.read("GET", summary)["charges"], set()
 
-    def buy(_: int) -> Answer:
+    def buy(_: int) -> ApiResponse:
         cart = assistant.call("create_checkout", line_items=[{"sku": ERRAND_SKU, "quantity": 1}])
         if not (checkout_id := result_of(cart).get("checkout_id")):
             return cart
         carts.add(checkout_id)
         return assistant.call("complete_checkout", checkout_id=checkout_id, payment=SAVED)
 
-    responses = at_once(buy)
+    responses = send_concurrently(buy)
     newest = merchant.read("GET", f"/merchants/{assistant.merchant}/orders?limit=100")["data"]
     orders = sum(order["checkout_session_id"] in carts for order in newest)
     charges = sandbox.read("GET", summary)["charges"] - before

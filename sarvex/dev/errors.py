@@ -3,5 +3,5 @@
 from __future__ import annotations
 
 
-class Refused(Exception):
+class DevError(Exception):
     """An expected failure, shown as one line without a traceback."""

@@ -12,7 +12,7 @@ from pathlib import Path
 import psutil
 
 
-def lives(pid: int) -> bool:
+def is_alive(pid: int) -> bool:
     """Whether the process is running. A zombie is not."""
     try:
         return psutil.Process(pid).status() not in {psutil.STATUS_ZOMBIE, psutil.STATUS_DEAD}
@@ -20,7 +20,7 @@ def lives(pid: int) -> bool:
         return False
 
 
-def works_in(pid: int, folder: Path) -> bool:
+def runs_in(pid: int, folder: Path) -> bool:
     """Whether the process is running with `folder` as its working directory."""
     try:
         if sys.platform == "linux":  # psutil confuses a deleted folder with its replacement
@@ -34,10 +34,10 @@ def works_in(pid: int, folder: Path) -> bool:
 
 def workers_of(folder: Path) -> list[int]:
     """List the processes whose working directory is `folder`."""
-    return [pid for pid in psutil.pids() if works_in(pid, folder)]
+    return [pid for pid in psutil.pids() if runs_in(pid, folder)]
 
 
-def marked(name: str, value: str) -> list[int]:
+def pids_with_env(name: str, value: str) -> list[int]:
     """List the other processes that were started with NAME=value in their environment."""
     return [
         process.pid
@@ -46,7 +46,7 @@ def marked(name: str, value: str) -> list[int]:
     ]
 
 
-def end(pid: int, *signals: tuple[signal.Signals, float]) -> None:
+def terminate(pid: int, *signals: tuple[signal.Signals, float]) -> None:
     """Send each signal in turn until the process exits.
 
     Each signal is paired with a timeout in seconds. A process that reuses the id gets no signal.
@@ -57,6 +57,6 @@ def end(pid: int, *signals: tuple[signal.Signals, float]) -> None:
             process.send_signal(number)
             deadline = time.monotonic() + timeout
             while time.monotonic() < deadline:
-                if not lives(pid):
+                if not is_alive(pid):
                     return
                 time.sleep(0.02)

@@ -11,7 +11,7 @@ from audit.masking import mask
 LIMIT = 10 * 1024 * 1024  # bytes; a larger log is rotated to NAME.log.1
 
 
-def opened(log: Path) -> int:
+def open_log(log: Path) -> int:
     """Open a log for appending. Unlike a pipe, a file never blocks its writer."""
     log.parent.mkdir(parents=True, exist_ok=True)
     trim(log)

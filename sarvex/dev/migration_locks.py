@@ -22,7 +22,7 @@ from psycopg import sql
 from sarvex.config.garbage_collection import collect_less_often
 from sarvex.database.table_locks import tables_to_lock
 
-OURS = ("audit", "idempotency", "orders")
+OWN_APPS = ("audit", "idempotency", "orders")
 APPLIED_TO_EMPTY_TABLES = {
     ("audit", "0000_squashed_0015"),
     ("idempotency", "0000_squashed_0012"),
@@ -31,7 +31,7 @@ APPLIED_TO_EMPTY_TABLES = {
 # Released migrations never change, and are not checked again.
 LAST_RELEASED = {"audit": "0015", "idempotency": "0013", "orders": "0201"}
 OLDEST_POSTGRESQL = 14
-NOT_ABOUT_WAITING = (
+EXCLUDED_RULES = (
     "adding-foreign-key-constraint",  # a new column holds nothing to check; others are found below
     "ban-drop-constraint",
     "prefer-bigint-over-int",
@@ -72,7 +72,7 @@ def main() -> None:
         if not files:
             return
         result = subprocess.run(
-            [squawk, f"--exclude={','.join(NOT_ABOUT_WAITING)}", "--reporter=gcc",
+            [squawk, f"--exclude={','.join(EXCLUDED_RULES)}", "--reporter=gcc",
              f"--pg-version={OLDEST_POSTGRESQL}.0", *files],
             cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
         )  # fmt: skip
@@ -114,7 +114,7 @@ def statements_of_migrations() -> dict[str, str]:
     return {
         f"{app}.{name}": _statements(loader, migration)
         for (app, name), migration in loader.graph.nodes.items()
-        if app in OURS
+        if app in OWN_APPS
         and (app, name) not in APPLIED_TO_EMPTY_TABLES
         and name[:4] > LAST_RELEASED[app]
     }

@@ -14,16 +14,16 @@ from pathlib import Path
 
 from sarvex.dev import liveness
 from sarvex.dev.account import Account, server_account
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 from sarvex.dev.private import write_private
 
 SOCKET_PATH_LIMIT = 107  # bytes, the kernel's limit for the whole path of a unix socket
 LONGEST_SOCKET_NAME = "/.s.PGSQL.65535"
-FAR_PLACES = (Path("/var/lib/sarvex"), Path("/var/tmp/sarvex"))  # noqa: S108 ownership is checked
+EXTERNAL_ROOTS = (Path("/var/lib/sarvex"), Path("/var/tmp/sarvex"))  # noqa: S108 ownership is checked
 
 
 @dataclass(frozen=True)
-class Places:
+class ServerPaths:
     """The folders of the embedded servers of one home."""
 
     home: Path
@@ -45,12 +45,12 @@ class Places:
         return self.home / "logs"
 
     @property
-    def is_far(self) -> bool:
+    def is_external(self) -> bool:
         """Whether the data had to be put outside the home."""
         return self.home not in self.root.parents
 
 
-def places_of(home: Path) -> Places:
+def server_paths(home: Path) -> ServerPaths:
     """Choose and create a home's folders. Every start gets the same ones."""
     try:
         home.mkdir(parents=True, exist_ok=True)
@@ -58,15 +58,15 @@ def places_of(home: Path) -> Places:
         local_root = home / "servers"
         local_root.mkdir(mode=0o755, exist_ok=True)
     except OSError as error:
-        raise Refused(f"SARVEX_HOME {home} cannot be written: {error.strerror}") from None
+        raise DevError(f"SARVEX_HOME {home} cannot be written: {error.strerror}") from None
     if not os.access(home, os.W_OK):
-        raise Refused(f"SARVEX_HOME {home} belongs to another user and cannot be written")
+        raise DevError(f"SARVEX_HOME {home} belongs to another user and cannot be written")
     account = server_account(local_root / "postgres")
     root = (
         local_root if account.can("-x", local_root) else _external_root(home, local_root, account)
     )
     account = server_account(root / "postgres")
-    return Places(home, root, account, _sockets(root, account))
+    return ServerPaths(home, root, account, _sockets(root, account))
 
 
 def _external_root(home: Path, local_root: Path, account: Account) -> Path:
@@ -76,7 +76,7 @@ def _external_root(home: Path, local_root: Path, account: Account) -> Path:
     therefore resets the data, as it would if the data were inside.
     """
     if (local_root / "postgres").exists():
-        raise Refused(
+        raise DevError(
             f"{account.name} cannot access {local_root}: the folder's permissions have changed"
         )
     marker = local_root / "mark"
@@ -85,7 +85,7 @@ def _external_root(home: Path, local_root: Path, account: Account) -> Path:
     name = hashlib.sha256(f"{home.resolve()}\0{marker.read_text('utf-8')}".encode()).hexdigest()[
         :16
     ]
-    for folder in FAR_PLACES:
+    for folder in EXTERNAL_ROOTS:
         try:
             _make_trusted(folder)
             _make_trusted(folder / name)
@@ -95,8 +95,8 @@ def _external_root(home: Path, local_root: Path, account: Account) -> Path:
             _remove_orphaned_data(folder)
             (folder / name / "home").write_text(f"{home}\n", encoding="utf-8")
             return folder / name
-    candidates = " nor ".join(map(str, (home, *FAR_PLACES)))
-    raise Refused(f"the server account {account.name} can access neither {candidates}")
+    candidates = " nor ".join(map(str, (home, *EXTERNAL_ROOTS)))
+    raise DevError(f"the server account {account.name} can access neither {candidates}")
 
 
 def _remove_orphaned_data(parent: Path) -> None:
@@ -119,7 +119,7 @@ def _make_trusted(folder: Path) -> None:
         folder.mkdir(mode=0o755)
     status = folder.lstat()
     if not stat.S_ISDIR(status.st_mode) or status.st_uid != os.geteuid() or status.st_mode & 0o022:
-        raise Refused(
+        raise DevError(
             f"{folder} is not private to this user: remove it, or set SARVEX_HOME elsewhere"
         )
     folder.chmod(0o755)
@@ -137,6 +137,6 @@ def _sockets(root: Path, account: Account) -> Path:
     folder.mkdir(mode=0o700, exist_ok=True)
     status = folder.lstat()
     if not stat.S_ISDIR(status.st_mode) or status.st_uid not in {os.geteuid(), account.uid}:
-        raise Refused(f"{folder} belongs to another user: remove it, or set TMPDIR elsewhere")
+        raise DevError(f"{folder} belongs to another user: remove it, or set TMPDIR elsewhere")
     account.own(folder)
     return folder

@@ -8,7 +8,7 @@ import json
 import socket
 from pathlib import Path
 
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 from sarvex.dev.private import write_private
 
 # Above the commonly used ports and below the ephemeral range (from 32768 on Linux), so that a port
@@ -50,14 +50,14 @@ def reserve(port: int) -> socket.socket:
         Refused: the port is unavailable.
     """
     if not is_free(port):
-        raise Refused(f"port {port} is in use: set PORT to another one")
+        raise DevError(f"port {port} is in use: set PORT to another one")
     reservation = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
     reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
     try:
         reservation.bind(("127.0.0.1", port))
     except OSError as error:
         reservation.close()
-        raise Refused(f"port {port} cannot be used: {error.strerror}") from None
+        raise DevError(f"port {port} cannot be used: {error.strerror}") from None
     return reservation
 
 
@@ -77,4 +77,4 @@ def port_for(home: Path, name: str) -> int:
         if port not in ports.values() and is_free(port):
             write_private(path, json.dumps({**ports, name: port}))
             return port
-    raise Refused(f"no free port between {FIRST} and {LAST} for {name}")
+    raise DevError(f"no free port between {FIRST} and {LAST} for {name}")

@@ -16,12 +16,12 @@ import psycopg
 from psycopg import sql
 
 from sarvex.dev import liveness, spawning
-from sarvex.dev.errors import Refused
-from sarvex.dev.places import Places
+from sarvex.dev.errors import DevError
+from sarvex.dev.places import ServerPaths
 from sarvex.dev.ports import port_for
 from sarvex.dev.programs import postgres_programs
 
-START_PATIENCE = 300.0  # seconds; crash recovery can be slow
+START_TIMEOUT = 300.0  # seconds; crash recovery can be slow
 OWNER = "postgres"  # the superuser, used only to create the role and database below
 ROLE = DATABASE = "sarvex"
 
@@ -48,16 +48,16 @@ class RunningPostgres:
     port: int
 
 
-def running(places: Places) -> RunningPostgres | None:
+def running(places: ServerPaths) -> RunningPostgres | None:
     """Return the data folder's running postmaster, if any. The pid file may be stale."""
     lines = _pid_file(places)
     if len(lines) < 4 or not lines[0].isdigit() or not lines[3].isdigit():
         return None
     pid, port = int(lines[0]), int(lines[3])
-    return RunningPostgres(pid, port) if liveness.works_in(pid, places.postgres_data) else None
+    return RunningPostgres(pid, port) if liveness.runs_in(pid, places.postgres_data) else None
 
 
-def start(places: Places, *, tethered: bool) -> RunningPostgres:
+def start(places: ServerPaths, *, tethered: bool) -> RunningPostgres:
     """Start the server, initialising it if necessary, and wait until it accepts connections.
 
     Raises:
@@ -67,21 +67,21 @@ def start(places: Places, *, tethered: bool) -> RunningPostgres:
     if not places.postgres_data.exists():
         _initialise(places, programs)
     server = running(places) or _start_postmaster(places, programs, tethered=tethered)
-    deadline = time.monotonic() + START_PATIENCE
+    deadline = time.monotonic() + START_TIMEOUT
     while not _is_ready(places, programs, server):
-        if time.monotonic() > deadline or not liveness.lives(server.pid):
-            raise Refused(f"PostgreSQL is not responding: see {_log(places)}")
+        if time.monotonic() > deadline or not liveness.is_alive(server.pid):
+            raise DevError(f"PostgreSQL is not responding: see {_log(places)}")
         time.sleep(0.02)
     _make_role_and_database(places, server)
     return server
 
 
-def stop(places: Places) -> None:
+def stop(places: ServerPaths) -> None:
     """Stop the server with a fast shutdown, which ends sessions and keeps all commits."""
     server = running(places)
     if server is None:
         return
-    liveness.end(
+    liveness.terminate(
         server.pid,
         (signal.SIGINT, 30.0),  # fast shutdown
         (signal.SIGQUIT, 5.0),  # immediate: recovery at the next start
@@ -89,13 +89,13 @@ def stop(places: Places) -> None:
     )
 
 
-def url(places: Places, server: RunningPostgres) -> str:
+def url(places: ServerPaths, server: RunningPostgres) -> str:
     """Return the URL of the application's role on its database."""
     password = quote(_passwords(places)[ROLE], safe="")
     return f"postgresql://{ROLE}:{password}@127.0.0.1:{server.port}/{DATABASE}"
 
 
-def _initialise(paths: Places, programs: Path) -> None:
+def _initialise(paths: ServerPaths, programs: Path) -> None:
     """Run initdb in a temporary folder and rename it, so that the data is never incomplete."""
     for leftover in paths.root.glob("postgres.new-*"):
         shutil.rmtree(leftover)  # from an interrupted start; the lock rules out a current one
@@ -128,9 +128,9 @@ def _initialise(paths: Places, programs: Path) -> None:
     draft.rename(paths.postgres_data)
 
 
-def _start_postmaster(paths: Places, programs: Path, *, tethered: bool) -> RunningPostgres:
+def _start_postmaster(paths: ServerPaths, programs: Path, *, tethered: bool) -> RunningPostgres:
     """Start a postmaster, retrying while the previous one is still shutting down."""
-    deadline = time.monotonic() + START_PATIENCE
+    deadline = time.monotonic() + START_TIMEOUT
     while True:
         _clear_stale_pid_file(paths, deadline)
         port = port_for(paths.home, "postgres")
@@ -149,11 +149,11 @@ def _start_postmaster(paths: Places, programs: Path, *, tethered: bool) -> Runni
             if _is_ready(paths, programs, server) and running(paths) == server:
                 return server
             if time.monotonic() > deadline:
-                raise Refused(f"PostgreSQL did not become ready: see {_log(paths)}")
+                raise DevError(f"PostgreSQL did not become ready: see {_log(paths)}")
             time.sleep(0.02)
         log_text = _log(paths).read_bytes()[log_size:].decode("utf-8", "replace")
         if not _is_transient(log_text) or time.monotonic() > deadline:
-            raise Refused(f"PostgreSQL failed to start: {_reason(log_text)} (see {_log(paths)})")
+            raise DevError(f"PostgreSQL failed to start: {_reason(log_text)} (see {_log(paths)})")
         time.sleep(0.2)
 
 
@@ -163,7 +163,7 @@ def _is_transient(log_text: str) -> bool:
     return any(phrase in log_text for phrase in phrases)
 
 
-def _clear_stale_pid_file(paths: Places, deadline: float) -> None:
+def _clear_stale_pid_file(paths: ServerPaths, deadline: float) -> None:
     """Remove a pid file whose process has exited, even if its id has been reused.
 
     PostgreSQL trusts any process with that id, for example after a reboot. Wait until no process
@@ -173,21 +173,21 @@ def _clear_stale_pid_file(paths: Places, deadline: float) -> None:
         return
     while left := liveness.workers_of(paths.postgres_data):
         if time.monotonic() > deadline:
-            raise Refused(
+            raise DevError(
                 f"processes {left} of an earlier PostgreSQL are still running: stop them manually"
             )
         time.sleep(0.1)
     (paths.postgres_data / "postmaster.pid").unlink(missing_ok=True)
 
 
-def _pid_file(paths: Places) -> list[str]:
+def _pid_file(paths: ServerPaths) -> list[str]:
     try:
         return (paths.postgres_data / "postmaster.pid").read_text("utf-8").splitlines()
     except FileNotFoundError:
         return []
 
 
-def _is_ready(paths: Places, programs: Path, server: RunningPostgres) -> bool:
+def _is_ready(paths: ServerPaths, programs: Path, server: RunningPostgres) -> bool:
     """Check over this home's Unix socket, since another server could have taken the port."""
     result = subprocess.run(
         [
@@ -202,7 +202,7 @@ def _is_ready(paths: Places, programs: Path, server: RunningPostgres) -> bool:
     return result.returncode == 0
 
 
-def _make_role_and_database(paths: Places, server: RunningPostgres) -> None:
+def _make_role_and_database(paths: ServerPaths, server: RunningPostgres) -> None:
     """Create the application's unprivileged role and its database, if they are missing."""
     passwords = _passwords(paths)
     with psycopg.connect(
@@ -212,7 +212,7 @@ def _make_role_and_database(paths: Places, server: RunningPostgres) -> None:
         password=passwords[OWNER],
         dbname=OWNER,
         autocommit=True,
-        connect_timeout=int(START_PATIENCE),
+        connect_timeout=int(START_TIMEOUT),
     ) as connection:
         if not connection.execute("select 1 from pg_roles where rolname = %s", [ROLE]).fetchone():
             # CREATEDB: the tests make their own databases.
@@ -224,13 +224,13 @@ def _make_role_and_database(paths: Places, server: RunningPostgres) -> None:
             connection.execute(statement.format(sql.Identifier(DATABASE), sql.Identifier(ROLE)))
 
 
-def _passwords(paths: Places) -> dict[str, str]:
+def _passwords(paths: ServerPaths) -> dict[str, str]:
     passwords_path = paths.postgres_data / "sarvex-passwords.json"
     passwords: dict[str, str] = json.loads(passwords_path.read_text("ascii"))
     return passwords
 
 
-def _log(paths: Places) -> Path:
+def _log(paths: ServerPaths) -> Path:
     return paths.logs / "postgres.log"
 
 

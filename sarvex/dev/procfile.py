@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from string import Template
 
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 from sarvex.installation import RESOURCES
 
 PRODUCTION = RESOURCES / "Procfile"
@@ -31,22 +31,22 @@ def commands_of(path: Path, environment: Mapping[str, str]) -> dict[str, list[st
     try:
         lines = path.read_text("utf-8").splitlines()
     except OSError as error:
-        raise Refused(f"{path}: {error.strerror}") from None
+        raise DevError(f"{path}: {error.strerror}") from None
     commands = {}
     for number, line in enumerate(lines, 1):
         if not line.strip() or line.lstrip().startswith("#"):
             continue
         match = _LINE.fullmatch(line.strip())
         if match is None:
-            raise Refused(f"{path}, line {number}: not of the form `name: command`")
+            raise DevError(f"{path}, line {number}: not of the form `name: command`")
         try:
             words = [
                 Template(word).substitute(environment) for word in shlex.split(match["command"])
             ]
         except KeyError as error:
-            raise Refused(f"{path}, line {number}: {error.args[0]} is not set") from None
+            raise DevError(f"{path}, line {number}: {error.args[0]} is not set") from None
         except ValueError as error:
-            raise Refused(f"{path}, line {number}: {error}") from None
+            raise DevError(f"{path}, line {number}: {error}") from None
         if words[0] == "python":
             words[0] = sys.executable
         commands[match["name"]] = words

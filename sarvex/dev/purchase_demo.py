@@ -8,8 +8,8 @@ from dataclasses import replace
 from sarvex.dev import burst, demo, errand_burst
 from sarvex.dev.burst import Row
 from sarvex.dev.cart_burst import CartResult, buy_cart
-from sarvex.dev.client import Api, Failed
-from sarvex.dev.console import say, show
+from sarvex.dev.client import Api, DemoError
+from sarvex.dev.console import print_status, show
 from sarvex.dev.demos.assistant import Assistant
 from sarvex.dev.servers import default_home
 
@@ -32,7 +32,9 @@ def main() -> None:
     if not _is_broken(rows) and (errand := running_errand.result()):
         rows.append(errand)
         notes.append(errand_burst.NOTE)
-    say(f"one purchase, sent {burst.REQUESTS} times at once (naive: straight to the provider)")
+    print_status(
+        f"one purchase, sent {burst.REQUESTS} times at once (naive: straight to the provider)"
+    )
     show("\n".join(burst.table(rows) + notes))
     burst.check(rows)
     if cart and not cart.is_consistent:
@@ -51,20 +53,20 @@ def _compare(merchant: Api, agent: Api, sandbox: Api) -> list[Row]:
         # Another account, so that these charges stay out of the demo merchant's balance.
         rows.append(burst.naive(replace(sandbox, key=f"{sandbox.key}naive")))
         rows.append(burst.sarvex(merchant, agent, sandbox))
-    except Failed as failure:
-        say(f"skipping the purchase demo: {failure}")
+    except DemoError as failure:
+        print_status(f"skipping the purchase demo: {failure}")
     return rows
 
 
 def _buy_cart(demo_state: demo.Demo, merchant: Api, agent: Api, sandbox: Api) -> CartResult | None:
     """A developer's changes to the demo merchant, such as a deleted product, only skip this."""
     if demo_state.has_remote_store:  # the order would be written to it
-        say("the demo merchant is connected to a store: skipping the cart demo")
+        print_status("the demo merchant is connected to a store: skipping the cart demo")
         return None
     try:
         return buy_cart(merchant, agent, sandbox, profile_url=f"{agent.base}/.well-known/ucp")
-    except Failed as failure:
-        say(f"skipping the cart demo: {failure.code or failure}")
+    except DemoError as failure:
+        print_status(f"skipping the cart demo: {failure.code or failure}")
         return None
 
 
@@ -76,8 +78,8 @@ def _run_errand(demo_state: demo.Demo) -> Row | None:
             Assistant(service.base, **shop.assistant),
             replace(sandbox, key=shop.stripe_secret_key),
         )
-    except Failed as failure:
-        say(f"skipping the errand demo: {failure.code or failure}")
+    except DemoError as failure:
+        print_status(f"skipping the errand demo: {failure.code or failure}")
         return None
 
 

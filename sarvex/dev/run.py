@@ -21,17 +21,17 @@ from idempotency.stopping import set_on_signals
 from sarvex.config.readers import whole
 from sarvex.config.variables import variables
 from sarvex.dev import burst, demo, endpoints, liveness, logs, ports, servers
-from sarvex.dev.console import progress, say, show
-from sarvex.dev.errors import Refused
-from sarvex.dev.places import places_of
+from sarvex.dev.console import print_status, progress, show
+from sarvex.dev.errors import DevError
+from sarvex.dev.places import server_paths
 from sarvex.dev.private import write_private
 from sarvex.dev.procfile import DEVELOPMENT, commands_of
-from sarvex.dev.supervisor import MARK, Supervisor, end_marked
+from sarvex.dev.supervisor import MARK, Supervisor, terminate_marked
 from sarvex.dev.tether import follow_parent
 from sarvex.installation import IMPORT_ROOT, run_command, working_folder
 
-READY_PATIENCE = 300.0  # seconds of waiting for a process, before its logs are pointed out
-HOPELESS = 4  # crashes in a row before the stack was ever ready
+READY_TIMEOUT = 300.0  # seconds of waiting for a process, before its logs are pointed out
+MAX_STARTUP_CRASHES = 4  # crashes in a row before the stack was ever ready
 
 
 def main() -> None:
@@ -60,18 +60,18 @@ def run_parser(prog: str) -> argparse.ArgumentParser:
 def run_stack(argv: list[str], *, prog: str) -> None:
     """Run the stack until a signal stops it; exit 1 with one line if it cannot continue."""
     arguments = run_parser(prog).parse_args(argv)
-    ending, impatient = threading.Event(), threading.Event()
+    ending, force_stop = threading.Event(), threading.Event()
     hangup = () if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN else (signal.SIGHUP,)  # nohup
     # The first signal starts a graceful shutdown, and the second forces it.
-    set_on_signals(ending, impatient, signals=(signal.SIGINT, signal.SIGTERM, *hangup))
+    set_on_signals(ending, force_stop, signals=(signal.SIGINT, signal.SIGTERM, *hangup))
     try:
         variables.load_file()
         home = servers.default_home()
         with _lock_home(home):
             Stack(
-                home, _port(), arguments.procfile, ending, impatient, verbose=arguments.verbose
+                home, _port(), arguments.procfile, ending, force_stop, verbose=arguments.verbose
             ).run()
-    except (Refused, ImproperlyConfigured) as error:
+    except (DevError, ImproperlyConfigured) as error:
         sys.exit(f"sarvex: {error}")
 
 
@@ -84,13 +84,13 @@ class Stack:
         port: int,
         procfile: Path | None,
         ending: threading.Event,
-        impatient: threading.Event,
+        force_stop: threading.Event,
         *,
         verbose: bool = False,
     ) -> None:
         self.verbose, self.details_file = verbose, home / "details.txt"
         self.home, self.port, self.procfile = home, port, procfile
-        self.ending, self.impatient = ending, impatient
+        self.ending, self.force_stop = ending, force_stop
         self.reservation: socket.socket | None = None
         self.address = f"http://127.0.0.1:{port}"
         self.buy_url = ""
@@ -170,7 +170,7 @@ class Stack:
 
     def _print_detail(self, line: str) -> None:
         with self._details():
-            say(line)
+            print_status(line)
 
     def _choose_providers(self) -> None:
         """Point every handler at the sandbox, unless its API base is given."""
@@ -189,20 +189,22 @@ class Stack:
     def _clear(self) -> None:
         """Stop the processes of an earlier run that was killed, and reserve the port."""
         with progress("stopping an earlier run's processes", announce=False):
-            left = end_marked(str(self.home))
+            left = terminate_marked(str(self.home))
         if left:
-            say(f"ended {len(left)} processes of an earlier run that was killed")
+            print_status(f"ended {len(left)} processes of an earlier run that was killed")
         self.reservation = ports.reserve(self.port)
 
     def _start_servers(self) -> None:
         if not self.wants_database and not self.wants_redis:
-            say("starting Sarvex")
+            print_status("starting Sarvex")
             return
         wanted = {"PostgreSQL": self.wants_database, "Valkey": self.wants_redis}
         names = " and ".join(name for name, is_wanted in wanted.items() if is_wanted)
-        paths = places_of(self.home)
-        say(f"starting {names}{f' in {paths.root}' if paths.is_far else ''}, then Sarvex")
-        if line := servers.where_the_data_lies(paths):
+        paths = server_paths(self.home)
+        print_status(
+            f"starting {names}{f' in {paths.root}' if paths.is_external else ''}, then Sarvex"
+        )
+        if line := servers.data_location_notice(paths):
             self._print_detail(line)
         with progress(f"starting {names}", announce=False):
             services = servers.start(
@@ -247,7 +249,9 @@ class Stack:
             with progress("applying migrations and setting up the demo"):
                 if demo.seed(self.home, self.supervisor, self.simulated) is None:
                     self.has_demo = self.wants_demo = False
-                    say(f"the demo merchant is gone; the next `{run_command()}` creates a new one")
+                    print_status(
+                        f"the demo merchant is gone; the next `{run_command()}` creates a new one"
+                    )
         else:
             with progress("applying migrations"):
                 self.supervisor.ask([sys.executable, "-m", *demo.MIGRATE], purpose="migrating")
@@ -265,9 +269,11 @@ class Stack:
         handlers = self._demo().handlers
         for handler, setting in self.api_base_settings.items():
             if handler not in self.simulated:
-                say(f"{setting} is set: skipping the demo for {handler}")
+                print_status(f"{setting} is set: skipping the demo for {handler}")
             elif handler not in handlers:
-                say(f"the demo merchant has other credentials: skipping the demo for {handler}")
+                print_status(
+                    f"the demo merchant has other credentials: skipping the demo for {handler}"
+                )
         sending = f"sending one purchase {burst.REQUESTS} times at once"
         if self.verbose and handlers:
             self._run_demo("burst", f"{sending}, for each provider")
@@ -293,9 +299,9 @@ class Stack:
             command = [sys.executable, "-m", f"sarvex.dev.{module}"]
             code = self.supervisor.run(command, meanwhile=self._supervise)
         if code == burst.BROKEN:
-            raise Refused("the demonstration failed: see the lines above")
+            raise DevError("the demonstration failed: see the lines above")
         if code != 0 and not self.ending.is_set():
-            say("this demo did not finish; starting without it")
+            print_status("this demo did not finish; starting without it")
 
     def _start_shop(self) -> None:
         """Receive the demo merchant's webhooks, and hand out buyer links."""
@@ -314,8 +320,8 @@ class Stack:
                 self._show_details(self._demo())
             if not self.verbose:
                 option = "VERBOSE=1" if run_command() == "make run" else "--verbose"
-                say(f"`{run_command()} {option}` runs more demos, and shows the MCP setup")
-            demo.tell(self._demo(), self.address)
+                print_status(f"`{run_command()} {option}` runs more demos, and shows the MCP setup")
+            demo.show_details(self._demo(), self.address)
         if self.simulated:
             show(f"  sandbox Stripe controlled at {self.sandbox_url}/_sandbox/")
         if self.has_demo and "stripe" in self.simulated:
@@ -330,21 +336,21 @@ class Stack:
         if not self.has_demo or self._demo().has_samples or "stripe" not in self._demo().handlers:
             return
         command, log = [sys.executable, "-m", "sarvex.dev.samples"], self.home / "logs/samples.log"
-        with os.fdopen(logs.opened(log), "ab") as errors:
+        with os.fdopen(logs.open_log(log), "ab") as errors:
             for _ in range(demo.ATTEMPTS):
                 code = self.supervisor.run(
                     command, errors=errors.fileno(), meanwhile=self._supervise
                 )
                 if code == 0 or self.ending.is_set():
                     return
-        say(f"some samples are missing until the next start: see {log}")
+        print_status(f"some samples are missing until the next start: see {log}")
 
     def _serve(self) -> None:
         while not self.ending.wait(0.5):
             self._supervise()
 
     def _supervise(self) -> None:
-        self.supervisor.tend()
+        self.supervisor.restart_exited()
         self._restart_servers()
 
     def _restart_servers(self) -> None:
@@ -353,28 +359,28 @@ class Stack:
         pids = {"PostgreSQL": self.wants_database and services and services.postgres_pid}
         pids["Valkey"] = self.wants_redis and services and services.valkey_pid
         for name, pid in pids.items():
-            if pid and not liveness.lives(pid):
-                say(f"{name} ended; starting it again")
+            if pid and not liveness.is_alive(pid):
+                print_status(f"{name} ended; starting it again")
                 servers.start(
                     self.home, kept=False, database=self.wants_database, redis=self.wants_redis
                 )
 
     def _await(self, name: str, port: int, path: str) -> None:
         """Wait for a 200 for as long as the processes stay up."""
-        hint_at = time.monotonic() + READY_PATIENCE
+        hint_at = time.monotonic() + READY_TIMEOUT
         with progress(f"waiting for {name}", announce=False):
             while not self.ending.wait(0.05) and not ports.is_ready(port, path):
                 self._supervise()
-                if self.supervisor.crashes() >= HOPELESS:
-                    raise Refused("a process keeps exiting: see the lines above")
+                if self.supervisor.crashes() >= MAX_STARTUP_CRASHES:
+                    raise DevError("a process keeps exiting: see the lines above")
                 if time.monotonic() > hint_at:
-                    say(f"{name} is not ready yet: see {self.home}/logs")
-                    hint_at += READY_PATIENCE
+                    print_status(f"{name} is not ready yet: see {self.home}/logs")
+                    hint_at += READY_TIMEOUT
 
     def _end(self) -> None:
         """Stop the processes, then the servers, unless those were started to keep running."""
-        endpoints.forget_sandbox(self.home)
-        self.supervisor.stop(self.impatient)
+        endpoints.clear_sandbox(self.home)
+        self.supervisor.stop(self.force_stop)
         services = endpoints.read(self.home)
         if services and not services.kept and (self.wants_database or self.wants_redis):
             servers.stop(self.home)
@@ -385,13 +391,13 @@ class Stack:
 @contextmanager
 def _lock_home(home: Path) -> Iterator[None]:
     """Lock the home for this run. The kernel releases the lock if the process dies."""
-    places_of(home)
+    server_paths(home)
     descriptor = os.open(home / "run.lock", os.O_RDWR | os.O_CREAT, 0o600)
     try:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise Refused(
+            raise DevError(
                 f"SARVEX_HOME {home} is served by another `{run_command()}`: stop that one,"
                 " or set SARVEX_HOME and PORT to have a second stack"
             ) from None

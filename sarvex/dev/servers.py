@@ -15,8 +15,8 @@ from sarvex.config.readers import home_folder
 from sarvex.config.variables import variables
 from sarvex.dev import endpoints, postgres, spawning, valkey
 from sarvex.dev.endpoints import Endpoints
-from sarvex.dev.errors import Refused
-from sarvex.dev.places import Places, places_of
+from sarvex.dev.errors import DevError
+from sarvex.dev.places import ServerPaths, server_paths
 from sarvex.installation import IMPORT_ROOT
 
 CHECKOUT = IMPORT_ROOT
@@ -31,7 +31,7 @@ def start(home: Path, *, kept: bool, database: bool = True, redis: bool = True) 
     Raises:
         Refused: one of them cannot be started.
     """
-    paths = places_of(home)
+    paths = server_paths(home)
     with _locked(home):
         services = endpoints.read(home) or Endpoints()
         if database:
@@ -51,22 +51,22 @@ def start(home: Path, *, kept: bool, database: bool = True, redis: bool = True) 
 
 def stop(home: Path) -> None:
     """Stop both servers of this home, even if another process started them."""
-    paths = places_of(home)
+    paths = server_paths(home)
     with _locked(home):
         valkey.stop(paths)
         postgres.stop(paths)
-        endpoints.forget(home)
-    spawning.forget_ended()
+        endpoints.clear(home)
+    spawning.reap_exited()
 
 
 def are_up(home: Path) -> bool:
-    paths = places_of(home)
+    paths = server_paths(home)
     return postgres.running(paths) is not None and valkey.running(paths) is not None
 
 
-def where_the_data_lies(places: Places) -> str | None:
+def data_location_notice(places: ServerPaths) -> str | None:
     """Return a notice if the servers' data is outside the home."""
-    if not places.is_far:
+    if not places.is_external:
         return None
     return (
         f"the server account {places.account.name} cannot access {places.home}: server data is in"
@@ -100,7 +100,7 @@ def main() -> None:
     try:
         if arguments.verb == "start":
             services = start(home, kept=True)
-            if line := where_the_data_lies(places_of(home)):
+            if line := data_location_notice(server_paths(home)):
                 print(line)
             print(f"DATABASE_URL={services.database_url}\nREDIS_URL={services.redis_url}")
         elif arguments.verb == "stop":
@@ -110,7 +110,7 @@ def main() -> None:
             print(f"the servers of {home} are up")
         else:
             sys.exit(f"the servers of {home} are not running")
-    except Refused as error:
+    except DevError as error:
         sys.exit(f"servers: {error}")
 
 

@@ -15,7 +15,7 @@ from typing import Any
 from standardwebhooks import Webhook, WebhookVerificationError
 
 from sarvex.dev import demo
-from sarvex.dev.client import Api, Failed
+from sarvex.dev.client import Api, DemoError
 from sarvex.dev.console import show
 from sarvex.dev.demos.demo_buyers import BUDGET_BUYER, contact_of
 
@@ -52,7 +52,7 @@ class Shop(BaseHTTPRequestHandler):
         """Create a cart as the demo agent, and redirect to its buyer's page."""
         try:
             checkout = self.agent.create("/checkout", CART)
-        except Failed as failure:
+        except DemoError as failure:
             self.send_error(502, "The demo cart could not be created", str(failure))
             return
         self.send_response(303)
@@ -75,7 +75,7 @@ def line_of(event: dict[str, Any]) -> str:
 
 
 def register(api: Api, url: str) -> str:
-    """Register the webhook endpoint, and return its signing secret. Raises `Failed`."""
+    """Register the webhook endpoint, and return its signing secret. Raises `DemoError`."""
     for endpoint in api.read("GET", ENDPOINTS)["data"]:
         if endpoint["url"].endswith(PATH):
             api.send("DELETE", f"{ENDPOINTS}/{endpoint['id']}")
@@ -90,7 +90,7 @@ def main(port: int) -> None:
     Shop.agent = Api(api.base, demonstration.api_keys["agent"])
     try:
         Shop.secret = register(api, f"http://127.0.0.1:{port}{PATH}")
-    except Failed as failure:
+    except DemoError as failure:
         print(f"shop: receiving no webhooks: {failure}", file=sys.stderr)
     ThreadingHTTPServer(("127.0.0.1", port), Shop).serve_forever()
 

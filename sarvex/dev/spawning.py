@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sarvex.dev import logs
 from sarvex.dev.account import Account
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 from sarvex.dev.tether import tethered
 
 # Keep references, because Python warns when a running child's `Popen` is garbage-collected.
@@ -30,7 +30,7 @@ def start(
     dies_with_us: signal.Signals | None,
 ) -> subprocess.Popen[bytes]:
     """Start a server in its own session, so that it does not receive the terminal's Ctrl-C."""
-    output = logs.opened(log)
+    output = logs.open_log(log)
     try:
         child = subprocess.Popen(
             command,
@@ -66,14 +66,16 @@ def run(command: Sequence[str | Path], account: Account, log: Path, *, failure: 
         start_new_session=True,
         **account.spawn_arguments(),
     )
-    output = logs.opened(log)
+    output = logs.open_log(log)
     with os.fdopen(output, "w", encoding="utf-8") as file:
         file.write(result.stdout)
     if result.returncode != 0:
-        raise Refused(f"{failure}: {(result.stdout.splitlines() or ['no output'])[-1]} (see {log})")
+        raise DevError(
+            f"{failure}: {(result.stdout.splitlines() or ['no output'])[-1]} (see {log})"
+        )
 
 
-def forget_ended() -> None:
+def reap_exited() -> None:
     """Reap the servers that have exited."""
     for child in _children:
         child.poll()

@@ -12,19 +12,19 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.sandbox.client import SandboxControl, SandboxError
 from sarvex.dev import demo
 from sarvex.dev.burst import (
     AMOUNT,
     PAYMENT,
     REQUESTS,
     UNAVAILABLE,
-    at_once,
     exit_broken,
     new_session,
+    send_concurrently,
 )
-from sarvex.dev.client import Answer, Api, Failed, is_retryable, keyed_headers
-from sarvex.dev.console import say, show
+from sarvex.dev.client import Api, ApiResponse, DemoError, is_retryable, keyed_headers
+from sarvex.dev.console import print_status, show
 from sarvex.dev.servers import default_home
 
 ALLOWED = 3
@@ -66,20 +66,20 @@ class Spender:
             lambda: pay_by_card,
         )
         spends = [preparers[number % len(KINDS)]() for number in range(REQUESTS)]
-        responses: list[list[Answer]] = [[] for _ in KINDS]
+        responses: list[list[ApiResponse]] = [[] for _ in KINDS]
 
-        def send(number: int) -> Answer:
+        def send(number: int) -> ApiResponse:
             response = spends[number]()
             responses[number % len(KINDS)].append(response)
             return response
 
         before = self._movements()
         with self._long_card_deadline():
-            at_once(send)
+            send_concurrently(send)
             purchases, payouts, card_payments = responses
             cards = self._capture_approved(card["id"], card_payments)
             if count := cards.pop(UNAVAILABLE, 0):
-                say(f"cards: repeating {count} declined with {UNAVAILABLE}")
+                print_status(f"cards: repeating {count} declined with {UNAVAILABLE}")
                 cards += self._capture_approved(card["id"], [pay_by_card() for _ in range(count)])
         outcomes = [Counter(map(_outcome, purchases)), Counter(map(_outcome, payouts)), cards]
         return outcomes, [new - old for new, old in zip(self._movements(), before, strict=True)]
@@ -95,21 +95,21 @@ class Spender:
         finally:
             issuing.configure_authorizations(timeout_ms=usual)
 
-    def _purchase(self, mandate: str) -> partial[Answer]:
+    def _purchase(self, mandate: str) -> partial[ApiResponse]:
         path = f"/checkout/{self.create('/checkout', new_session())['id']}/complete"
         return self._by_agent(path, {**PAYMENT, "mandate": mandate})
 
-    def _payout(self, mandate: str, beneficiary: str) -> partial[Answer]:
+    def _payout(self, mandate: str, beneficiary: str) -> partial[ApiResponse]:
         reference = f"DEMO-{secrets.token_hex(4)}"
         body = {"beneficiary": beneficiary, "amount": AMOUNT, "reference": reference}
         return self._by_agent(f"{BASE}/mandates/{mandate}/executions", body)
 
-    def _by_agent(self, path: str, body: dict[str, Any]) -> partial[Answer]:
+    def _by_agent(self, path: str, body: dict[str, Any]) -> partial[ApiResponse]:
         return partial(
             self.agent.post_with_retries, path, json.dumps(body).encode(), keyed_headers()
         )
 
-    def _pay_by_card(self, reference: str) -> Answer:
+    def _pay_by_card(self, reference: str) -> ApiResponse:
         return Api(self.sandbox.base_url, self.account).send(
             "POST",
             "/v1/test_helpers/issuing/authorizations",
@@ -119,7 +119,7 @@ class Spender:
             retry_if=lambda response: is_retryable(response) or response.status == 409,
         )
 
-    def _capture_approved(self, card: str, responses: list[Answer]) -> Counter[str]:
+    def _capture_approved(self, card: str, responses: list[ApiResponse]) -> Counter[str]:
         """Capture approved payments, as a seller does, and return each payment's outcome."""
         recorded = self.merchant.read("GET", f"{BASE}/cards/{card}/authorizations?limit=100")
         reasons = {
@@ -149,7 +149,7 @@ class Spender:
         ]
 
 
-def _outcome(response: Answer) -> str:
+def _outcome(response: ApiResponse) -> str:
     return SPENT if response.status == 200 else response.code or f"HTTP {response.status}"
 
 
@@ -186,13 +186,13 @@ def main() -> None:
             if handler in demo_state.handlers
         }
         outcomes, movements = spender.burst(beneficiaries["stripe"], demo_state.cardholder)
-    except (Failed, SandboxRefused) as failure:
-        say(f"skipping the mandate demo: {getattr(failure, 'code', '') or failure}")
+    except (DemoError, SandboxError) as failure:
+        print_status(f"skipping the mandate demo: {getattr(failure, 'code', '') or failure}")
         return
     show("\n".join(["", *table(outcomes, movements), ""]))
     for kind, counts in zip(KINDS, outcomes, strict=True):
         for outcome in sorted(counts.keys() - {SPENT, LIMIT_EXCEEDED}):
-            say(f"{kind}: {counts[outcome]} ended with {outcome}")
+            print_status(f"{kind}: {counts[outcome]} ended with {outcome}")
     show(f"  spending guide {service}/admin/docs/merchants/spending.md")
     show(f"    cardholder   {demo_state.cardholder}")
     for handler, beneficiary in beneficiaries.items():

@@ -14,15 +14,15 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from sarvex.dev import liveness, logs
-from sarvex.dev.console import say, show
-from sarvex.dev.errors import Refused
+from sarvex.dev.console import print_status, show
+from sarvex.dev.errors import DevError
 from sarvex.dev.tether import tethered
 
 # Set in every child's environment, so that a killed supervisor's orphans can be found.
 MARK = "SARVEX_STACK"
-END_PATIENCE = 15.0  # seconds for running requests and tasks to finish, before SIGKILL
-FIRST_PAUSE, LONGEST_PAUSE = 0.5, 30.0  # seconds before a crashed process is started again
-STEADY = 30.0  # seconds of uptime after which the crash count resets
+STOP_TIMEOUT = 15.0  # seconds for running requests and tasks to finish, before SIGKILL
+FIRST_BACKOFF, MAX_BACKOFF = 0.5, 30.0  # seconds before a crashed process is started again
+STABLE_AFTER = 30.0  # seconds of uptime after which the crash count resets
 
 
 @dataclass
@@ -34,7 +34,7 @@ class Process:
     log: Path
     prints: bool = False  # on the terminal, not into its log
     child: subprocess.Popen[bytes] | None = None
-    log_began: int = 0  # size of the log when the child started
+    log_offset: int = 0  # size of the log when the child started
     started: float = 0.0
     crashes: int = 0  # in a row
     due: float = 0.0  # when it may start again
@@ -55,7 +55,7 @@ class Supervisor:
             self.processes.append(process)
             self._spawn(process)
 
-    def tend(self) -> None:
+    def restart_exited(self) -> None:
         """Report and restart processes that have exited. Call this periodically."""
         for process in self.processes:
             logs.trim(process.log)
@@ -69,19 +69,19 @@ class Supervisor:
         """Return the highest number of consecutive crashes of any process."""
         return max((process.crashes for process in self.processes), default=0)
 
-    def stop(self, impatient: threading.Event) -> None:
+    def stop(self, force_stop: threading.Event) -> None:
         """Stop every process and its children: SIGTERM first, and SIGKILL after a timeout."""
         children = [process.child for process in self.processes if process.child is not None]
         for child in children:
             _send(child, signal.SIGTERM)
-        deadline = time.monotonic() + END_PATIENCE
+        deadline = time.monotonic() + STOP_TIMEOUT
         while any(child.poll() is None for child in children):
-            if time.monotonic() > deadline or impatient.wait(0.02):
+            if time.monotonic() > deadline or force_stop.wait(0.02):
                 break
         for child in children:
             _kill_group(child)
         self.processes.clear()
-        end_marked(self.environment[MARK])
+        terminate_marked(self.environment[MARK])
 
     def run(
         self,
@@ -122,7 +122,7 @@ class Supervisor:
             Refused: the command failed. Its output is in the message, or has been printed.
         """
         log = self.logs / "setup.log"
-        errors = logs.opened(log)
+        errors = logs.open_log(log)
         offset = log.stat().st_size
         try:
             with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
@@ -134,15 +134,15 @@ class Supervisor:
         if code != 0 and not self.ending.is_set():
             error_lines = logs.last_lines(log, since=offset, count=20) or printed.splitlines()[-20:]
             if len(error_lines) == 1:
-                raise Refused(error_lines[0])
+                raise DevError(error_lines[0])
             for line in error_lines:
                 show(f"    {line}")
-            raise Refused(f"{purpose} failed: see the lines above, or {log}")
+            raise DevError(f"{purpose} failed: see the lines above, or {log}")
         return printed
 
     def _spawn(self, process: Process) -> None:
-        output = logs.opened(process.log)
-        process.log_began = process.log.stat().st_size
+        output = logs.open_log(process.log)
+        process.log_offset = process.log.stat().st_size
         try:
             process.child = subprocess.Popen(
                 process.command,
@@ -156,7 +156,7 @@ class Supervisor:
             )
         except OSError as error:
             reason = f"{process.name}: {process.command[0]} cannot be started: {error.strerror}"
-            raise Refused(reason) from None
+            raise DevError(reason) from None
         finally:
             os.close(output)
         process.started = time.monotonic()
@@ -164,23 +164,25 @@ class Supervisor:
     def _report_crash(self, process: Process, child: subprocess.Popen[bytes]) -> None:
         """Report a process's exit, and schedule its restart."""
         _kill_group(child)  # its children must not keep its port
-        if time.monotonic() - process.started > STEADY:
+        if time.monotonic() - process.started > STABLE_AFTER:
             process.crashes = 0
-        delay = min(FIRST_PAUSE * 2**process.crashes, LONGEST_PAUSE)
+        delay = min(FIRST_BACKOFF * 2**process.crashes, MAX_BACKOFF)
         process.crashes += 1
         process.child, process.due = None, time.monotonic() + delay
-        say(f"{process.name} ended ({_cause(child.returncode)}); it starts again in {delay:g} s")
-        for line in logs.last_lines(process.log, since=process.log_began, count=10):
+        print_status(
+            f"{process.name} ended ({_cause(child.returncode)}); it starts again in {delay:g} s"
+        )
+        for line in logs.last_lines(process.log, since=process.log_offset, count=10):
             show(f"    {process.name}: {line}")
 
 
-def end_marked(stack: str) -> list[int]:
+def terminate_marked(stack: str) -> list[int]:
     """Stop every process that has the stack's `MARK`, and return their ids."""
-    pids = liveness.marked(MARK, stack)
+    pids = liveness.pids_with_env(MARK, stack)
     for pid in pids:
         _signal(pid, signal.SIGTERM)
     for pid in pids:
-        liveness.end(pid, (signal.SIGTERM, END_PATIENCE), (signal.SIGKILL, 5.0))
+        liveness.terminate(pid, (signal.SIGTERM, STOP_TIMEOUT), (signal.SIGKILL, 5.0))
     return pids
 
 

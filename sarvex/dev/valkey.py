@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from sarvex.dev import liveness, spawning
-from sarvex.dev.errors import Refused
-from sarvex.dev.places import Places
+from sarvex.dev.errors import DevError
+from sarvex.dev.places import ServerPaths
 from sarvex.dev.ports import port_for
 from sarvex.dev.programs import valkey_program
 
-START_PATIENCE = 300.0
+START_TIMEOUT = 300.0
 
 
 @dataclass(frozen=True)
@@ -26,7 +26,7 @@ class RunningValkey:
     password: str
 
 
-def running(places: Places) -> RunningValkey | None:
+def running(places: ServerPaths) -> RunningValkey | None:
     """Return this home's running server, if it accepts the saved password."""
     settings = _settings(places)
     if not settings:
@@ -38,7 +38,7 @@ def running(places: Places) -> RunningValkey | None:
     return None
 
 
-def start(places: Places, *, tethered: bool) -> RunningValkey:
+def start(places: ServerPaths, *, tethered: bool) -> RunningValkey:
     """Start the server and wait until it responds. Its data needs no persistence.
 
     Raises:
@@ -50,7 +50,7 @@ def start(places: Places, *, tethered: bool) -> RunningValkey:
     places.valkey_data.mkdir(mode=0o700, exist_ok=True)
     places.account.own(places.valkey_data)
     program = valkey_program(places)
-    deadline = time.monotonic() + START_PATIENCE
+    deadline = time.monotonic() + START_TIMEOUT
     while time.monotonic() < deadline:
         port = port_for(places.home, "valkey")
         # Keep the password across restarts, so that clients can reconnect.
@@ -67,20 +67,20 @@ def start(places: Places, *, tethered: bool) -> RunningValkey:
                 return server
             time.sleep(0.02)
         time.sleep(0.1)  # it exited, probably because of a port conflict
-    raise Refused(f"Valkey failed to start: see {_log(places)}")
+    raise DevError(f"Valkey failed to start: see {_log(places)}")
 
 
-def stop(places: Places) -> None:
+def stop(places: ServerPaths) -> None:
     """Stop every server that uses this home's folder."""
     for pid in liveness.workers_of(places.valkey_data):
-        liveness.end(pid, (signal.SIGTERM, 5.0), (signal.SIGKILL, 5.0))
+        liveness.terminate(pid, (signal.SIGTERM, 5.0), (signal.SIGKILL, 5.0))
 
 
 def url(server: RunningValkey) -> str:
     return f"redis://:{server.password}@127.0.0.1:{server.port}/0"
 
 
-def _configuration(paths: Places, port: int, password: str) -> Path:
+def _configuration(paths: ServerPaths, port: int, password: str) -> Path:
     """Write a private configuration file. A command line would expose the password."""
     path = paths.valkey_data / "valkey.conf"
     settings = {
@@ -103,7 +103,7 @@ def _configuration(paths: Places, port: int, password: str) -> Path:
     return path
 
 
-def _settings(paths: Places) -> dict[str, str]:
+def _settings(paths: ServerPaths) -> dict[str, str]:
     """Read the configuration file of the last start."""
     try:
         lines = (paths.valkey_data / "valkey.conf").read_text("utf-8").splitlines()
@@ -123,5 +123,5 @@ def _responds(server: RunningValkey) -> bool:
         return False
 
 
-def _log(paths: Places) -> Path:
+def _log(paths: ServerPaths) -> Path:
     return paths.logs / "valkey.log"

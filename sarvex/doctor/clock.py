@@ -7,7 +7,7 @@ from datetime import datetime
 
 from django.utils import timezone
 
-from orders.clock import DRIFT, database_now
+from orders.clock import MAX_DRIFT, database_now
 from sarvex.doctor.findings import Finding, ok, problem, warning
 
 SYNCHRONISE = "Synchronise every host's clock, for example with `timedatectl set-ntp true`."
@@ -30,9 +30,9 @@ def check_clock() -> list[Finding]:
 
 def describe_offset(remote_time: datetime, *, before: datetime, after: datetime) -> str:
     """Compare the local clock with a time read between `before` and `after`; "" if they agree."""
-    if before - remote_time > DRIFT:
+    if before - remote_time > MAX_DRIFT:
         return f"{(before - remote_time).total_seconds():.0f} seconds ahead of"
-    if remote_time - after > DRIFT:
+    if remote_time - after > MAX_DRIFT:
         return f"{(remote_time - after).total_seconds():.0f} seconds behind"
     return ""
 

@@ -81,8 +81,8 @@ def _check_settings() -> list[Finding]:
 
 def _check_database() -> list[Finding]:
     try:
-        messages = checks.statements_end_in_time(None, databases=DATABASES)
-        messages += checks.locks_show_what_was_committed(None, databases=DATABASES)
+        messages = checks.check_database_timeouts(None, databases=DATABASES)
+        messages += checks.check_isolation_level(None, databases=DATABASES)
     except Error as error:
         connection.close()
         fix = (
@@ -106,7 +106,7 @@ def _check_migrations() -> list[Finding]:
 
 
 def _check_privileges() -> list[Finding]:
-    messages = checks.role_has_the_right_privileges(None, databases=DATABASES, allow_owner=False)
+    messages = checks.check_role_privileges(None, databases=DATABASES, allow_owner=False)
     return from_checks(
         messages, otherwise="the role has what it needs and cannot alter the audit log"
     )
@@ -115,7 +115,7 @@ def _check_privileges() -> list[Finding]:
 def _check_keys() -> list[Finding]:
     if not health.is_migrated():
         return [_NOT_MIGRATED]
-    messages = checks.keys_match_the_data(None, databases=DATABASES)
+    messages = checks.check_keys_match_data(None, databases=DATABASES)
     return from_checks(messages, otherwise="no stored secret or audit signature needs another key")
 
 

@@ -15,8 +15,8 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.utils.crypto import salted_hmac
 
-from orders.api.problems import refusal_response
-from orders.base.client_address import client_address
+from orders.api.problems import response_for_code
+from orders.base.client_address import get_client_ip
 from sarvex import __version__, health
 from sarvex.database.deadlines import Deadline
 
@@ -37,7 +37,7 @@ def probe(request: HttpRequest) -> HttpResponse:
     try:
         nonce = signing.loads(request.headers.get(HEADER, ""), salt=REQUEST_SALT, max_age=MAX_AGE)
     except signing.BadSignature:
-        return refusal_response("not_found", "The requested resource does not exist.", request)
+        return response_for_code("not_found", "The requested resource does not exist.", request)
     with Deadline(health.DEADLINE):
         database = database_fingerprint(nonce)
     forwarded_for = request.META.get("HTTP_X_FORWARDED_FOR", "")
@@ -50,7 +50,7 @@ def probe(request: HttpRequest) -> HttpResponse:
         "scheme": request.scheme,
         "is_direct_tls": request.META.get("wsgi.url_scheme") == "https",
         "host": request.META.get("HTTP_HOST", ""),
-        "client": client_address(request),
+        "client": get_client_ip(request),
         "hops": len(forwarded_for.split(",")) if forwarded_for else 0,
     }
     return HttpResponse(

@@ -10,7 +10,7 @@ from django.http import HttpRequest, HttpResponse
 from prometheus_client import CONTENT_TYPE_LATEST, Metric, generate_latest
 from prometheus_client.registry import Collector
 
-from orders.api.problems import refusal_response
+from orders.api.problems import response_for_code
 from sarvex.metrics import installation, processes, workers
 
 
@@ -24,7 +24,7 @@ class _AllMetrics(Collector):
 def metrics(request: HttpRequest) -> HttpResponse:
     """Serve a scrape. If no token is configured, allow it only in development."""
     if not _may_read(request):
-        return refusal_response(
+        return response_for_code(
             "unauthenticated", "Send SARVEX_METRICS_TOKEN as a bearer token.", request
         )
     return HttpResponse(generate_latest(_AllMetrics()), content_type=CONTENT_TYPE_LATEST)

@@ -8,7 +8,7 @@ from pathlib import Path
 from prometheus_client import values
 from prometheus_client.mmap_dict import MmapedDict
 
-SMALLEST = 1 << 16  # bytes
+MIN_FILE_SIZE = 1 << 16  # bytes
 Count = tuple[float, float]  # the value, and a time that only gauges have
 
 
@@ -20,7 +20,7 @@ class CountsFile(MmapedDict):
 
     def __init__(self, path: Path) -> None:
         with path.open("ab") as file:
-            _allocate(file.fileno(), max(file.tell(), SMALLEST))
+            _allocate(file.fileno(), max(file.tell(), MIN_FILE_SIZE))
         super().__init__(str(path))  # type: ignore[no-untyped-call]
 
     def _init_value(self, key: str) -> None:
@@ -61,7 +61,7 @@ class OwnCounts:
         return self._file
 
 
-def count_in(folder: Path) -> None:
+def store_metrics_in(folder: Path) -> None:
     """Store the metrics of this process and its forks in this folder."""
     os.environ["PROMETHEUS_MULTIPROC_DIR"] = str(folder)
     values.MmapedDict = OwnCounts  # type: ignore[assignment, attr-defined]

@@ -18,7 +18,7 @@ from django.db.models.functions import Coalesce, Now
 from prometheus_client import Metric
 from prometheus_client.core import GaugeMetricFamily
 
-from audit.verify import is_whole, unsealed_since, whole_at
+from audit.verify import is_chain_intact, last_verified_at, unsealed_since
 from idempotency.models import OutboxEvent
 from orders.anomalies.anomaly_kinds import KINDS
 from orders.anomalies.attention import misconfigured_operations, queue_of
@@ -45,11 +45,11 @@ from sarvex.health import database_state
 log = structlog.get_logger(__name__)
 
 # Results are cached, so that concurrent or frequent scrapes add no database load.
-FRESH = 5.0  # seconds
+CACHE_TTL = 5.0  # seconds
 DEADLINE = 10.0  # seconds: Prometheus' default scrape timeout
 STATEMENT_TIMEOUT = "2s"
 _reading = Lock()
-_last_read: tuple[float, list[Metric]] = (-FRESH, [])
+_last_read: tuple[float, list[Metric]] = (-CACHE_TTL, [])
 
 
 Reader = Callable[[datetime], Iterable[Metric]]
@@ -107,11 +107,11 @@ QUEUES: dict[str, tuple[QuerySet[Any], str]] = {
 
 
 def read() -> list[Metric]:
-    """Return the gauges and the database's availability, cached for `FRESH` seconds."""
+    """Return the gauges and the database's availability, cached for `CACHE_TTL` seconds."""
     global _last_read
     with Deadline(DEADLINE), _reading:
         read_at, metrics = _last_read
-        if time.monotonic() - read_at >= FRESH:
+        if time.monotonic() - read_at >= CACHE_TTL:
             metrics = _read_now()
             _last_read = time.monotonic(), metrics
         return metrics
@@ -224,12 +224,12 @@ def _audit_log(now: datetime) -> Iterator[Metric]:
     yield _gauge(
         "sarvex_audit_chain_valid",
         "Whether verification has found no change to sealed audit entries.",
-        is_whole(),
+        is_chain_intact(),
     )
     yield _gauge(
         "sarvex_audit_verified_age_seconds",
         "Time since the start of the last complete verification of the audit log.",
-        _age(whole_at(), now),
+        _age(last_verified_at(), now),
     )
     yield _gauge(
         "sarvex_audit_unsealed_age_seconds",

@@ -25,7 +25,7 @@ def read() -> list[Metric]:
         return list(MultiProcessCollector(None, path=str(folder)).collect())
 
 
-def tidy_up() -> None:
+def compact_files() -> None:
     """Merge the files of exited processes, which would otherwise pile up without scrapes."""
     with _locked_folder():
         pass

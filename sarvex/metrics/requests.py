@@ -7,7 +7,7 @@ from prometheus_client import Counter, Histogram
 
 METHODS = frozenset({"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"})
 # The `idempotency` label for each error code about an Idempotency-Key.
-KEY_REFUSALS = {
+KEY_ERROR_LABELS = {
     "idempotency_key_reused": "reused",
     "idempotency_request_in_progress": "in_progress",
 }
@@ -41,4 +41,4 @@ def _idempotency(response: HttpResponseBase, key: str) -> str:
         return "none"
     if "Idempotent-Replayed" in response.headers:
         return "replayed"
-    return KEY_REFUSALS.get(getattr(response, "refusal", ""), "first")
+    return KEY_ERROR_LABELS.get(getattr(response, "refusal", ""), "first")

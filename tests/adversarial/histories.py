@@ -12,9 +12,9 @@ from idempotency import delivery
 from orders.clock import database_now
 from orders.models import Merchant, Operation, Order, ProviderEvent
 from orders.payments import look_up
-from orders.reconciliation.discrepancies import Comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_provider
-from orders.sandbox.client import SandboxRefused
+from orders.sandbox.client import SandboxError
 from tests.support.shops.shop import new_key, open_shop_at
 from tests.support.shops.staff_actions import mark_failed
 from tests.support.shops.users import staff_of
@@ -84,7 +84,7 @@ class History:
         payments = [payment for payment in self.provider.payments() if payment.captured]
         if payments:
             payment, amount = self.random.choice(payments), self.random.choice([300, 700])
-            with suppress(SandboxRefused):  # too little is left
+            with suppress(SandboxError):  # too little is left
                 refund = self.provider.refund_outside(payment.reference, amount)
                 self.dashboard_refunds[refund] = (payment.reference, amount)
                 self.log.append(f"dashboard refund {refund} of {amount}, {payment.reference}")
@@ -94,7 +94,7 @@ class History:
         known = [*operations.values_list("reference", flat=True), *self.dashboard_refunds]
         if refunds := [refund for refund in known if refund and refund not in self.failed_refunds]:
             refund = self.random.choice(refunds)
-            with suppress(SandboxRefused):  # it is final at this provider
+            with suppress(SandboxError):  # it is final at this provider
                 self.provider.end_refund(refund, succeeded=False)
                 self.failed_refunds.add(refund)
                 self.dashboard_refunds.pop(refund, None)
@@ -104,7 +104,7 @@ class History:
         held = [payment for payment in self.provider.payments() if payment.status == "authorized"]
         if held:
             payment = self.random.choice(held).reference
-            with suppress(SandboxRefused):  # a capture is under way
+            with suppress(SandboxError):  # a capture is under way
                 self.provider.expire(payment)
                 self.log.append(f"{payment} expires")
 
@@ -150,7 +150,7 @@ class History:
             begin=now - hour,
             end=now + hour,
             actor="system:test",
-            counts=Comparison(),
+            counts=ReconciliationCounts(),
         )
         self.log += [f"reconciliation: {discrepancy.line()}" for discrepancy in discrepancies]
 
@@ -179,7 +179,7 @@ class History:
 
     def _complete_refund(self, refund):
         if refund not in self.failed_refunds:
-            with suppress(SandboxRefused):  # it has ended already
+            with suppress(SandboxError):  # it has ended already
                 self.provider.end_refund(refund, succeeded=True)
 
     def _deliver(self, events):

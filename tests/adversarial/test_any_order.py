@@ -30,8 +30,8 @@ from orders.models import CheckoutSession, Operation, Order, ProviderEvent
 from orders.payments import accept, look_up, settle, submit
 from orders.payments.retries import keys
 from orders.payments.sync import provider_changes
-from orders.reconciliation.receive_event import take_up_due_events
-from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.reconciliation.receive_event import recover_due_events
+from orders.sandbox.client import SandboxControl, SandboxError
 from tests.support.providers.books import assert_matches_provider
 from tests.support.runner import proof
 from tests.support.runner.timeouts import TEST_TIMEOUT
@@ -44,7 +44,7 @@ TOKENS = [
 ]  # fmt: skip
 CRASHES = [
     (accept, "write"), (accept, "submit"), (submit, "settle"),
-    (settle, "write"), (keys, "cache_answer"), (look_up, "settle"),
+    (settle, "write"), (keys, "cache_response"), (look_up, "settle"),
     (locks, "order"), (provider_changes, "write"),
 ]  # fmt: skip
 FAULTS = ["drop_before", "drop_after", "error_after", "empty", "rate_limited", "in_use"]
@@ -192,9 +192,9 @@ class AnyOrder(RuleBasedStateMachine):
 
     @rule()
     def reconcile(self) -> None:
-        for _ in look_up.look_up_what_is_due(actor="system:test", at_most=timedelta(hours=1)):
+        for _ in look_up.look_up_due(actor="system:test", at_most=timedelta(hours=1)):
             pass
-        take_up_due_events(at_most=timedelta(hours=1))
+        recover_due_events(at_most=timedelta(hours=1))
 
     @rule(request=requests)
     def look_up_now(self, request: Request) -> None:
@@ -290,7 +290,7 @@ class AnyOrder(RuleBasedStateMachine):
         for order in Order.objects.filter(checkout_id=request[0]):
             try:
                 act(order.payment_reference)
-            except SandboxRefused:
+            except SandboxError:
                 continue
 
     def call_and_crash(

@@ -94,7 +94,7 @@ class MixedHistory:
         self.disabled ^= {handler}
         flag = "--disable" if self.disabled else "--enable"
         call_command("set_provider", self.shop.id, handler, flag)
-        caches.forget()
+        caches.clear_all()
         self.log.append(f"{flag} {handler}")
 
     def catch_up(self, handlers=HANDLERS):

@@ -8,9 +8,9 @@ from io import StringIO
 from django.core.management import CommandError, call_command
 from django.utils import timezone
 
-from audit.chain import seal_trail
+from audit.chain import seal_audit_log
 from audit.models import Link, MutationAttempt
-from audit.prune import PRUNED, prune_trail
+from audit.prune import PRUNED, prune_audit_log
 from tests.audit.factories import a_saved_entry
 from tests.audit.rules import sql
 
@@ -30,9 +30,9 @@ def verified(**options: object) -> str:
 
 def three_sealed_entries() -> Entries:
     """Seal the existing entries, then write and seal three more in a separate link."""
-    seal_trail()
+    seal_audit_log()
     entries = [a_saved_entry() for _ in range(3)]
-    seal_trail()
+    seal_audit_log()
     return entries
 
 
@@ -49,7 +49,7 @@ def as_owner(table: str, statement: str, *values: object, rows: int | None = 1) 
 def prune_all() -> int:
     """Prune every sealed entry, regardless of its age."""
     tomorrow = timezone.now() + timedelta(days=1)
-    return prune_trail(before=tomorrow, actor="system:test", now=timezone.now())
+    return prune_audit_log(before=tomorrow, actor="system:test", now=timezone.now())
 
 
 def change(entries: Entries) -> None:
@@ -104,4 +104,4 @@ def forge_a_prune(entries: Entries) -> None:
         "signature": newest.signature,
     }
     prune.save(force_insert=True)
-    seal_trail()
+    seal_audit_log()

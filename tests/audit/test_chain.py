@@ -11,9 +11,9 @@ from django.conf import settings
 from django.db import connection, transaction
 from django.utils import timezone
 
-from audit.chain import digest_of, seal_trail
+from audit.chain import digest_of, seal_audit_log
 from audit.models import Link
-from audit.verify import findings, unsealed_lines
+from audit.verify import count_unsealed, findings
 from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.forgeries import (
     AUDIT_TABLE,
@@ -46,8 +46,8 @@ class TestAppendOnlyRole:
             sql("GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO pg_database_owner")
             sql("SET LOCAL ROLE pg_database_owner")
 
-            assert seal_trail()
-            assert unsealed_lines() == 0
+            assert seal_audit_log()
+            assert count_unsealed() == 0
 
 
 class TestTheChain:
@@ -55,9 +55,9 @@ class TestTheChain:
         with rolled_back():
             entries = three_sealed_entries()
 
-            assert unsealed_lines() == 0
+            assert count_unsealed() == 0
             assert Link.objects.filter(first_id=entries[0].id, last_id=entries[2].id).count() == 1
-            assert seal_trail() == []
+            assert seal_audit_log() == []
             assert verified().rstrip().endswith(" 0 of them not sealed yet; 0 broken")
 
     @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ class TestTheChain:
             entries = three_sealed_entries()
             link = Link.objects.get(last_id=entries[2].id)
             a_saved_entry()
-            seal_trail()
+            seal_audit_log()
             tamper(entries)
 
             assert [finding.subject for finding in findings()] == [str(link)]
@@ -100,7 +100,7 @@ class TestTheChain:
         with rolled_back():
             entries = three_sealed_entries()
             a_saved_entry()
-            seal_trail()
+            seal_audit_log()
             as_owner(LINKS, f"DELETE FROM {LINKS} WHERE last_id = %s", entries[2].id)  # noqa: S608
 
             assert next(finding.reason for finding in findings()).startswith("it does not follow")
@@ -109,7 +109,7 @@ class TestTheChain:
         with rolled_back():
             entries = three_sealed_entries()
             a_saved_entry()
-            seal_trail()
+            seal_audit_log()
             link = Link.objects.get(last_id=entries[2].id)
             statement = (
                 f"UPDATE {LINKS} AS old SET content = new.content, digest = new.digest,"  # noqa: S608
@@ -131,7 +131,7 @@ class TestTheChain:
             as_owner(LINKS, statement, link.content, digest_of(link), link.number)
             a_saved_entry()
 
-            assert seal_trail() == []
+            assert seal_audit_log() == []
             assert "not signed by this installation" in verified()
 
     def test_logged_digest_reveals_a_rebuilt_chain(self) -> None:
@@ -172,10 +172,10 @@ class TestTheChain:
         assert written.wait(TEST_TIMEOUT)
         later_entry = a_saved_entry()
 
-        early_links = seal_trail()
+        early_links = seal_audit_log()
         may_commit.set()
         writer.join(TEST_TIMEOUT)
-        seal_trail()
+        seal_audit_log()
 
         assert early_links == []
         assert Link.objects.filter(last_id__gte=later_entry.id).exists()
@@ -201,7 +201,7 @@ class TestEntriesNotSealedInTime:
             )
             change(entries)
             as_owner(LINKS, f"DELETE FROM {LINKS}", rows=None)  # noqa: S608
-            [link] = seal_trail()
+            [link] = seal_audit_log()
 
             assert "links were deleted" in verified()
             assert "; 0 broken" in verified(late_through=link.number)
@@ -211,7 +211,7 @@ class TestEntriesNotSealedInTime:
         with rolled_back():
             three_sealed_entries()
             a_saved_entry(recorded_at=days_ago(3))
-            seal_trail()
+            seal_audit_log()
 
             assert "an entry's timestamp is wrong" in verified()
 
@@ -220,7 +220,7 @@ class TestEntriesNotSealedInTime:
         with rolled_back():
             three_sealed_entries()
             a_saved_entry(id=number)
-            seal_trail()
+            seal_audit_log()
 
             assert f"BROKEN 1 entries ({number} to {number}): their ids are below" in verified()
 
@@ -229,7 +229,7 @@ class TestEntriesNotSealedInTime:
             three_sealed_entries()
             a_saved_entry(id=10**12)
 
-            assert seal_trail() == []
+            assert seal_audit_log() == []
             assert "their ids were never issued" in verified()
 
 
@@ -243,11 +243,11 @@ class TestPreviousSecretKey:
             monkeypatch.setattr(settings, "SECRET_KEY", "another" * 10)
             a_saved_entry()
 
-            assert seal_trail() == []
+            assert seal_audit_log() == []
             assert "SECRET_KEY_FALLBACKS" in verified()
 
             monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [old_key])
-            assert len(seal_trail()) == 1
+            assert len(seal_audit_log()) == 1
             assert list(findings()) == []
 
             monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])

@@ -9,11 +9,11 @@ import pytest
 from celery.exceptions import Ignore
 from django.conf import settings
 
-from audit.chain import seal_trail
-from audit.digest_export import ChainMadeAnew, NotHandedOver, hand_over
-from audit.exported_digests import read_witness
+from audit.chain import seal_audit_log
+from audit.digest_export import ChainRewritten, DigestExportError, export_digests
+from audit.exported_digests import read_digests
 from audit.models import Link
-from audit.tasks import hand_over_digests
+from audit.tasks import export_new_digests
 from tests.audit.factories import a_saved_entry
 from tests.audit.forgeries import (
     AUDIT_TABLE,
@@ -44,7 +44,7 @@ def chain() -> list[tuple[int, str]]:
 
 def exported_links(file: Path) -> list[tuple[int, str]]:
     """Return the number and digest of each exported link."""
-    return [(link.number, link.digest) for link in read_witness(file)]
+    return [(link.number, link.digest) for link in read_digests(file)]
 
 
 def rewrite_history() -> None:
@@ -53,7 +53,7 @@ def rewrite_history() -> None:
     change(entries)
     as_owner(LINKS, f"DELETE FROM {LINKS}", rows=None)  # noqa: S608
     as_owner(AUDIT_TABLE, f"UPDATE {AUDIT_TABLE} SET recorded_at = now()", rows=None)  # noqa: S608
-    seal_trail()
+    seal_audit_log()
 
 
 class TestExportFile:
@@ -63,11 +63,11 @@ class TestExportFile:
         monkeypatch.setattr(settings, "SARVEX_DIGESTS_TO", str(export_file))
         with rolled_back():
             three_sealed_entries()
-            hand_over_digests()
+            export_new_digests()
             a_saved_entry()
-            seal_trail()
-            hand_over_digests()
-            hand_over_digests()
+            seal_audit_log()
+            export_new_digests()
+            export_new_digests()
 
             assert exported_links(export_file) == chain()
             assert "; 0 broken" in verified(digests=export_file)
@@ -76,10 +76,10 @@ class TestExportFile:
         with rolled_back():
             for _ in range(2):
                 three_sealed_entries()
-            hand_over(str(export_file))
+            export_digests(str(export_file))
             export_file.write_bytes(export_file.read_bytes()[:-20])
 
-            hand_over(str(export_file))
+            export_digests(str(export_file))
 
             assert exported_links(export_file) == chain()
 
@@ -88,25 +88,25 @@ class TestExportFile:
     ) -> None:
         """Its volume may not be mounted, and a new file would vouch for any history."""
         monkeypatch.setattr(settings, "SARVEX_DIGESTS_TO", str(tmp_path / "digests"))
-        with pytest.raises(NotHandedOver, match="create an empty file"):
-            hand_over(str(tmp_path / "digests"))
+        with pytest.raises(DigestExportError, match="create an empty file"):
+            export_digests(str(tmp_path / "digests"))
         with pytest.raises(Ignore):  # not counted as a success, so it triggers an alert
-            hand_over_digests()
+            export_new_digests()
 
         assert not (tmp_path / "digests").exists()
 
     def test_reveals_a_rewritten_history(self, export_file: Path) -> None:
         with rolled_back():
             three_sealed_entries()
-            hand_over(str(export_file))
+            export_digests(str(export_file))
             before = export_file.read_bytes()
 
             rewrite_history()
 
             assert "; 0 broken" in verified()
             assert "it was rewritten" in verified(digests=export_file)
-            with pytest.raises(ChainMadeAnew):
-                hand_over(str(export_file))
+            with pytest.raises(ChainRewritten):
+                export_digests(str(export_file))
             assert export_file.read_bytes() == before
 
     @pytest.mark.slow
@@ -114,7 +114,7 @@ class TestExportFile:
         with rolled_back():
             for _ in range(3):
                 three_sealed_entries()
-            hand_over(str(export_file))
+            export_digests(str(export_file))
             lines = export_file.read_bytes().splitlines(keepends=True)
             export_file.write_bytes(b"".join([*lines[:-2], lines[-1]]))
 
@@ -127,7 +127,7 @@ class TestExportFile:
         monkeypatch.setattr("audit.exported_digests.GRACE", timedelta(0))
         with rolled_back():
             three_sealed_entries()
-            hand_over(str(export_file))
+            export_digests(str(export_file))
             before = verified(digests=export_file)
             three_sealed_entries()
 
@@ -145,12 +145,12 @@ class TestExportEndpoint:
             three_sealed_entries()
             endpoint.statuses = [503, 302]
             for reason in ("503", "302"):
-                with pytest.raises(NotHandedOver, match=reason):
-                    hand_over(endpoint.url)
-            hand_over(endpoint.url)
+                with pytest.raises(DigestExportError, match=reason):
+                    export_digests(endpoint.url)
+            export_digests(endpoint.url)
             a_saved_entry()
-            seal_trail()
-            hand_over(endpoint.url)
+            seal_audit_log()
+            export_digests(endpoint.url)
 
             bodies = [body for body, _ in endpoint.received]
             export_file.write_bytes(b"".join(bodies[2:]))
@@ -160,10 +160,10 @@ class TestExportEndpoint:
     def test_gets_nothing_more_once_history_was_rewritten(self) -> None:
         with rolled_back(), receiver() as endpoint:
             three_sealed_entries()
-            hand_over(endpoint.url)
+            export_digests(endpoint.url)
 
             rewrite_history()
 
-            with pytest.raises(ChainMadeAnew):
-                hand_over(endpoint.url)
+            with pytest.raises(ChainRewritten):
+                export_digests(endpoint.url)
             assert len(endpoint.received) == 1

@@ -14,16 +14,16 @@ import pytest
 from django.conf import settings
 from django.utils import timezone
 
-from audit.admin import TrailFilters
+from audit.admin import AuditLogFilters
 from audit.carry_over import carried_spans
-from audit.chain import seal_trail
-from audit.evidence import proven
+from audit.chain import seal_audit_log
+from audit.evidence import export_entries
 from audit.models import CarryOver, LegacySeal, MutationAttempt
 from audit.proofs import problems
-from audit.prune import PRUNED, prune_trail, renew_evidence
-from audit.scheduled_verification import go_on_verifying
+from audit.prune import PRUNED, prune_audit_log, renew_signatures
+from audit.scheduled_verification import verify_next_batch
 from audit.tasks import verify
-from audit.verify import broken_seals, is_whole, needs_former_secret
+from audit.verify import broken_seals, chain_needs_fallback_key, is_chain_intact
 from tests.audit.factories import a_saved_entry
 from tests.audit.forgeries import AUDIT_TABLE, LINKS, as_owner, prune_all, verified
 from tests.audit.rules import rolled_back, sql
@@ -37,7 +37,7 @@ SEALS, ALL_LINKS, NEW_KEY = "audit_seal", 999, "another" * 10
 @pytest.fixture(autouse=True)
 def legacy_setup(alone, clear_caches, monkeypatch):
     monkeypatch.setattr(settings, "SECRET_KEY", CHAIN["secret_key"])
-    monkeypatch.setattr("audit.chain.MOST_LINES", 4)  # so that links end in the middle of seals
+    monkeypatch.setattr("audit.chain.MAX_ENTRIES", 4)  # so that links end in the middle of seals
     monkeypatch.setattr("audit.legacy.BATCH_SIZE", 2)
     with rolled_back():
         yield
@@ -65,7 +65,7 @@ def entry(number):
 
 
 def prune_first_link():
-    return prune_trail(before=entry(7).recorded_at, actor="system:test", now=timezone.now())
+    return prune_audit_log(before=entry(7).recorded_at, actor="system:test", now=timezone.now())
 
 
 def use_keys(monkeypatch, key, *fallbacks):
@@ -131,35 +131,35 @@ class TestAnIntactLog:
     @pytest.mark.parametrize("state", [{}, {"seals": 4, "pruned": True}], ids=["whole", "pruned"])
     def test_passes_with_its_digests_at_every_stage(self, state):
         load(**state)
-        for step in (a_saved_entry, seal_trail, verify, prune_all):
+        for step in (a_saved_entry, seal_audit_log, verify, prune_all):
             step()
             assert outcome(digest=CHAIN["seals"][2]["digest"]) == set()
-            assert is_whole()
+            assert is_chain_intact()
         assert not MutationAttempt.objects.filter(id__lte=11).exists()
         assert outcome(digest="f" * 64) == {"BROKEN"}
 
     def test_passes_after_a_prune_splits_a_seal(self):
         load()
-        seal_trail()
+        seal_audit_log()
 
         assert prune_first_link() == 4
         assert outcome() == set()
         alter()
         assert "BROKEN" in outcome(late_through=ALL_LINKS)
 
-    @pytest.mark.parametrize("steps", [[], [seal_trail], [seal_trail, verify]])
+    @pytest.mark.parametrize("steps", [[], [seal_audit_log], [seal_audit_log, verify]])
     def test_passes_after_its_key_is_retired(self, monkeypatch, steps):
         load()
         for step in steps:
             step()
         use_keys(monkeypatch, NEW_KEY, CHAIN["secret_key"])
         a_saved_entry()
-        seal_trail()
-        assert needs_former_secret()
+        seal_audit_log()
+        assert chain_needs_fallback_key()
 
-        renew_evidence(actor="system:test", now=timezone.now())
+        renew_signatures(actor="system:test", now=timezone.now())
 
-        assert not needs_former_secret()
+        assert not chain_needs_fallback_key()
         use_keys(monkeypatch, NEW_KEY)
         assert outcome() == set()
 
@@ -169,24 +169,24 @@ class TestAnIntactLog:
         sql("GRANT USAGE, SELECT ON ALL SEQUENCES IN SCHEMA public TO pg_database_owner")
         sql(f"REVOKE UPDATE ON {AUDIT_TABLE}, {LINKS}, {SEALS} FROM pg_database_owner")
         sql("SET LOCAL ROLE pg_database_owner")
-        seal_trail()
+        seal_audit_log()
 
         for count in (1, 2, 3, 3):
-            go_on_verifying(at_most=timedelta(0))
+            verify_next_batch(at_most=timedelta(0))
             assert len(carried_spans()) == count
         assert outcome() == set()
 
     def test_has_proofs_in_evidence_bundles(self):
         load()
-        seal_trail()
-        bundle = proven([entry(1), entry(6)])
+        seal_audit_log()
+        bundle = export_entries([entry(1), entry(6)])
 
         assert [proof["link"] for proof in bundle["lines"]] == [1, 2]
         assert list(problems(bundle)) == []
 
     def test_can_be_filtered_with_the_old_admin_form(self):
         load()
-        form = TrailFilters({"order_id": "ord_6"})
+        form = AuditLogFilters({"order_id": "ord_6"})
 
         assert form.is_valid()
         assert list(form.narrow(MutationAttempt.objects.all())) == [entry(6)]
@@ -195,7 +195,7 @@ class TestAnIntactLog:
 class TestALogThatBeganWithLinks:
     def test_never_mentions_the_old_chain(self):
         a_saved_entry(recorded_at=timezone.now() - timedelta(days=1000))
-        seal_trail()
+        seal_audit_log()
 
         assert (
             verified(late_through=1) == "1 links, 1 entries, 0 of them not sealed yet; 0 broken\n"
@@ -209,24 +209,24 @@ class TestATamperedLog:
         tamper()
         assert "BROKEN seal" in verified(late_through=ALL_LINKS)
         a_saved_entry()
-        seal_trail()
+        seal_audit_log()
         verify()
 
         assert "BROKEN seal" in verified(late_through=ALL_LINKS)
         assert isinstance(next(broken_seals()).seal, LegacySeal)
-        assert not is_whole()
+        assert not is_chain_intact()
         assert prune_all() == 0
 
     @pytest.mark.parametrize("tamper", TAMPERING)
     def test_fails_when_changed_after_the_carry_over_even_with_new_links(self, tamper):
         load()
-        seal_trail()
+        seal_audit_log()
         verify()
         tamper()
         assert "BROKEN link" in verified(late_through=ALL_LINKS)
 
         as_owner(LINKS, "DELETE FROM audit_link", rows=None)
-        seal_trail()
+        seal_audit_log()
         assert "BROKEN seal" in verified(late_through=ALL_LINKS)
         assert carried_spans() == {}
 
@@ -234,18 +234,18 @@ class TestATamperedLog:
         load()
         actor = entry(6).actor
         alter()
-        seal_trail()
+        seal_audit_log()
         as_owner(AUDIT_TABLE, "UPDATE audit_mutationattempt SET actor = %s WHERE id = 6", actor)
         verify()
 
         assert list(carried_spans()) == [1]
-        assert not is_whole()
+        assert not is_chain_intact()
 
     def test_fails_against_an_old_digest_when_its_seal_names_an_unknown_key(self):
         load()
         alter()
         as_owner(SEALS, "UPDATE audit_seal SET key_id = 'unknown' WHERE number = 2")
-        seal_trail()
+        seal_audit_log()
 
         assert "BROKEN" in outcome(late_through=ALL_LINKS, digest=CHAIN["seals"][2]["digest"])
 
@@ -254,26 +254,29 @@ class TestATamperedLog:
         alter()
         as_owner(SEALS, "DELETE FROM audit_seal WHERE number < 3", rows=None)
         as_owner(SEALS, "UPDATE audit_seal SET number = 0")
-        seal_trail()
+        seal_audit_log()
 
         assert "BROKEN" in outcome(late_through=ALL_LINKS, digest=CHAIN["seals"][2]["digest"])
 
     def test_gets_no_proof_even_with_a_forged_carry_over(self):
         load()
         alter()
-        for link in seal_trail():
+        for link in seal_audit_log():
             CarryOver.objects.create(
                 number=link.number, spans=[[0, 10]], key_id=link.key_id, signature=link.signature
             )
 
-        assert [proof["link"] for proof in proven([entry(1), entry(6)])["lines"]] == [1, None]
+        assert [proof["link"] for proof in export_entries([entry(1), entry(6)])["lines"]] == [
+            1,
+            None,
+        ]
 
 
 class TestEntriesThatCannotBeChecked:
     @pytest.mark.parametrize("state", [{"seals": 2}, {"pruned": True}], ids=["entries", "prune"])
     def test_do_not_fail_when_written_just_before_the_upgrade(self, state):
         load(**state)
-        for step in (a_saved_entry, seal_trail, verify):
+        for step in (a_saved_entry, seal_audit_log, verify):
             step()
             assert outcome() == {"UNVERIFIED"}
 
@@ -289,7 +292,7 @@ class TestEntriesThatCannotBeChecked:
         load()
         sql("ALTER TABLE audit_seal DISABLE TRIGGER USER")
         sql(loss)
-        seal_trail()
+        seal_audit_log()
         verify()
 
         assert "BROKEN" in outcome()
@@ -300,21 +303,21 @@ class TestEntriesThatCannotBeChecked:
         load()
         use_keys(monkeypatch, NEW_KEY)
         assert "SECRET_KEY_FALLBACKS" in next(broken_seals()).why
-        seal_trail()
+        seal_audit_log()
         verify()
 
         assert "BROKEN" in outcome()
         assert outcome(late_through=ALL_LINKS) == {"UNVERIFIED"}
-        assert is_whole()
+        assert is_chain_intact()
 
         use_keys(monkeypatch, NEW_KEY, CHAIN["secret_key"])
-        renew_evidence(actor="system:test", now=timezone.now())
+        renew_signatures(actor="system:test", now=timezone.now())
         use_keys(monkeypatch, NEW_KEY)
         assert outcome() == set()
 
     def test_must_be_accepted_when_the_previous_release_pruned_part_of_their_seal(self):
         load()
-        seal_trail()
+        seal_audit_log()
         prune_first_link()
         CarryOver.objects.all().delete()  # 0.2.0 carried nothing over
         verify()

@@ -7,9 +7,9 @@ from hashlib import sha256
 
 import pytest
 
-from audit.chain import seal_trail
-from audit.evidence import proven
-from audit.proofs import leaf_of, path_of, problems, root_of, root_through
+from audit.chain import seal_audit_log
+from audit.evidence import export_entries
+from audit.proofs import leaf_of, path_of, problems, root_from_path, root_of
 from tests.audit.factories import a_saved_entry
 from tests.audit.forgeries import verified
 
@@ -24,8 +24,8 @@ class TestMerkleTree:
         root = root_of(leaves)
 
         for index, leaf in enumerate(leaves):
-            assert root_through(leaf, path_of(leaves, index)) == root
-            assert root_through(leaf_of(b"another"), path_of(leaves, index)) != root
+            assert root_from_path(leaf, path_of(leaves, index)) == root
+            assert root_from_path(leaf_of(b"another"), path_of(leaves, index)) != root
 
     def test_follows_rfc_9162(self) -> None:
         """With three leaves, the first two share an inner node."""
@@ -38,9 +38,9 @@ class TestMerkleTree:
 class TestInclusionProof:
     def test_verifies_after_a_json_round_trip(self) -> None:
         entries = [a_saved_entry() for _ in range(5)]
-        seal_trail()
+        seal_audit_log()
 
-        bundle = json.loads(json.dumps(proven([entries[3], entries[1]])))
+        bundle = json.loads(json.dumps(export_entries([entries[3], entries[1]])))
 
         assert [proof["line"]["id"] for proof in bundle["lines"]] == [entries[1].id, entries[3].id]
         assert list(problems(bundle)) == []
@@ -49,8 +49,8 @@ class TestInclusionProof:
     @pytest.mark.parametrize("part", ["line", "path", "link"])
     def test_fails_after_a_change(self, part: str) -> None:
         entries = [a_saved_entry() for _ in range(5)]
-        seal_trail()
-        bundle = json.loads(json.dumps(proven([entries[3]])))
+        seal_audit_log()
+        bundle = json.loads(json.dumps(export_entries([entries[3]])))
         [proof] = bundle["lines"]
 
         if part == "line":
@@ -64,9 +64,9 @@ class TestInclusionProof:
 
     def test_has_no_link_for_an_unsealed_entry(self) -> None:
         sealed = a_saved_entry()
-        seal_trail()
+        seal_audit_log()
         new = a_saved_entry()
 
-        bundle = proven([sealed, new])
+        bundle = export_entries([sealed, new])
 
         assert [proof["link"] is None for proof in bundle["lines"]] == [False, True]

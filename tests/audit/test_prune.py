@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from django.utils import timezone
 
-from audit.chain import seal_trail
+from audit.chain import seal_audit_log
 from audit.models import MutationAttempt
-from audit.prune import PRUNED, prune_trail
+from audit.prune import PRUNED, prune_audit_log
 from audit.verify import findings
 from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.forgeries import (
@@ -30,7 +30,7 @@ class TestPruning:
             total = MutationAttempt.objects.count()
 
             deleted = prune_all()
-            seal_trail()
+            seal_audit_log()
 
             assert deleted == total
             assert [entry.mutation_type for entry in MutationAttempt.objects.all()] == [PRUNED]
@@ -50,7 +50,9 @@ class TestPruning:
             three_sealed_entries()
             old = a_saved_entry(recorded_at=days_ago(100))
 
-            assert prune_trail(before=days_ago(90), actor="system:test", now=timezone.now()) == 0
+            assert (
+                prune_audit_log(before=days_ago(90), actor="system:test", now=timezone.now()) == 0
+            )
             assert MutationAttempt.objects.filter(id=old.id).exists()
 
     def test_keeps_tampered_entries_for_review(self) -> None:

@@ -79,7 +79,7 @@ def enum(shopify, name):
 
 
 def test_every_exchange_matches_the_schemas(shopify, stripe, monkeypatch):
-    monkeypatch.setattr(charges, "POLL_PAUSES", (0,))
+    monkeypatch.setattr(charges, "POLL_DELAYS", (0,))
     shop = open_shop("acme", handlers=("shop_pay",))
     control, now = shop.provider(), datetime.now(UTC)
     for behaviour in ("decline", "fraud", "pending", "action_required", "pending_transaction"):

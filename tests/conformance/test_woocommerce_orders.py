@@ -8,7 +8,7 @@ from operator import itemgetter
 import pytest
 
 from orders.accounting.order_account import RefundPart
-from orders.stores.compare import differences
+from orders.stores.compare import find_discrepancies
 from orders.stores.quotes import Cart, CartItem
 from orders.stores.records import Refund
 from tests.conformance.woocommerce_cases import cases, load, set_up
@@ -166,7 +166,7 @@ def test_the_order_is_that_of_the_shops_own_checkout(woo, name):
 
     record = woo.request("GET", f"wc/v3/orders/{stored.id}", params={"dp": 6}).json()
     assert (stored.total, stored.tax) == (case["charged"], case["quoted"]["tax_amount"])
-    assert differences(replace(order, kept=order.total), stored) == []
+    assert find_discrepancies(replace(order, kept=order.total), stored) == []
     assert [cents(record[key]) - extra for key in ("total", "total_tax")] == [
         cents(own[key]) for key in ("total", "tax")
     ]

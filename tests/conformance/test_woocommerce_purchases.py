@@ -7,7 +7,7 @@ import pytest
 from django.utils import timezone
 
 from orders.accounting.price_rows import price_rows
-from orders.currencies import row_of
+from orders.currencies import get_currency
 from orders.models import CheckoutSession, Merchant, Store
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
@@ -118,7 +118,7 @@ def test_a_coupon_that_the_buyers_account_used_is_refused(acme, checkout, name):
 
 @pytest.mark.parametrize("name", [n for n, c in cases().items() if "total" in c["own_checkout"]])
 def test_is_sold_with_the_same_total_and_tax(acme, woo, checkout, name):
-    own, unit = cases()[name]["own_checkout"], 10 ** row_of(checkout["currency"]).exponent
+    own, unit = cases()[name]["own_checkout"], 10 ** get_currency(checkout["currency"]).exponent
     excess = int(name in ORDER_BELOW_CART)
     expected = [Decimal(str(own[key])) * unit + excess for key in ("total", "tax")]
 

@@ -154,8 +154,8 @@ def install() -> None:
     shift = float(os.environ.get("SARVEX_CLOCK_SHIFT", "0"))
     if shift:
         time_machine.travel(datetime.now(UTC) + timedelta(seconds=shift)).start()
-    settle.FIRST_LOOK = timedelta(seconds=0.5)
-    look_up.LOOK_MARGIN = timedelta(seconds=1)
+    settle.MIN_LOOK_UP_DELAY = timedelta(seconds=0.5)
+    look_up.LEASE_MARGIN = timedelta(seconds=1)
     # Submission by a request or a worker.
     _after(accept, "write", "web: accept not committed", "worker: accept not committed")
     # A guarded statement commits by itself, so its last uncommitted moment is before it.

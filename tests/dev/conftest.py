@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev import servers
-from sarvex.dev.places import places_of
+from sarvex.dev.places import server_paths
 from tests.support.database.databases import own_database
 from tests.support.database.own_postgres import own_postgres
 
@@ -72,7 +72,7 @@ def migrated(database: str) -> Iterator[Path]:
 
 def clean_up_home(home: Path) -> None:
     """Stop a home's servers and delete the files that they keep outside it."""
-    paths = places_of(home)
+    paths = server_paths(home)
     servers.stop(home)
     for outside in (paths.root, paths.sockets):
         if home not in outside.parents:

@@ -124,7 +124,7 @@ class RunningStack:
 
     def processes(self) -> list[int]:
         """The stack's live processes, except PostgreSQL and Valkey."""
-        return liveness.marked(MARK, str(self.home))
+        return liveness.pids_with_env(MARK, str(self.home))
 
     def pid_of(self, program: str) -> int:
         """The one process of the stack whose command line has `program`."""

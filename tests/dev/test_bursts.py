@@ -7,7 +7,7 @@ from django.db import transaction
 
 from orders.models import Mandate
 from sarvex.dev import burst, client, demo, spending_burst
-from sarvex.dev.burst import Api, Row, at_once
+from sarvex.dev.burst import Api, Row, send_concurrently
 from sarvex.dev.cart_burst import ALREADY_COMPLETED, PAID, buy_cart
 from sarvex.dev.demos.assistant import Assistant
 from sarvex.dev.demos.assistant_seeding import connect_new_buyer, open_to_buyers
@@ -114,9 +114,9 @@ def test_a_card_payment_that_could_not_be_checked_is_repeated(shop, stripe, monk
     def with_the_mandate_locked(send):
         with transaction.atomic():
             Mandate.objects.select_for_update(no_key=True).get(merchant=shop.id)
-            return at_once(send)
+            return send_concurrently(send)
 
-    monkeypatch.setattr(spending_burst, "at_once", with_the_mandate_locked)
+    monkeypatch.setattr(spending_burst, "send_concurrently", with_the_mandate_locked)
 
     assert spend_with_cards_only(shop, stripe) == (ONLY_CARDS_WIN, [0, 0, 3])
     assert "cards: repeating 16 declined with service_unavailable" in capsys.readouterr().out

@@ -9,7 +9,7 @@ from django.contrib.auth.password_validation import validate_password
 
 from sarvex.dev import burst, client, console, demo
 from sarvex.dev.cart_burst import asks_for_retry, contradicts
-from sarvex.dev.client import Answer, Api, Failed, backoff, is_retryable
+from sarvex.dev.client import Api, ApiResponse, DemoError, backoff, is_retryable
 from sarvex.dev.demos.demo_buyers import NAMES, email_of
 from sarvex.dev.demos.demo_catalogue import CATALOGUE
 from sarvex.dev.mailbox import is_background_mail
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.fast
 
 
 def response(http_status, replayed=False, **fields):
-    return Answer(http_status, json.dumps(fields).encode(), replayed)
+    return ApiResponse(http_status, json.dumps(fields).encode(), replayed)
 
 
 ORDER, REPLAY = (response(200, replayed, object="order", id="a") for replayed in (False, True))
@@ -55,7 +55,7 @@ class TestRetries:
         [
             (PENDING, True),
             (response(409, retryable=True), True),
-            (Answer(502, b"<html>"), True),
+            (ApiResponse(502, b"<html>"), True),
             (ORDER, False),
             (DECLINE, False),
             (response(202, next_action={"url": "https://bank.example"}), False),
@@ -81,12 +81,12 @@ class TestRetries:
     def test_end_with_the_last_response(self, server):
         server.statuses = [503] * 100
 
-        with pytest.raises(Failed, match="returned 503"):
+        with pytest.raises(DemoError, match="returned 503"):
             server.api.create("/checkout", {})
 
     def test_back_off_for_at_least_retry_after(self):
-        assert backoff(Answer(429, b"", retry_after=60)) >= 60
-        assert backoff(Answer(0, b"")) < backoff(Answer(0, b"", retries=2))
+        assert backoff(ApiResponse(429, b"", retry_after=60)) >= 60
+        assert backoff(ApiResponse(0, b"")) < backoff(ApiResponse(0, b"", retries=2))
 
 
 class TestVerdict:

@@ -7,15 +7,15 @@ import pytest
 from django.test import override_settings
 from django.utils import timezone
 
-from audit.chain import seal_trail
+from audit.chain import seal_audit_log
 from audit.verify import findings
 from idempotency.models import OutboxEvent
 from orders.models import Connection, Merchant, Order
-from orders.reconciliation.discrepancies import Comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.read_balances import read_balance
-from orders.reconciliation.record_comparison import record_comparison
+from orders.reconciliation.record_comparison import record_reconciliation
 from orders.reports.period_totals import period_totals
-from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.sandbox.client import SandboxControl, SandboxError
 from orders.sandbox.faults import SAMPLE_ACCOUNT
 from orders.stores.connect import set_store
 from sarvex.dev.client import Api
@@ -62,14 +62,16 @@ def test_leaves_charge_counts_and_webhooks_alone(shop, stripe):
 
 def test_reconciles_and_verifies(shop):
     merchant = Merchant.objects.get(id=shop.id)
-    month = {"begin": merchant.created_at, "end": timezone.now(), "counts": Comparison()}
+    month = {"begin": merchant.created_at, "end": timezone.now(), "counts": ReconciliationCounts()}
 
-    assert not list(record_comparison(merchant=merchant, handler="stripe", actor="test", **month))
+    assert not list(
+        record_reconciliation(merchant=merchant, handler="stripe", actor="test", **month)
+    )
     assert shop.get(f"/merchants/{shop.id}/anomalies").json()["data"] == []
     assert sum(bool(payment.captured) for payment in shop.provider().payments()) == len(
         shop.orders()
     )
-    seal_trail()
+    seal_audit_log()
     assert list(findings()) == []
 
 
@@ -146,5 +148,5 @@ def test_faults_and_counts_cover_a_sample_account_only_by_name(stripe):
 
 @pytest.mark.parametrize("at", ["yesterday", 0, 2**40])
 def test_only_a_past_time_can_backdate(stripe, at):
-    with pytest.raises(SandboxRefused, match="at must be a past time"):
+    with pytest.raises(SandboxError, match="at must be a past time"):
         stripe.call("POST", "payouts", {"account": "sk_test_payouts", "at": at})

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev import postgres, servers
-from sarvex.dev.places import places_of
+from sarvex.dev.places import server_paths
 from sarvex.dev.procfile import DEVELOPMENT
 from tests.dev.conftest import clean_up_home, copy_home, short_folder
 from tests.dev.stacks import RunningStack, environment_for, stub_procfile
@@ -59,7 +59,7 @@ class TestManage:
     @pytest.mark.usefixtures("initialised")
     def test_reports_killed_servers_as_not_running(self, home: Path) -> None:
         endpoints = servers.start(home, kept=True)
-        postgres.stop(places_of(home))
+        postgres.stop(server_paths(home))
 
         result = manage(home, "migrate")
 

@@ -88,7 +88,7 @@ class TestRun:
         assert stack.end(signal.SIGTERM) == 0, stack.printed
 
         assert stack.processes() == []
-        assert not any(map(liveness.lives, (recorded.postgres_pid, recorded.valkey_pid)))
+        assert not any(map(liveness.is_alive, (recorded.postgres_pid, recorded.valkey_pid)))
         assert endpoints.read(stack.home) is None
         assert serving.processes() == others
         assert (query(serving.home, "select 1"), ping(serving.home)) == (1, True)

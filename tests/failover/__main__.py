@@ -11,8 +11,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from sarvex.dev import servers
-from sarvex.dev.console import say, show
-from sarvex.dev.errors import Refused
+from sarvex.dev.console import print_status, show
+from sarvex.dev.errors import DevError
 from sarvex.dev.tether import follow_parent
 from tests.failover.checks import CHECKS
 from tests.failover.profiles import FULL, SHORT
@@ -55,13 +55,13 @@ def main() -> None:
         shutil.rmtree(home, ignore_errors=True)
         try:
             records = Run(home, profile).perform()
-        except (Failed, Refused) as error:
+        except (Failed, DevError) as error:
             sys.exit(f"sarvex: {error} (logs: {home / 'logs'})")
         except KeyboardInterrupt:
             sys.exit(130)
     if not report(records):
         sys.exit(f"sarvex: the failover test failed (logs: {home / 'logs'})")
-    say("the failover test passed")
+    print_status("the failover test passed")
 
 
 def report(records: Records) -> bool:

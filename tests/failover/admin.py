@@ -33,12 +33,12 @@ def prepare() -> object:
 
 def audit() -> object:
     """Seal the rest of the audit log, verify it and return the fields of `records.Audit`."""
-    from audit.chain import seal_trail
+    from audit.chain import seal_audit_log
     from audit.models import MutationAttempt
-    from audit.verify import unsealed_lines
+    from audit.verify import count_unsealed
 
-    while unsealed_lines():
-        seal_trail()
+    while count_unsealed():
+        seal_audit_log()
     output, is_intact = StringIO(), False
     with suppress(CommandError):
         call_command("verify_audit", stdout=output)

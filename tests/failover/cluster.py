@@ -15,7 +15,7 @@ from typing import Any
 import psycopg
 from psycopg import sql
 
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 from tests.failover.client import request
 from tests.failover.rig import HOST, Failed, Rig, program
 
@@ -51,7 +51,7 @@ class Cluster:
     def start(self) -> None:
         rig, bin_dir = self._rig, _postgres_programs()
         if not LOCKED_PATRONI.is_dir():
-            raise Refused("the locked Patroni is not installed: run make failover")
+            raise DevError("the locked Patroni is not installed: run make failover")
         # The servers' account may be unable to read the checkout.
         shutil.copytree(LOCKED_PATRONI, rig.server_folder("patroni"), dirs_exist_ok=True)
         self._start_etcd()
@@ -189,5 +189,5 @@ def _postgres_programs() -> Path:
         return newest.parent
     try:
         return Path(program("postgres")).resolve().parent
-    except Refused:
-        raise Refused("PostgreSQL is not installed: run make failover") from None
+    except DevError:
+        raise DevError("PostgreSQL is not installed: run make failover") from None

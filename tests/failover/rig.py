@@ -16,8 +16,8 @@ from typing import TypeVar
 import psutil
 
 from sarvex.dev import liveness, spawning
-from sarvex.dev.errors import Refused
-from sarvex.dev.places import places_of
+from sarvex.dev.errors import DevError
+from sarvex.dev.places import server_paths
 from sarvex.dev.ports import port_for
 from sarvex.dev.servers import CHECKOUT
 from sarvex.dev.tether import tethered
@@ -36,7 +36,7 @@ class Failed(Exception):
 def program(name: str) -> str:
     if path := shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin"):
         return path
-    raise Refused(f"{name} is not installed: run make failover")
+    raise DevError(f"{name} is not installed: run make failover")
 
 
 def freeze(*pids: int) -> list[psutil.Process]:
@@ -60,7 +60,7 @@ class Rig:
 
     def __init__(self, home: Path) -> None:
         self.home = home
-        self.places = places_of(home)
+        self.places = server_paths(home)
         self._ports: dict[str, int] = {}
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
 
@@ -147,7 +147,7 @@ class Rig:
                 with suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGCONT)
             for pid in liveness.workers_of(folder):
-                liveness.end(pid, (signal.SIGQUIT, 5.0), (signal.SIGKILL, 5.0))
+                liveness.terminate(pid, (signal.SIGQUIT, 5.0), (signal.SIGKILL, 5.0))
         shutil.rmtree(self.places.root, ignore_errors=True)
 
 

@@ -8,10 +8,10 @@ from contextlib import ExitStack
 from pathlib import Path
 from threading import Event, Thread
 
-from orders.sandbox.arrivals import KEPT
+from orders.sandbox.arrivals import MAX_LOGGED_REQUESTS
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import servers
-from sarvex.dev.console import say
+from sarvex.dev.console import print_status
 from tests.failover.cluster import Cluster, Leader
 from tests.failover.faults import CUT_NODE, Faults
 from tests.failover.nodes import MERCHANT, NODES, STRIPE_WEBHOOK_SECRET, Nodes
@@ -110,7 +110,7 @@ class Run:
             faults=faults,
             charges=read_charges(self._nodes.journal),
             charge_requests=SandboxControl(self._nodes.sandbox_url).requests(
-                kind="charge", limit=KEPT
+                kind="charge", limit=MAX_LOGGED_REQUESTS
             ),
             orders=orders,
             polled_events=list(traffic.polled_events),
@@ -159,4 +159,4 @@ class Run:
         self._log("stopped")
 
     def _log(self, line: str) -> None:
-        say(f"{time.monotonic() - self._started_at:5.0f} s  {line}")
+        print_status(f"{time.monotonic() - self._started_at:5.0f} s  {line}")

@@ -9,7 +9,7 @@ import sys
 import pytest
 from django.conf import settings
 
-from sarvex.dev.places import places_of
+from sarvex.dev.places import server_paths
 from sarvex.dev.programs import postgres_programs
 from sarvex.dev.servers import CHECKOUT
 from tests.support.database.databases import own_database
@@ -21,7 +21,7 @@ NOT_PORTABLE = re.compile(r"^(\\(un)?restrict |SET transaction_timeout).*$", re.
 
 
 def dump_migrated_database():
-    pg_dump = postgres_programs(places_of(settings.SARVEX_HOME)) / "pg_dump"
+    pg_dump = postgres_programs(server_paths(settings.SARVEX_HOME)) / "pg_dump"
     with own_database("sarvex_failover_schema") as url:
         options = ["--no-owner", "--no-privileges", "--no-comments", "--inserts"]
         return NOT_PORTABLE.sub("", subprocess.check_output([pg_dump, *options, url], text=True))

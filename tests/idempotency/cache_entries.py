@@ -34,7 +34,7 @@ def store(claim: Claim, response: ActionResponse = RESPONSE, *, now: datetime = 
 
 def put(claim: Claim, response: ActionResponse = RESPONSE, *, now: datetime = NOON) -> None:
     """Cache a response without reading the timeline first."""
-    replay_cache.keep(
+    replay_cache.put(
         merchant=claim.merchant,
         key=claim.key,
         fingerprint=claim.fingerprint,

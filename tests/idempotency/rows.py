@@ -66,12 +66,12 @@ def locked(record_id: int) -> IdempotencyRecord:
 
 def release(record_id: int) -> bool:
     """Release a key, and return whether its state changed."""
-    return _transition(claims.released, record_id)
+    return _transition(claims.mark_released, record_id)
 
 
 def leave_unresolved(record_id: int) -> bool:
     """Mark a key as unresolved, and return whether its state changed."""
-    return _transition(claims.unresolved, record_id)
+    return _transition(claims.mark_unresolved, record_id)
 
 
 def _transition(change: Callable[[IdempotencyRecord], IdempotencyRecord], record_id: int) -> bool:
@@ -87,7 +87,7 @@ def store_response(
 ) -> ActionResponse:
     """Store a key's final response."""
     with transaction.atomic():
-        key = claims.answered(locked(record_id), response, result_id, window)
+        key = claims.set_response(locked(record_id), response, result_id, window)
         write([key])
     return replace(response, final=True, expires_at=key.expires_at)
 

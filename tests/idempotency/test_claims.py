@@ -50,7 +50,7 @@ class TestFreshClaim:
         result = claimed(claim, operation_id="op_9")
 
         assert (result.fresh, result.generation, result.state) == (True, 0, "open")
-        assert (result.operation_id, result.first_seen_at) == ("op_9", result.told_at)
+        assert (result.operation_id, result.first_seen_at) == ("op_9", result.snapshot_at)
         assert result.answer is None
         record = IdempotencyRecord.objects.get(id=result.record_id)
         for field in ("merchant", "key", "actor", "fingerprint", "route", "subject", "request_id"):
@@ -102,7 +102,7 @@ class TestSecondClaim:
 
     def test_returns_the_stored_response(self) -> None:
         claim = a_claim()
-        before = claimed(claim).told_at
+        before = claimed(claim).snapshot_at
         response = claim_and_store(claim)
         result = claimed(claim)
         replay = result.answer
@@ -116,7 +116,7 @@ class TestSecondClaim:
         assert (replay.final, replay.replayed) == (True, True)
         assert replay.expires_at == response.expires_at
         assert response.expires_at is not None
-        assert before + DAY < response.expires_at < result.told_at + DAY
+        assert before + DAY < response.expires_at < result.snapshot_at + DAY
 
     def test_changes_nothing(self) -> None:
         claim = a_claim()

@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from idempotency import delivery
 from idempotency.delivery import claim_one, deliver_due
-from idempotency.fair_share import Turns
+from idempotency.fair_share import FairShare
 from idempotency.models import OutboxEvent
 from tests.audit.rules import rows_read, sql
 from tests.idempotency.rows import a_saved_event, an_event
@@ -27,7 +27,7 @@ def add_a_column() -> None:
 
 class TestSlowMerchant:
     def test_does_not_starve_other_merchants(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(delivery, "_turns", Turns(slow=0.0))
+        monkeypatch.setattr(delivery, "_fair_share", FairShare(slow=0.0))
         long_ago = timezone.now() - timedelta(hours=1)
         for number, merchant in enumerate(("busy", "busy", "busy", "quiet")):
             due_at = long_ago + timedelta(seconds=number)

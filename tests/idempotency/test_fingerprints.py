@@ -14,7 +14,7 @@ import rfc8785
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from idempotency.fingerprints import Uncanonical, fingerprint
+from idempotency.fingerprints import FingerprintError, fingerprint
 
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}, "expected_amount_total": 3500}
 TEXTS = st.text(st.characters(exclude_categories=["Cs"]), max_size=8)
@@ -200,7 +200,7 @@ class TestFingerprint:
         ids=str,
     )
     def test_rejects_values_that_json_parsers_read_differently(self, body: Any) -> None:
-        with pytest.raises(Uncanonical):
+        with pytest.raises(FingerprintError):
             fingerprint_of(body)
 
     def test_rejects_excessive_nesting(self) -> None:
@@ -208,7 +208,7 @@ class TestFingerprint:
         for _ in range(100_000):
             deep = [deep]
 
-        with pytest.raises(Uncanonical):
+        with pytest.raises(FingerprintError):
             fingerprint_of(deep)
 
     @pytest.mark.parametrize("number", [2**53 - 1, -(2**53) + 1])

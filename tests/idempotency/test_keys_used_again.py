@@ -9,7 +9,7 @@ import pytest
 import time_machine
 from django.db import transaction
 
-from idempotency.claims import read_key, take_again
+from idempotency.claims import read_key, reopen_key
 from idempotency.responses import Claim
 from tests.audit.rules import rolled_back
 from tests.idempotency.rows import (
@@ -48,7 +48,7 @@ class TestWindow:
         with time_machine.travel(datetime.now(UTC) - 2 * DAY):
             reused = claimed(with_subject(claim, "cs_2"), operation_id="op_2")
         assert (reused.fresh, reused.generation, reused.answer) == (True, 1, None)
-        assert (reused.first_seen_at, reused.operation_id) == (reused.told_at, "op_2")
+        assert (reused.first_seen_at, reused.operation_id) == (reused.snapshot_at, "op_2")
 
     def test_ignores_the_clock_of_the_storing_process(self) -> None:
         claim = a_claim()
@@ -126,7 +126,7 @@ class TestReleasedKey:
         claim = a_claim()
         record_id = self.released(claim)
 
-        assert take_again(record_id, operation_id="op_2", after="op_1")
+        assert reopen_key(record_id, operation_id="op_2", after="op_1")
         result = claimed(claim)
         assert (result.state, result.operation_id) == ("open", "op_2")
 
@@ -137,7 +137,7 @@ class TestReleasedKey:
 
         def reclaim(number: int) -> bool:
             with transaction.atomic(durable=True):
-                return take_again(record_id, operation_id=f"op_{number}", after="op_1")
+                return reopen_key(record_id, operation_id=f"op_{number}", after="op_1")
 
         reclaimed = at_once(*(partial(reclaim, number) for number in range(CONCURRENCY)))
 
@@ -147,16 +147,16 @@ class TestReleasedKey:
     def test_is_not_reclaimed_with_a_stale_operation_id(self) -> None:
         claim = a_claim()
         record_id = self.released(claim)
-        assert take_again(record_id, operation_id="op_2", after="op_1")
+        assert reopen_key(record_id, operation_id="op_2", after="op_1")
         assert release(record_id)
 
-        assert not take_again(record_id, operation_id="op_3", after="op_1")
+        assert not reopen_key(record_id, operation_id="op_3", after="op_1")
 
     def test_stays_released_if_reclaiming_rolls_back(self) -> None:
         claim = a_claim()
         record_id = self.released(claim)
         with rolled_back():
-            assert take_again(record_id, operation_id="op_2", after="op_1")
+            assert reopen_key(record_id, operation_id="op_2", after="op_1")
 
         assert claimed(claim).state == "released"
         assert claimed(claim).operation_id == "op_1"
@@ -165,6 +165,6 @@ class TestReleasedKey:
     def test_other_states_cannot_be_reclaimed(self, state: str) -> None:
         record = a_record(state=state)
 
-        assert not take_again(record.id, operation_id="op_2", after="")
+        assert not reopen_key(record.id, operation_id="op_2", after="")
         record.refresh_from_db()
         assert (record.state, record.operation_id) == (state, "")

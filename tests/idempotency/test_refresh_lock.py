@@ -42,7 +42,7 @@ def refreshes(monkeypatch):
 
 
 def test_the_timeline(database, refreshes, monkeypatch):
-    monkeypatch.setattr(timeline, "KNOWN_FOR", TEST_TIMEOUT)
+    monkeypatch.setattr(timeline, "CACHE_TTL", TEST_TIMEOUT)
     monkeypatch.setattr(timeline, "_cached", ("", 0.0))
     calls = refreshes(timeline, timeline, "_read")
 
@@ -53,9 +53,9 @@ def test_the_timeline(database, refreshes, monkeypatch):
 def test_an_api_key(acme, refreshes, monkeypatch, settings):
     settings.SARVEX_RATE_LIMIT = 0
     request = RequestFactory().get("/", HTTP_AUTHORIZATION=f"Bearer {acme.keys['agent']}")
-    monkeypatch.setattr(authentication, "REMEMBERED_FOR", 0)
+    monkeypatch.setattr(authentication, "CACHE_TTL", 0)
     authentication.principal_of(request)
-    monkeypatch.setattr(authentication, "REMEMBERED_FOR", TEST_TIMEOUT)
+    monkeypatch.setattr(authentication, "CACHE_TTL", TEST_TIMEOUT)
     calls = refreshes(authentication, authentication, "_look_up")
 
     at_once(*[partial(authentication.principal_of, request)] * THREADS)

@@ -43,7 +43,7 @@ class TestForget:
             names.append(entry_of(server, claim)[0])
         store(other)
 
-        assert replay_cache.forget(merchant=claim.merchant, keys=[claim.key])
+        assert replay_cache.evict(merchant=claim.merchant, keys=[claim.key])
         assert server.mget(names) == [None, None, b""]
         assert find(other) is not None
 

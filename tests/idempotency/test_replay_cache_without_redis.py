@@ -39,7 +39,7 @@ def redis_at(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[str], None]]
 
     yield use_url
     redis_client.cache_clear()
-    replay_cache.wake_up()
+    replay_cache.reset_backoff()
 
 
 class Port:
@@ -93,7 +93,7 @@ class TestHungRedis:
     ) -> None:
         redis_at(silent_port.url)
         for _ in range(3):
-            replay_cache.wake_up()
+            replay_cache.reset_backoff()
             store(a_claim())
 
         assert silent_port.connections() == 3
@@ -108,7 +108,7 @@ class TestHungRedis:
         redis_at(real)
 
         assert find(claim) is None
-        replay_cache.wake_up()
+        replay_cache.reset_backoff()
         assert find(claim) is not None
 
 

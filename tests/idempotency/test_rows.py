@@ -11,7 +11,7 @@ from django.forms.models import model_to_dict
 
 from idempotency import rows
 from idempotency.models import OutboxEvent, new_event_id
-from idempotency.rows import NotRead, RowLost, later, track_changes, write
+from idempotency.rows import StaleRow, UntrackedRow, track_changes, write, write_time
 from orders.clock import database_now
 from orders.models import CheckoutSession
 from orders.sandbox.client import SandboxControl
@@ -29,7 +29,7 @@ def event(shop: Shop, **changes: Any) -> OutboxEvent:
         "subject": new_event_id(),
         "sequence": 1,
         "payload": {"text": 'it\'s \\ "quoted" ü\u2028', "none": None, "list": [1, 2.5, True]},
-        "due_at": later(timedelta(seconds=60)),
+        "due_at": write_time(timedelta(seconds=60)),
     }
     return OutboxEvent(**{**fields, **changes})
 
@@ -75,7 +75,7 @@ class TestWriting:
         row = event(acme)
         checkout.begin()
 
-        with pytest.raises(RowLost), transaction.atomic():
+        with pytest.raises(StaleRow), transaction.atomic():
             write([row, checkout])
 
         assert not OutboxEvent.objects.filter(event_id=row.event_id).exists()
@@ -97,7 +97,7 @@ class TestWriting:
         checkout = CheckoutSession.objects.get(id=acme.checkout())
         checkout.begin()
 
-        with pytest.raises(NotRead), transaction.atomic():
+        with pytest.raises(UntrackedRow), transaction.atomic():
             write([checkout])
 
 
@@ -107,10 +107,10 @@ class TestWrittenEvent:
         self, acme: Shop, monkeypatch: pytest.MonkeyPatch, due_in: int, wake_ups: int
     ) -> None:
         sent: list[None] = []
-        monkeypatch.setattr(rows, "nudge_later", lambda: sent.append(None))
+        monkeypatch.setattr(rows, "wake_workers", lambda: sent.append(None))
 
         with transaction.atomic():
-            write([event(acme, due_at=later(timedelta(seconds=due_in)))])
+            write([event(acme, due_at=write_time(timedelta(seconds=due_in)))])
             assert sent == []
 
         assert len(sent) == wake_ups
@@ -121,8 +121,8 @@ class TestWrittenEvent:
     ):
         settings.OUTBOX_APART = ["mail.due"]
         sent = []
-        monkeypatch.setattr(rows, "nudge_later", lambda: sent.append(None))
-        row = event(acme, topic=topic, due_at=later())
+        monkeypatch.setattr(rows, "wake_workers", lambda: sent.append(None))
+        row = event(acme, topic=topic, due_at=write_time())
 
         with transaction.atomic():
             write([row])

@@ -15,17 +15,17 @@ SET LOCAL search_path = standby, pg_catalog, public
 
 class TestTimeline:
     def test_is_unknown_on_a_standby_that_may_lag(self) -> None:
-        timeline.forget()
+        timeline.expire_cache()
         on_primary = timeline.timeline()
         try:
             with transaction.atomic(), connection.cursor() as cursor:
                 for statement in STANDBY.split(";"):
                     cursor.execute(statement)
-                timeline.forget()
+                timeline.expire_cache()
                 on_standby = timeline.timeline()
                 transaction.set_rollback(True)
         finally:
-            timeline.forget()
+            timeline.expire_cache()
 
         assert on_primary
         assert on_standby == ""

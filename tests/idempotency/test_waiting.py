@@ -17,7 +17,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.models import IdempotencyRecord
 from idempotency.redis_client import redis_client
 from idempotency.responses import ActionResponse, Claim
-from idempotency.waiting import GROWTH, LONGEST_PAUSE, wait_for_owner
+from idempotency.waiting import BACKOFF_FACTOR, MAX_INTERVAL, wait_for_owner
 from tests.audit.rules import sql
 from tests.idempotency.rows import (
     DAY,
@@ -80,7 +80,7 @@ def without_redis(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     redis_client.cache_clear()
     yield
     redis_client.cache_clear()
-    replay_cache.wake_up()
+    replay_cache.reset_backoff()
 
 
 def finish(owned: ClaimedKey) -> ActionResponse:
@@ -113,7 +113,7 @@ class TestWaiter:
         claimed(claim)
 
         def cache_response() -> None:
-            replay_cache.keep(
+            replay_cache.put(
                 merchant=claim.merchant,
                 key=claim.key,
                 fingerprint=claim.fingerprint,
@@ -189,7 +189,7 @@ class TestWaiter:
         wait_for_owner(claim, at_most=timedelta(seconds=10))
 
         for shorter, longer in zip(waiter.sleeps[:-2], waiter.sleeps[1:-1], strict=True):
-            assert longer == pytest.approx(min(shorter * GROWTH, LONGEST_PAUSE))
+            assert longer == pytest.approx(min(shorter * BACKOFF_FACTOR, MAX_INTERVAL))
         assert len(waiter.sleeps) < 70
 
     def test_holds_no_connection_while_sleeping(self, clock: SetClock) -> None:

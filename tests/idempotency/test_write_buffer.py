@@ -17,7 +17,7 @@ from django.db import DataError, InterfaceError, OperationalError, connection, t
 
 from idempotency import request_log, write_buffer
 from idempotency.models import Arrival
-from idempotency.write_buffer import BATCH, LaterWriter
+from idempotency.write_buffer import BATCH_SIZE, WriteBuffer
 from sarvex.dev.servers import CHECKOUT
 from tests.audit.rules import sql
 from tests.idempotency.rows import a_claim
@@ -65,8 +65,8 @@ def fail_once(error: Exception) -> Callable[[int], None]:
     return before
 
 
-class ManualWriter(LaterWriter[Row]):
-    """A writer without a thread, which writes only on `write_out`."""
+class ManualWriter(WriteBuffer[Row]):
+    """A writer without a thread, which writes only on `flush`."""
 
     def _ensure_thread(self) -> None:
         pass
@@ -75,7 +75,7 @@ class ManualWriter(LaterWriter[Row]):
 class TestLaterWriter:
     def test_writes_in_a_background_thread(self) -> None:
         sink = Sink()
-        LaterWriter("paper", sink.write).add(LAST)
+        WriteBuffer("paper", sink.write).add(LAST)
 
         assert sink.complete.wait(TEST_TIMEOUT)
         assert sink.writers != {get_ident()}
@@ -83,34 +83,34 @@ class TestLaterWriter:
     def test_keeps_the_order_in_batches_of_bounded_size(self) -> None:
         may_write = Event()
         sink = Sink(lambda _: may_write.wait(TEST_TIMEOUT))
-        writer = LaterWriter("paper", sink.write)
-        expected = [*range(3 * BATCH), LAST]
+        writer = WriteBuffer("paper", sink.write)
+        expected = [*range(3 * BATCH_SIZE), LAST]
         for row in expected:
             writer.add(row)
         may_write.set()
 
         assert sink.complete.wait(TEST_TIMEOUT)
         assert sink.rows == expected
-        assert max(map(len, sink.batches)) == BATCH
+        assert max(map(len, sink.batches)) == BATCH_SIZE
 
     @pytest.mark.fast
     @pytest.mark.parametrize("error", [OperationalError("away"), InterfaceError("closed")])
     def test_keeps_rows_after_a_connection_error(self, error: Exception) -> None:
         sink = Sink(fail_once(error))
         writer = ManualWriter("paper", sink.write)
-        expected = list(range(2 * BATCH + 1))
+        expected = list(range(2 * BATCH_SIZE + 1))
         for row in expected:
             writer.add(row)
-        writer.write_out()
+        writer.flush()
         assert sink.rows == []
-        writer.write_out()
+        writer.flush()
 
         assert sink.rows == expected
 
     def test_retries_without_waiting_for_another_row(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(write_buffer, "RETRY_AFTER", 0.01)
         sink = Sink(fail_once(OperationalError("away")))
-        LaterWriter("paper", sink.write).add(LAST)
+        WriteBuffer("paper", sink.write).add(LAST)
 
         assert sink.complete.wait(TEST_TIMEOUT)
 
@@ -118,12 +118,12 @@ class TestLaterWriter:
     def test_drops_a_batch_after_a_permanent_error(self) -> None:
         sink = Sink(fail_once(DataError("too long")))
         writer = ManualWriter("paper", sink.write)
-        for row in range(BATCH + 1):
+        for row in range(BATCH_SIZE + 1):
             writer.add(row)
 
-        writer.write_out()
+        writer.flush()
 
-        assert sink.rows == [BATCH]
+        assert sink.rows == [BATCH_SIZE]
 
     @pytest.mark.fast
     def test_continues_after_an_unexpected_exception(self) -> None:
@@ -135,7 +135,7 @@ class TestLaterWriter:
                 raise ValueError("no note at all")
 
         sink = Sink(before)
-        writer = LaterWriter("paper", sink.write)
+        writer = WriteBuffer("paper", sink.write)
         writer.add(1)
         assert failed.wait(TEST_TIMEOUT)
         writer.add(LAST)
@@ -144,7 +144,7 @@ class TestLaterWriter:
 
     @pytest.mark.fast
     def test_drops_the_oldest_rows_when_full(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(write_buffer, "MOST_KEPT", 3)
+        monkeypatch.setattr(write_buffer, "MAX_BUFFERED", 3)
         started, may_write = Event(), Event()
 
         def before(_: int) -> None:
@@ -152,7 +152,7 @@ class TestLaterWriter:
             may_write.wait(TEST_TIMEOUT)
 
         sink = Sink(before)
-        writer = LaterWriter("paper", sink.write)
+        writer = WriteBuffer("paper", sink.write)
         writer.add(0)
         assert started.wait(TEST_TIMEOUT)
         for row in [1, 2, 3, 4, 5, LAST]:
@@ -191,13 +191,13 @@ class TestDatabaseOutage:
         sql("SET lock_timeout = '1ms'")
         with psycopg.connect(database_url_of(database)) as other:
             other.execute("LOCK TABLE idempotency_arrival IN ACCESS EXCLUSIVE MODE")
-            writer.write_out()
+            writer.flush()
             writer.add(a_logged_request("second", key))
-            writer.write_out()
+            writer.flush()
         sql("RESET lock_timeout")
         writer.add(a_logged_request("third", key))
-        writer.write_out()
-        writer.write_out()
+        writer.flush()
+        writer.flush()
 
         assert outcomes(key) == ["first", "second", "third"]
 
@@ -210,10 +210,10 @@ class TestDatabaseOutage:
             pid = cursor.fetchone()
         with psycopg.connect(database_url_of(database), autocommit=True) as other:
             other.execute("SELECT pg_terminate_backend(%s, 10000)", pid)
-        writer.write_out()
+        writer.flush()
         connection.close()
         writer.add(a_logged_request("second", key))
-        writer.write_out()
+        writer.flush()
 
         assert outcomes(key) == ["first", "second"]
 
@@ -221,7 +221,7 @@ class TestDatabaseOutage:
 class TestLoggedRequests:
     def test_record_the_request_and_its_outcome(self) -> None:
         claim = a_claim(traceparent="00-1")
-        request_log.remember(claim, "replayed", now=arrived_at())
+        request_log.log_request(claim, "replayed", now=arrived_at())
         request_log.flush_and_wait()
         logged = Arrival.objects.get(key=claim.key)
 
@@ -232,7 +232,7 @@ class TestLoggedRequests:
     def test_are_written_outside_the_callers_transaction(self) -> None:
         claim = a_claim()
         with transaction.atomic():
-            request_log.remember(claim, "mismatch", now=arrived_at())
+            request_log.log_request(claim, "mismatch", now=arrived_at())
             transaction.set_rollback(True)
         request_log.flush_and_wait()
 

@@ -19,7 +19,7 @@ def queue_lengths(acme: Shop, monkeypatch: pytest.MonkeyPatch) -> Callable[..., 
     """Return a function that reads the current lengths of queues."""
 
     def lengths(*queues: str) -> list[float]:
-        monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))
+        monkeypatch.setattr(installation, "_last_read", (-installation.CACHE_TTL, []))
         scrape = Scrape(acme.get("/metrics").content.decode())
         return [scrape.value("sarvex_queue_length", queue=queue) for queue in queues]
 
@@ -46,7 +46,7 @@ def test_refunds_pending_at_the_bank_have_their_own_queue(
 
 def test_unknown_operations_are_counted_by_type(acme, stripe, monkeypatch):
     unknown_operation(acme, stripe, "payout")
-    monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))
+    monkeypatch.setattr(installation, "_last_read", (-installation.CACHE_TTL, []))
 
     scrape = Scrape(acme.get("/metrics").content.decode())
 
@@ -62,7 +62,7 @@ def test_store_orders_and_stores_are_counted(acme, stripe, monkeypatch):
     store_order(acme, healthy)
     store_order(acme, healthy, state="missing", due_at=None, pending_since=None)
     store_order(acme, healthy, state="synced", due_at=None, pending_since=None)
-    monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))
+    monkeypatch.setattr(installation, "_last_read", (-installation.CACHE_TTL, []))
 
     value = Scrape(acme.get("/metrics").content.decode()).value
 

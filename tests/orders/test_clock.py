@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from orders.clock import RemoteClock, Stopwatch
-from orders.handlers.look_up_request import Span, joined
+from orders.handlers.look_up_request import Span, merge_spans
 
 NOON = datetime(2026, 12, 1, 12, tzinfo=UTC)
 HOUR = timedelta(hours=1)
@@ -62,9 +62,9 @@ class TestSpans:
             Span(begin=NOON + 3 * HOUR, end=NOON + 4 * HOUR),
         )
 
-        assert joined([third, first, second]) == (third, Span(begin=NOON, end=NOON + 2 * HOUR))
+        assert merge_spans([third, first, second]) == (third, Span(begin=NOON, end=NOON + 2 * HOUR))
 
     def test_open_ended_span_absorbs_later_spans(self) -> None:
         open_end, later = Span(begin=NOON), Span(begin=NOON + HOUR, end=NOON + 2 * HOUR)
 
-        assert joined([open_end, later]) == (open_end,)
+        assert merge_spans([open_end, later]) == (open_end,)

@@ -8,12 +8,12 @@ from hypothesis import strategies as st
 
 from orders.currencies import (
     TABLE,
-    AmountUnreadable,
+    InvalidAmount,
+    amount_limit_error,
     amounts_in,
     decimal_text,
     format_amount,
     read_amount,
-    refusal_for,
 )
 
 
@@ -93,7 +93,7 @@ class TestAnAmount:
     def test_with_too_many_decimals_is_refused_and_never_rounded(
         self, text: str, currency: str
     ) -> None:
-        with pytest.raises(AmountUnreadable, match=f"Amounts in {currency.upper()} have .*decimal"):
+        with pytest.raises(InvalidAmount, match=f"Amounts in {currency.upper()} have .*decimal"):
             read_amount(text, currency)
 
     @pytest.mark.parametrize(
@@ -102,12 +102,12 @@ class TestAnAmount:
          "1.234.50", "\u0663", "NaN", "12.3.4", "$5 USD", "9" * 16],
     )  # fmt: skip
     def test_must_be_a_plain_number(self, text: str) -> None:
-        with pytest.raises(AmountUnreadable, match="Write the amount in USD"):
+        with pytest.raises(InvalidAmount, match="Write the amount in USD"):
             read_amount(text, "usd")
 
     @pytest.mark.parametrize("text", ["35 EUR", "€35", "35 kr", "35 xyz"])
     def test_of_another_currency_is_refused(self, text: str) -> None:
-        with pytest.raises(AmountUnreadable, match="Write the amount in USD, not in"):
+        with pytest.raises(InvalidAmount, match="Write the amount in USD, not in"):
             read_amount(text, "usd")
 
     def test_without_a_currency_is_parsed_for_each_that_fits(self) -> None:
@@ -143,7 +143,7 @@ class TestAmountValidation:
         ],
     )
     def test_rejects_unchargeable_amounts(self, amount: int, currency: str) -> None:
-        assert refusal_for(amount, currency, charge=True)
+        assert amount_limit_error(amount, currency, charge=True)
 
     @pytest.mark.parametrize(
         ("amount", "currency"),
@@ -159,7 +159,7 @@ class TestAmountValidation:
         ],
     )
     def test_accepts_chargeable_amounts(self, amount: int, currency: str) -> None:
-        assert refusal_for(amount, currency, charge=True) is None
+        assert amount_limit_error(amount, currency, charge=True) is None
 
     @pytest.mark.parametrize(
         ("amount", "currency", "is_rejected"),
@@ -177,12 +177,12 @@ class TestAmountValidation:
     def test_has_no_minimum_charge_for_prices_and_refunds(
         self, amount: int, currency: str, is_rejected: bool
     ) -> None:
-        assert bool(refusal_for(amount, currency)) == is_rejected
+        assert bool(amount_limit_error(amount, currency)) == is_rejected
 
     def test_error_states_the_valid_amounts(self) -> None:
-        assert refusal_for(49, "usd", charge=True) == (
+        assert amount_limit_error(49, "usd", charge=True) == (
             "Must be from 0.50 USD to 999,999.99 USD, not 0.49 USD."
         )
-        assert refusal_for(12345, "kwd") == (
+        assert amount_limit_error(12345, "kwd") == (
             "Must be a multiple of 0.010 KWD for card payments, not 12.345 KWD."
         )

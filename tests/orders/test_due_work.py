@@ -15,7 +15,7 @@ from orders import due_work
 from orders.core.revocation_log import Kind
 from orders.due_work import SENDERS, TASKS, DueWork, SenderWatch
 from orders.mails.account_mails import queue_sign_in_code
-from orders.mails.deliver import Postman
+from orders.mails.deliver import Mailer
 from orders.models import (
     Card,
     CardAuthorization,
@@ -206,7 +206,7 @@ class TestSenders:
         with wakes("mail"), transaction.atomic():
             shop = Merchant.objects.get(id=acme.id)
             queue_sign_in_code(shop, "c@example.com", code="12345678", valid_for=HOUR, actor="test")
-        mailer = Postman(Event(), once=True)
+        mailer = Mailer(Event(), once=True)
         mailer.start()
         mailer.finish()
 

@@ -6,7 +6,7 @@ import pytest
 from django.db import connection, transaction
 
 from idempotency.statements import fetch_row
-from orders.base.inline import planned_for_a_page
+from orders.base.inline import page_query_plan
 from orders.models.compiled import fetch
 
 
@@ -21,7 +21,7 @@ def test_a_page_keeps_the_connections_prepared_statements(enclosing):
     for _ in range(5):
         value_of("SELECT 'recurring'")
 
-    with enclosing(), planned_for_a_page():
+    with enclosing(), page_query_plan():
         assert value_of("SHOW enable_seqscan") == "off"
 
     prepared = value_of("SELECT array_agg(statement) FROM pg_prepared_statements")
@@ -31,7 +31,7 @@ def test_a_page_keeps_the_connections_prepared_statements(enclosing):
 
 def test_the_settings_do_not_last_for_an_enclosing_transaction():
     with transaction.atomic():
-        with planned_for_a_page():
+        with page_query_plan():
             pass
 
         assert value_of("SHOW enable_seqscan") == "on"
@@ -39,15 +39,15 @@ def test_the_settings_do_not_last_for_an_enclosing_transaction():
 
 def test_only_compiled_statements_keep_one_plan_for_all_values():
     mode = "SELECT current_setting('plan_cache_mode')"
-    with planned_for_a_page():
+    with page_query_plan():
         assert fetch(mode, []) == [("force_generic_plan",)]
-        with planned_for_a_page():
+        with page_query_plan():
             assert value_of(mode) == "force_custom_plan"
         assert value_of("SHOW enable_seqscan") == "off"
 
 
 def test_a_raw_statement_can_follow_one_that_is_planned_once(database):
-    with planned_for_a_page():
+    with page_query_plan():
         fetch("SELECT 1", None)
 
         assert fetch_row("SELECT 2", []) == (2,)

@@ -84,7 +84,7 @@ def stock_shop(shop: Shop, *, ships=True) -> dict[str, str]:
         links={"terms": "https://acme.example/terms"},
         payment={"stripe": {"publishable_key": "pk_test_example"}},
     )
-    caches.forget()
+    caches.clear_all()
     if not ships:
         return {}
     TaxRate.objects.create(merchant_id=shop.id, country="US", percentage=8)
@@ -149,7 +149,7 @@ class Ucp:
             authentication=authentication,
             **fields,
         )
-        caches.forget()
+        caches.clear_all()
         return replace(self, api_key="")
 
     def call(

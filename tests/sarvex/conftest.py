@@ -44,7 +44,7 @@ def load_settings(tmp_path):
         with (
             patch.dict(os.environ, environment, SARVEX_STARTED_IN=str(tmp_path), clear=True),
             patch.dict(vars(variables)),
-            patch("sarvex.metrics.files.count_in"),  # this process keeps its metrics files
+            patch("sarvex.metrics.files.store_metrics_in"),  # this process keeps its metrics files
         ):
             return SimpleNamespace(**runpy.run_path(str(CHECKOUT / "sarvex/settings.py")))
 

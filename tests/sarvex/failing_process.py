@@ -54,7 +54,7 @@ def failing_page(request: HttpRequest) -> HttpResponse:
 
 
 urlpatterns = [path("orders/<str:name>", failing_page)]
-handler500 = "orders.pages.errors.failed"
+handler500 = "orders.pages.errors.server_error"
 
 
 class _Unraisable:

@@ -15,7 +15,7 @@ from django.db import connection
 from django.db.migrations.exceptions import InconsistentMigrationHistory
 from redis import Redis
 
-from audit.chain import seal_trail
+from audit.chain import seal_audit_log
 from idempotency import replay_cache, request_log
 from idempotency.redis_client import redis_client
 from idempotency.replay_cache import PREFIX
@@ -81,7 +81,7 @@ class TestALostDatabase:
     @pytest.mark.timeout(300)
     def test_is_restored_and_the_later_payment_is_reported(self, shop, stripe_url, file, tmp_path):
         kept = shop.bought()
-        seal_trail()
+        seal_audit_log()
         a_saved_entry(recorded_at=days_ago(0.02))
         # Simulate the backup of an earlier release, which lacks a table.
         sql("DROP TABLE django_session")
@@ -180,7 +180,7 @@ class TestRestore:
 
     def test_keeps_the_data_whenever_it_refuses(self, database_url, shop, file, monkeypatch):
         shop.bought()
-        seal_trail()
+        seal_audit_log()
         command("backup", file)
         later = shop.bought()
         content = file.read_bytes()

@@ -7,7 +7,7 @@ import pytest
 from django.db import connection, connections, transaction
 
 from sarvex.database import deadlines
-from sarvex.database.deadlines import Deadline, limit_wait, note_timeout
+from sarvex.database.deadlines import Deadline, limit_wait, record_timeout
 
 
 @pytest.fixture
@@ -51,7 +51,7 @@ class TestDeadline:
             clock.now = first_wait_at
             for seconds in (17, 5, 5, 17, 5, 17):
                 clock.now += limit_wait(seconds)
-                note_timeout()
+                record_timeout()
 
         assert 24 <= clock.now < 29
 
@@ -66,9 +66,9 @@ class TestDeadline:
         self, clock, recovered_at, late_wait
     ):
         with Deadline(30):
-            note_timeout()
+            record_timeout()
             clock.now = recovered_at
-            deadlines.note_response()
+            deadlines.record_response()
             clock.now = 100
 
             assert limit_wait(17) == late_wait

@@ -59,7 +59,7 @@ def server(request, own_server, tmp_path):
         with authentication._uses._writing, request_log._writer._writing:
             yield own_server
             own_server.thaw()
-        request_log._writer.write_out()
+        request_log._writer.flush()
 
 
 direct_only = pytest.mark.parametrize("server", ["direct"], indirect=True)
@@ -112,7 +112,7 @@ class TestFrozenDatabase:
         pages = member_of(acme, "viewer").client
         pages.raise_request_exception = False
         ucp = Ucp.of(acme)
-        authentication.forget()
+        authentication.clear_cache()
         open_sessions()
 
         server.freeze()
@@ -139,7 +139,7 @@ class TestFrozenDatabase:
     @pytest.mark.sample("pgbouncer")
     def test_readiness_and_metrics_have_their_own_deadlines(self, server, acme, monkeypatch):
         assert (health.DEADLINE, installation.DEADLINE) == (5, 10)
-        monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))
+        monkeypatch.setattr(installation, "_last_read", (-installation.CACHE_TTL, []))
         open_sessions()
 
         server.freeze()

@@ -13,7 +13,7 @@ from django.core.management import call_command
 from django.db import DatabaseError, connection
 from structlog.testing import capture_logs
 
-from audit.chain import seal_trail
+from audit.chain import seal_audit_log
 from audit.models import MutationAttempt
 from audit.prune import PRUNED
 from audit.retention import store_retention
@@ -46,7 +46,7 @@ def command(*arguments):
 
 def sealed_entry(*, days_old):
     entry = a_saved_entry(recorded_at=days_ago(days_old))
-    seal_trail()
+    seal_audit_log()
     return entry
 
 

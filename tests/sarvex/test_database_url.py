@@ -30,7 +30,7 @@ def test_the_server_gets_the_users_parameters_and_our_other_defaults(database, m
             cursor.execute("SHOW ALL")
             session = {name: value for name, value, _ in cursor}
         client = connections["other"].connection.info.get_parameters()
-        problems = checks.statements_end_in_time(None, databases=["other"])
+        problems = checks.check_database_timeouts(None, databases=["other"])
     finally:
         connections["other"].close()
 

@@ -125,8 +125,8 @@ class TestTheDevelopmentKey:
 
 def test_an_isolation_level_that_hides_other_purchases_is_an_error(database):
     with transaction.atomic(), connection.cursor() as cursor:
-        assert checks.locks_show_what_was_committed(None, databases=["default"]) == []
+        assert checks.check_isolation_level(None, databases=["default"]) == []
         cursor.execute("SET LOCAL default_transaction_isolation = 'repeatable read'")
-        errors = checks.locks_show_what_was_committed(None, databases=["default"])
+        errors = checks.check_isolation_level(None, databases=["default"])
 
     assert [error.id for error in errors] == ["sarvex.E016"]

@@ -9,12 +9,12 @@ import pytest
 from django.core.checks import run_checks
 from django.core.management import call_command
 
-from audit.chain import seal_trail
-from audit.signatures import is_genuine, sign
+from audit.chain import seal_audit_log
+from audit.signatures import is_valid_signature, sign
 from audit.verify import findings
 from orders.core.buyers.buyer_links import buyer_url, read_link
 from orders.models import ProviderCredential
-from orders.models.secrets import decrypt, encrypt, needs_former_key
+from orders.models.secrets import decrypt, encrypt, needs_fallback_key
 from tests.audit.factories import a_saved_entry, days_ago
 
 pytestmark = pytest.mark.slow
@@ -82,8 +82,8 @@ def test_old_data_still_decrypts(
     start(content.format(folder=tmp_path), **environment)
 
     assert decrypt(encrypted) == "sk_live"
-    assert needs_former_key(encrypted)
-    assert is_genuine("entry", signature)
+    assert needs_fallback_key(encrypted)
+    assert is_valid_signature("entry", signature)
     assert read_link(link)
     assert "sarvex.W004" in [message.id for message in run_checks(tags=["security"])]
 
@@ -107,7 +107,7 @@ def test_no_other_key_is_accepted_if_nothing_was_misread(start, settings, conten
 def test_rotate_secrets_re_encrypts_with_the_intended_key(start, settings, acme):
     old_key = os.environ["SECRET_KEY"]
     a_saved_entry(recorded_at=days_ago(0))
-    seal_trail()
+    seal_audit_log()
     output = StringIO()
 
     start(f"SECRET_KEY={old_key}\nSECRET_KEY = as-meant")

@@ -13,7 +13,7 @@ import pytest
 from django.db import connection
 
 from orders.sandbox.client import SandboxControl
-from sarvex.checks import statements_end_in_time
+from sarvex.checks import check_database_timeouts
 from sarvex.dev.servers import CHECKOUT
 from tests.support.database.databases import database_url_of
 from tests.support.database.pgbouncer import pgbouncer
@@ -80,10 +80,10 @@ class TestThroughAPooler:
         assert "SARVEX_DATABASE_POOLER=transaction" in result.stderr
 
     def test_missing_time_outs_are_found(self) -> None:
-        assert statements_end_in_time(None, databases=["default"]) == []
+        assert check_database_timeouts(None, databases=["default"]) == []
         with connection.cursor() as cursor:
             cursor.execute("SET lock_timeout = 0")
-            errors = statements_end_in_time(None, databases=["default"])
+            errors = check_database_timeouts(None, databases=["default"])
             cursor.execute("RESET lock_timeout")
 
         assert [error.id for error in errors] == ["sarvex.E006"]

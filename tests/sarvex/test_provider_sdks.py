@@ -9,7 +9,7 @@ from django.conf import settings as configured
 from orders.handlers.stripe import StripeHandler
 from orders.models import Merchant
 from orders.models.secrets import encrypt
-from sarvex.checks import production_has_its_secrets
+from sarvex.checks import check_production_secrets
 from sarvex.dev.servers import CHECKOUT
 
 pytestmark = pytest.mark.slow
@@ -52,6 +52,6 @@ def test_the_deploy_check_refuses_every_simulator(settings):
     for name in names:
         setattr(settings, name, "http://127.0.0.1:1")
 
-    errors = [error for error in production_has_its_secrets(None) if error.id == "sarvex.E004"]
+    errors = [error for error in check_production_secrets(None) if error.id == "sarvex.E004"]
 
     assert [error.msg.split()[0] for error in errors] == names

@@ -20,7 +20,7 @@ from kombu.exceptions import OperationalError
 from idempotency.redis_client import redis_client
 from sarvex.dev.servers import CHECKOUT
 from sarvex.dev.tether import tethered
-from sarvex.heartbeats import _NOTES
+from sarvex.heartbeats import _REDIS_KEY
 from tests.orders.webhooks.receivers import certificate_for
 from tests.support.database.databases import database_url_of
 from tests.support.deployment.processes import end, free_port
@@ -143,4 +143,4 @@ def test_a_worker_runs_what_beat_schedules(redis_server, settings, tmp_path, url
         process(*sarvex, "worker", "--queues=celery", "--concurrency=1", **environment),
         process(*sarvex, "beat", **environment),
     ):
-        eventually(lambda: redis_server.client.hexists(_NOTES, "idempotency.deliver_due"))
+        eventually(lambda: redis_server.client.hexists(_REDIS_KEY, "idempotency.deliver_due"))

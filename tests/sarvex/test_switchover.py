@@ -158,7 +158,7 @@ class TestAReadOnlyDatabase:
         self, acme: Shop, database: str, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         """The database counts as down even though the metrics queries succeed."""
-        monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))
+        monkeypatch.setattr(installation, "_last_read", (-installation.CACHE_TTL, []))
         with read_only_database(database):
             ready, scraped = acme.get("/readyz"), acme.get("/metrics").content.decode()
 

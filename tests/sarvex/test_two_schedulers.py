@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from audit.models import Link, MutationAttempt
 from audit.prune import PRUNED
-from audit.verify import unsealed_lines
+from audit.verify import count_unsealed
 from orders.models import BalanceTransaction, Order
 from sarvex.celery import app
 from tests.sarvex.test_beat import NOW, REGULAR, Beat
@@ -48,7 +48,7 @@ def test_every_task_has_its_effect_once(acme, stripe, tmp_path, monkeypatch):
     balance = BalanceTransaction.objects.filter(merchant=acme.id).values("payment")
     assert [row["n"] for row in balance.annotate(n=Count("id"))] == [1, 1, 1]
     assert acme.get("{m}/anomalies").json()["data"] == []
-    assert (unsealed_lines(), Link.objects.exists()) == (0, True)
+    assert (count_unsealed(), Link.objects.exists()) == (0, True)
     call_command("verify_audit", digests=digests)
 
     later = timezone.now() + settings.SARVEX_AUDIT_RETENTION + timedelta(days=1)

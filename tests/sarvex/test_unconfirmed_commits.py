@@ -124,7 +124,7 @@ def test_a_retry_waits_until_a_standby_has_its_response(url, admin, stripe, kind
         shop = open_shop("acme")
         checkout = shop.checkout()
         first = send()
-        replay_cache.forget_all()
+        replay_cache.evict_all()
 
     with waiting_for_standby(url) as threads:
         retry = threads.submit(send)

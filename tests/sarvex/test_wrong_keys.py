@@ -11,9 +11,9 @@ from django.core.management.base import SystemCheckError
 from django.db import transaction
 from django.utils import timezone
 
-from audit.chain import seal_trail
+from audit.chain import seal_audit_log
 from audit.record import record
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.models import Merchant, ProviderCredential
 from orders.models.secrets import encrypt
 from tests.orders.merchants.test_set_provider import run as set_provider
@@ -84,8 +84,8 @@ def test_new_credentials_of_one_merchant_recover_from_a_lost_key(settings, acme)
 
 def test_a_wrong_secret_key_is_named_and_stays_ready(settings, acme):
     with transaction.atomic():
-        record([noted("rotate_secrets", actor="system:test", now=timezone.now(), facts={})])
-    assert seal_trail()
+        record([change_entry("rotate_secrets", actor="system:test", now=timezone.now(), facts={})])
+    assert seal_audit_log()
     old_key, settings.SECRET_KEY = settings.SECRET_KEY, "another"
 
     assert acme.get("/readyz").status == 200

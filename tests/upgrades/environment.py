@@ -38,7 +38,7 @@ class Environment:
         try:
             yield replace(self, offset=self.offset + hours * 3600)
         finally:
-            self.stripe.right_clock()
+            self.stripe.reset_clock()
 
 
 @contextmanager

@@ -7,12 +7,12 @@ from typing import Any
 
 from django.core.management.base import CommandError, CommandParser
 
-from audit.exported_digests import NoWitness, contradictions, read_witness
+from audit.exported_digests import DigestFileError, digest_problems, read_digests
 from audit.legacy import KEY_MISSING, last_seal
 from audit.management.base import SarvexCommand
 from audit.models import LegacySeal, Link, MutationAttempt
-from audit.snapshot import one_moment
-from audit.verify import report, unsealed_lines
+from audit.snapshot import consistent_snapshot
+from audit.verify import count_unsealed, report
 
 
 class Command(SarvexCommand):
@@ -43,7 +43,7 @@ class Command(SarvexCommand):
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        with one_moment():  # entries may be sealed and pruned concurrently
+        with consistent_snapshot():  # entries may be sealed and pruned concurrently
             broken = self._verify(options["digest"], late_through=options["late_through"])
         if options["digests"]:  # outside the snapshot, because the file may have newer links
             broken += self._compare(options["digests"])
@@ -54,10 +54,10 @@ class Command(SarvexCommand):
         """Print the differences between the chain and the digest file, and return their count."""
         try:
             broken = 0
-            for reason in contradictions(read_witness(file)):
+            for reason in digest_problems(read_digests(file)):
                 broken += 1
                 self.stdout.write(f"BROKEN {file}: {reason}")
-        except NoWitness as error:
+        except DigestFileError as error:
             raise CommandError(str(error)) from error
         return broken
 
@@ -83,6 +83,6 @@ class Command(SarvexCommand):
             self.stdout.write(f"{count} seals from version 0.1.0")
         self.stdout.write(
             f"{Link.objects.count()} links, {MutationAttempt.objects.count()} entries,"
-            f" {unsealed_lines()} of them not sealed yet; {broken} broken"
+            f" {count_unsealed()} of them not sealed yet; {broken} broken"
         )
         return broken

@@ -13,7 +13,7 @@ from django.utils.module_loading import import_string
 from audit.management.base import ENVIRONMENT, SarvexCommand
 from idempotency.delivery import deliver_due
 
-PAUSE = 1.0  # seconds between polls of an empty outbox
+POLL_INTERVAL = 1.0  # seconds between polls of an empty outbox
 
 
 class Command(SarvexCommand):
@@ -40,4 +40,4 @@ class Command(SarvexCommand):
                 if count := import_string(settings.OUTBOX_STORE_SYNC)():
                     self.stdout.write(f"{count} store syncs run")
                 return
-            time.sleep(PAUSE)
+            time.sleep(POLL_INTERVAL)

@@ -16,7 +16,7 @@ from orders.api.protocols.calls import Call
 from orders.api.protocols.sessions import Session, Status
 from orders.api.protocols.shops import Shop
 from orders.core import access
-from orders.core.responses import RETRY_AFTER, done
+from orders.core.responses import RETRY_AFTER, success_response
 from orders.core.rules.checkout_rules import CheckoutNotReady, OutOfStock
 from orders.errors import ServiceError
 from orders.mails.credential_notices import notify_if_missing
@@ -85,7 +85,7 @@ def complete(request: Request) -> ActionResponse:
             body=request.body,
             errors=_store_errors(error, session),
         )
-        return done(document)
+        return success_response(document)
 
 
 def cancel(request: Request) -> ActionResponse:

@@ -21,10 +21,10 @@ from orders.api.acp.sessions import render_session
 from orders.api.acp.shapes import Object
 from orders.api.authentication import OPERATOR, Forbidden, principal_of
 from orders.api.bodies import read_body, read_optional_body
-from orders.api.idempotent import reply
+from orders.api.idempotent import to_http_response
 from orders.api.path_ids import CheckoutId
 from orders.api.protocols.calls import Call
-from orders.api.protocols.platforms import refuse_if_disabled
+from orders.api.protocols.platforms import require_enabled_platform
 from orders.api.protocols.shops import shop_of
 from orders.api.public_url import public_url
 from orders.errors import Invalid, NotFound
@@ -91,7 +91,7 @@ def _serve(request: HttpRequest, actions: dict[str, Action], checkout_id: str = 
     acp_request = None
     try:
         acp_request = _read_request(request, action, checkout_id)
-        response = reply(_run(action, acp_request), key=acp_request.call.sent_key)
+        response = to_http_response(_run(action, acp_request), key=acp_request.call.sent_key)
     except Exception as error:  # noqa: BLE001 logged there, and reported in ACP's format
         response = error_response(error, request, acp_request.body if acp_request else None)
         if acp_request and action is COMPLETE:
@@ -105,7 +105,7 @@ def _read_request(request: HttpRequest, action: Action, checkout_id: str) -> che
     principal = principal_of(request)
     if principal.role == OPERATOR:
         raise Forbidden("This request requires an API key with the agent or merchant role.")
-    refuse_if_disabled(principal)
+    require_enabled_platform(principal)
     headers.check_version(request)
     key, body = "", {}
     if action.shape:
@@ -139,7 +139,7 @@ def _run(action: Action, request: checkouts.Request) -> ActionResponse:
         # A used key with another body is a conflict, even if that body is invalid.
         if (key := request.used_key()) and not key.is_past_window:
             claim = request.call.claim(request.route, request.checkout_id)
-            keys.refuse_other_meaning(claim, key)
+            keys.reject_reused_key(claim, key)
         raise
 
 

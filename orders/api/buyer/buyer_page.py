@@ -8,7 +8,7 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
-from audit.snapshot import one_moment
+from audit.snapshot import consistent_snapshot
 from orders.accounting.shipments import removed_names
 from orders.api.buyer.budgets.budget_confirmation import budget_confirmation
 from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
@@ -46,7 +46,7 @@ def buyer_page(request: HttpRequest, link: str = "") -> HttpResponse:
         follow_challenge(verified)
         if read_open_purchase(verified, now=timezone.now()):
             return begin_visit(request, verified, now=timezone.now())
-        with one_moment():
+        with consistent_snapshot():
             return _purchase_page(request, verified)
     except Exception as error:  # noqa: BLE001 (logged; a buyer must not get a problem document)
         return failure_page(error, request)
@@ -60,7 +60,7 @@ def buyer_receipt(request: HttpRequest, link: str) -> HttpResponse:
     if verified is None:
         return page("not_found", status=404)
     try:
-        with one_moment():
+        with consistent_snapshot():
             return _receipt_page(request, verified)
     except Exception as error:  # noqa: BLE001 (as above)
         return failure_page(error, request)

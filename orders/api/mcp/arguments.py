@@ -15,7 +15,7 @@ from orders.api.path_ids import CheckoutId, OrderId
 from orders.api.protocols.calls import Call
 from orders.api.validation.cart_inputs import CartAddress
 from orders.api.validation.inputs import (
-    OF_LISTS,
+    LIST_MESSAGES,
     Amount,
     Integer,
     Matching,
@@ -25,7 +25,7 @@ from orders.api.validation.inputs import (
 )
 from orders.api.validation.order_inputs import ItemQuantityInput
 from orders.core.access import Principal
-from orders.core.paging import MOST
+from orders.core.paging import MAX_LIMIT
 from orders.errors import invalid
 
 Arguments = dict[str, Any]
@@ -81,7 +81,7 @@ class ProductQuery(StrictSerializer):
     min_price = Amount(required=False)
     max_price = Amount(required=False)
     in_stock = StrictBooleanField(required=False)
-    limit = Integer(required=False, min_value=1, max_value=MOST)
+    limit = Integer(required=False, min_value=1, max_value=MAX_LIMIT)
     cursor = Text(required=False, allow_blank=True, max_length=2000)
 
 
@@ -95,7 +95,7 @@ class CancellationArguments(OrderQuery):
 
 class ReturnArguments(CancellationArguments):
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
-        many=True, max_length=500, error_messages=OF_LISTS
+        many=True, max_length=500, error_messages=LIST_MESSAGES
     )
 
 
@@ -104,7 +104,7 @@ class AddressChangeArguments(CancellationArguments):
 
 
 class OrderListQuery(StrictSerializer):
-    limit = Integer(required=False, min_value=1, max_value=MOST)
+    limit = Integer(required=False, min_value=1, max_value=MAX_LIMIT)
     cursor = Text(required=False, max_length=2000)
 
 

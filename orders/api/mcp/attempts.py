@@ -73,7 +73,7 @@ def retry_or_start(request: PaymentRequest, claim: Claim, attempts: Attempts) ->
     """
     if not claim.key:
         return request.pay(claim)
-    if cached := keys.cached_answer(claim, now=request.now):
+    if cached := keys.get_cached_response(claim, now=request.now):
         return cached
     if key := _key_for(claim, attempts):
         try:
@@ -81,7 +81,7 @@ def retry_or_start(request: PaymentRequest, claim: Claim, attempts: Attempts) ->
         except CheckoutInProgress:
             pass  # perhaps by the same call under another key
         except keys.KeyReused:
-            _refuse_other_checkout(claim)
+            _reject_other_checkout(claim)
     return request.pay(replace(claim, key=""))
 
 
@@ -104,7 +104,7 @@ def _key_for(claim: Claim, attempts: Attempts) -> str:
     return "" if attempts else claim.key
 
 
-def _refuse_other_checkout(claim: Claim) -> None:
+def _reject_other_checkout(claim: Claim) -> None:
     records = IdempotencyRecord.objects.filter(merchant=claim.merchant, key=claim.key)
     checkout_id = records.order_by("-generation").values_list("subject", flat=True).first()
     if checkout_id != claim.subject:

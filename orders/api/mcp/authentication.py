@@ -9,7 +9,7 @@ from django.http import HttpRequest
 from orders.api.authentication import principal_of
 from orders.api.mcp_server.jsonrpc import as_rpc_error
 from orders.api.oauth.tokens import challenge, has_access_token, principal_of_token
-from orders.api.protocols.platforms import refuse_if_disabled
+from orders.api.protocols.platforms import require_enabled_platform
 from orders.api.protocols.shops import find_shop, merchant_of_host
 from orders.api.protocols.sign_ins import takes_sign_ins
 from orders.base.actor_names import GUESTS
@@ -34,7 +34,7 @@ def authenticate(request: HttpRequest) -> Principal:
         rpc_error = as_rpc_error(error, request)
         rpc_error.headers["WWW-Authenticate"] = challenge(request, _merchant_id(request))
         raise rpc_error from error
-    refuse_if_disabled(principal)
+    require_enabled_platform(principal)
     return principal
 
 

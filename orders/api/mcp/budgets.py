@@ -114,7 +114,7 @@ def budget_for(caller: Caller, document: dict[str, Any]) -> Budget:
         if reason:
             raise BuyerRequired(reason)
         spend = Spend(skus=checkout.skus)
-        mandate_rules.refuse_over_limit(mandate, usage, spend, amount=checkout.amount_total)
+        mandate_rules.check_mandate_limits(mandate, usage, spend, amount=checkout.amount_total)
     except MandateError as error:
         return usable(next_step=_advice(error))
     if _was_declined(document["operation"] or {}, mandate):

@@ -89,7 +89,7 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
         caller, arguments = guests.enter_cart(caller, tool, given_arguments(tool, call.arguments))
         arguments.pop(FROM_CARD, None)
         if tool == COMPLETE and (caller.guest or not is_listed):
-            action = _refuse_payment
+            action = _reject_payment
         with guest_limits.limited(call.request, principal):
             document = with_price_advice(action(caller, arguments))
         if caller.guest:
@@ -105,7 +105,7 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
 
 
 def _check_access(tool: str, principal: Principal, *, read_only: bool) -> None:
-    """Raises `Forbidden`. `_refuse_payment` handles a completion that is not allowed."""
+    """Raises `Forbidden`. `_reject_payment` handles a completion that is not allowed."""
     if principal.role == OPERATOR and not read_only:
         raise Forbidden("This tool requires an API key with the agent or merchant role.")
     is_allowed = tool in GUEST_TOOLS if is_guest(principal.actor) else is_offered(tool, principal)
@@ -113,7 +113,7 @@ def _check_access(tool: str, principal: Principal, *, read_only: bool) -> None:
         raise Forbidden("This tool is not available to you.", next_step=USE_CHECKOUT_ID)
 
 
-def _refuse_payment(caller: Caller, arguments: Arguments) -> dict[str, Any]:
+def _reject_payment(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     """Also report the checkout's state, since the buyer or an earlier call may have paid."""
     checkout = current_checkout(caller, pop_checkout_id(arguments))
     message = "You cannot pay for this checkout with a tool. This call charged nothing."

@@ -35,8 +35,8 @@ from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
 from orders.core import access
 from orders.core.api_objects.checkout_documents import checkout_document
-from orders.core.checkouts import checkout_as_it_stands
-from orders.core.responses import created, done
+from orders.core.checkouts import current_checkout_document
+from orders.core.responses import created, success_response
 from orders.core.rules.checkout_rules import CheckoutInProgress
 from orders.models import CheckoutSession
 
@@ -82,8 +82,8 @@ def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     claim = caller.claim("update_checkout", key=key, checkout_id=checkout_id, body=body)
 
     def respond(checkout: CheckoutSession) -> ActionResponse:
-        document = checkout_as_it_stands(checkout, actor=actor, now=caller.now)
-        return done(with_prices(document, checkout))
+        document = current_checkout_document(checkout, actor=actor, now=caller.now)
+        return success_response(with_prices(document, checkout))
 
     with unless_lost(caller.call(), checkout_id), slow_request(claim.merchant):
         if changes.get("buyer") and not replaces:

@@ -36,7 +36,7 @@ from orders.core import access
 from orders.core.api_objects.order_documents import order_document
 from orders.core.buyers.buyer_links import SEPARATOR
 from orders.core.charge_details import SAVED
-from orders.core.checkouts import checkout_as_seen_by
+from orders.core.checkouts import retrieve_checkout
 from orders.core.request_results import results_by_order
 from orders.errors import NotFound, ServiceError
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
@@ -185,7 +185,7 @@ def _after_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> d
 
 
 def _superseded(caller: Caller, checkout_id: str) -> dict[str, Any] | None:
-    checkout = checkout_as_seen_by(caller.principal, checkout_id, now=caller.now)
+    checkout = retrieve_checkout(caller.principal, checkout_id, now=caller.now)
     if checkout["status"] == Status.COMPLETING:
         return pending(checkout_id, next_action=(checkout["operation"] or {}).get("next_action"))
     if checkout["status"] == Status.COMPLETED and checkout["order_id"]:
@@ -208,7 +208,7 @@ def _advised_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) ->
     if page is None:
         return result | {"next_step": advice.CHECK_STATUS} if cause == NO_TOKEN else result
     if cause == NO_TOKEN and connection_id_of(caller.principal.actor):
-        checkout = checkout_as_seen_by(caller.principal, checkout_id, now=caller.now)
+        checkout = retrieve_checkout(caller.principal, checkout_id, now=caller.now)
         result |= payment_advice(caller, checkout | {"buyer_url": page.url})
     elif cause == NO_TOKEN:
         result["error"]["message"] += f" {page.message}"

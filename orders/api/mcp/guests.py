@@ -30,7 +30,7 @@ JOINED_CART_TOOLS = {
         "order_id",
     ),
 }
-ONLY_READ = "Only the buyer's connected assistant can change it or pay for it. Call get_checkout."
+READ_ONLY = "Only the buyer's connected assistant can change it or pay for it. Call get_checkout."
 USE_WHOLE_ID = (
     f"Pass the id exactly as a result gave it, with the part after `{SEPARATOR}`. An order's"
     " number is not enough for a guest. This does not mean that nothing was paid: ask the buyer"
@@ -67,7 +67,7 @@ def enter_cart(caller: Caller, tool: str, arguments: Arguments) -> tuple[Caller,
     if owner == actor:
         return caller, arguments | {name: plain_id}
     if owner != creator and JOINED_CART_TOOLS.get(tool) != name:
-        raise Forbidden("This cart has joined a buyer's account.", next_step=ONLY_READ)
+        raise Forbidden("This cart has joined a buyer's account.", next_step=READ_ONLY)
     holder = replace(caller, principal=guest(merchant_id, owner), guest=creator)
     return holder, keyless | {name: plain_id}
 

@@ -38,7 +38,7 @@ from orders.core.sent_keys import uses_of
 from orders.core.spending.mandate_usage import read_usage, read_usages
 from orders.errors import NotFound, invalid
 from orders.models import CheckoutSession, Operation
-from orders.purchases.keys import key_as_seen_by
+from orders.purchases.keys import idempotency_key_document
 from orders.purchases.purchase_facts import facts_of_orders
 from orders.purchases.purchases import merchant_order_document
 
@@ -122,7 +122,7 @@ def _checkout_of(principal: Principal, key: str) -> str:
     """Return the checkout that a key was sent for; one that it paid for takes precedence."""
     request_log.flush_and_wait()
     try:
-        subject = key_as_seen_by(principal, key)["subject"] or ""
+        subject = idempotency_key_document(principal, key)["subject"] or ""
     except NotFound as error:
         actor = principal.actor if principal.is_agent else ""
         for use in uses_of(key, merchants=[principal.merchant_id], actor=actor):

@@ -13,7 +13,7 @@ from django.db.models import Q
 from orders.api.mcp.arguments import ORDER_ID, Arguments, Caller
 from orders.api.mcp.shared_orders import shared_with
 from orders.base.actor_names import connection_id_of
-from orders.base.order_numbers import respelt, serial_in
+from orders.base.order_numbers import serial_in, toggle_hash_prefix
 from orders.core import access
 from orders.core.access import Principal
 from orders.core.buyers.buyer_links import ID_PREFIX, SEPARATOR
@@ -75,7 +75,7 @@ def _may_be_number(text: str) -> bool:
 
 def _spellings(text: str) -> set[str]:
     numbers = {text, text.upper(), without_id_label(text) or text}
-    return numbers | set(map(respelt, numbers))
+    return numbers | set(map(toggle_hash_prefix, numbers))
 
 
 def _numbered(caller: Caller, names: set[str]) -> list[Order]:

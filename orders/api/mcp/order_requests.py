@@ -29,12 +29,12 @@ from orders.core.rules.item_rules import quantities_of
 from orders.errors import Invalid
 from orders.models import OrderRequest
 from orders.order_requests.create_request import NewRequest, create_request
-from orders.order_requests.records import RequestRefused, request_of
+from orders.order_requests.records import OrderRequestError, request_of
 from orders.payments.retries.keys import KeyReused
 
 # A model may retry with a new key or none, and the merchant may have decided by then.
 RETRY_WINDOW = timedelta(minutes=10)
-REFUSED = (
+REJECTED = (
     "No request was made. Tell the buyer `message`. get_order shows the order's `requests` and what"
     " has shipped: request_cancellation is for unshipped items, request_return for shipped ones."
 )
@@ -85,8 +85,8 @@ def _request(
             retry_window=RETRY_WINDOW,
             now=caller.now,
         )
-    except (RequestRefused, Invalid, KeyReused) as error:
-        steps = {RequestRefused.code: REFUSED, KeyReused.code: NEW_KEY}
+    except (OrderRequestError, Invalid, KeyReused) as error:
+        steps = {OrderRequestError.code: REJECTED, KeyReused.code: NEW_KEY}
         next_step = steps.get(error.code, CORRECT_ADDRESS if new.address else CORRECT_ITEMS)
         advice = {"next_step": next_step}
         advice = advice if new.address else with_withdrawal(caller, order, advice)

@@ -19,7 +19,7 @@ from orders.core.api_objects.checkout_documents import CheckoutSessionDocument
 from orders.core.api_objects.mandate_documents import MandateDocument
 from orders.core.api_objects.order_documents import OrderDocument
 from orders.core.api_objects.request_documents import OrderRequestDocument
-from orders.core.paging import MOST
+from orders.core.paging import MAX_LIMIT
 from orders.handlers.base import PAYMENT_METHODS
 
 
@@ -71,7 +71,7 @@ def _result(fields: dict[str, Schema]) -> Schema:
 
 CHECKOUT_ID = _text()
 CURSOR = _text("The last `next_cursor`.")
-LIMIT = {"type": "integer", "minimum": 1, "maximum": MOST}
+LIMIT = {"type": "integer", "minimum": 1, "maximum": MAX_LIMIT}
 KEY = _text("Unique; reuse it to retry.")
 BUYER = _object({"email": _text(), "name": _text(), "phone": _text()})
 ADDRESS_FIELDS = {

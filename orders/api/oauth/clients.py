@@ -14,10 +14,10 @@ from django.http import HttpRequest
 from oauth2_provider import cimd
 
 from orders.api import bodies
-from orders.base.actor_names import UNSEEN
-from orders.base.client_address import counted_address
+from orders.base.actor_names import INVISIBLE_CHARS
+from orders.base.client_address import rate_limit_ip
 from orders.buyers.oauth_tokens import make_room_for_client
-from orders.core.rate_counters import REFUSED, Limit, RateCounter
+from orders.core.rate_counters import RATE_LIMITED, Limit, RateCounter
 from orders.outbound import guarded_http
 
 LOOPBACK_HOSTS = ("localhost", "127.0.0.1", "::1")
@@ -51,9 +51,9 @@ def count_new_client(request: HttpRequest) -> int:
     if not settings.SARVEX_OAUTH_CLIENT_LIMIT:
         return 0
     limit = Limit(settings.SARVEX_OAUTH_CLIENT_LIMIT, 60)
-    wait = ceil(_new_clients.take(counted_address(request) or "unknown", limit))
+    wait = ceil(_new_clients.take(rate_limit_ip(request) or "unknown", limit))
     if wait:
-        REFUSED.labels(_new_clients.name).inc()
+        RATE_LIMITED.labels(_new_clients.name).inc()
     return wait
 
 
@@ -123,7 +123,7 @@ def _list(value: object) -> list[Any]:
 
 
 def _one_line(name: object) -> str:
-    text = UNSEEN.sub("", normalize("NFKC", name)) if isinstance(name, str) else ""
+    text = INVISIBLE_CHARS.sub("", normalize("NFKC", name)) if isinstance(name, str) else ""
     words = "".join(char if char.isprintable() else " " for char in text).split()
     return " ".join(words)[:MAX_NAME_LENGTH].strip()
 

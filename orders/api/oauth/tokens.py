@@ -65,7 +65,7 @@ def live_connections() -> QuerySet[Connection]:
 
 def _authenticate(request: HttpRequest, merchant_id: str | None) -> Principal:
     cache_key = CACHE_PREFIX + checksum(authentication.bearer_token(request))
-    client = authentication.remembered(cache_key, _look_up) or _look_up(cache_key)
+    client = authentication.cached_client(cache_key, _look_up) or _look_up(cache_key)
     if client.principal.merchant_id != merchant_id:
         raise Unauthenticated("The access token was issued for another shop.")
     return client.principal
@@ -75,7 +75,7 @@ def _look_up(cache_key: str) -> authentication.Client:
     read_at, now = time.monotonic(), timezone.now()
     values = one_row(_token_query, checksum=cache_key.removeprefix(CACHE_PREFIX))
     if values is None or (expires := next(values)) <= now:
-        authentication.forget_client(cache_key)
+        authentication.evict_client(cache_key)
         raise Unauthenticated("The access token has expired or has been revoked.")
     connection, merchant = Connection(id=next(values)), next_object(Merchant, values)
     principal = Principal(
@@ -86,8 +86,8 @@ def _look_up(cache_key: str) -> authentication.Client:
         idempotency_required=merchant.idempotency == Merchant.Idempotency.REQUIRED,
         requires_mandate=is_required(merchant, connection.agent),
     )
-    seconds = min(authentication.REMEMBERED_FOR, (expires - now).total_seconds())
-    return authentication.remember(cache_key, principal, {}, fresh_until=read_at + seconds)
+    seconds = min(authentication.CACHE_TTL, (expires - now).total_seconds())
+    return authentication.cache_client(cache_key, principal, {}, fresh_until=read_at + seconds)
 
 
 def _token_query() -> QuerySet[Any, Any]:

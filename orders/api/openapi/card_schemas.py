@@ -11,19 +11,19 @@ from orders.api.openapi import examples
 from orders.api.openapi.document_schemas import schema_of
 from orders.api.openapi.mandate_schemas import (
     CONFIRMATION,
+    CONFIRMATION_ERRORS,
     KEYED_POST,
     MANDATE_ID,
-    WITH_A_CONFIRMATION,
 )
 from orders.api.openapi.responses import (
-    WITH_A_BODY,
-    WITH_A_KEY,
+    BODY_ERRORS,
+    KEY_ERRORS,
     WITHOUT_API_KEY,
     describe_route,
     ok,
     page,
 )
-from orders.api.openapi.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
+from orders.api.openapi.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, request_example
 from orders.api.validation.card_inputs import CardInput, EphemeralKeyInput
 from orders.core.api_objects.card_documents import (
     CardAuthorizationDocument,
@@ -114,14 +114,14 @@ def _stop(action: str, status: str, description: str) -> dict[str, Any]:
         description=f"{description} Payments are declined from now on, also after a 202.",
         parameters=[key_parameter(required=True)],
         request=EMPTY_OBJECT,
-        examples=sent({}),
+        examples=request_example({}),
         codes=(*KEYED_POST, "provider_rejected"),
         notes=WRONG_STATUS,
     )
 
 
 CARD = _example("active", "activate")
-WIDENING = (*KEYED_POST, *WITH_A_CONFIRMATION, *UNUSABLE, *NOT_SENT, "provider_rejected")
+WIDENING = (*KEYED_POST, *CONFIRMATION_ERRORS, *UNUSABLE, *NOT_SENT, "provider_rejected")
 CREATE_CARD = describe_route(
     "createCard",
     "Create a card",
@@ -129,7 +129,7 @@ CREATE_CARD = describe_route(
     _pending("card_issue"),
     parameters=[key_parameter(required=True), CONFIRMATION],
     request=CardInput,
-    examples=sent({"mandate": MANDATE_ID, "cardholder": CARDHOLDER}),
+    examples=request_example({"mandate": MANDATE_ID, "cardholder": CARDHOLDER}),
     codes=(*WIDENING, "operation_in_progress"),
     notes={
         "mandate_not_yours": "The mandate does not exist.",
@@ -162,7 +162,7 @@ UNFREEZE_CARD = describe_route(
     _pending("unfreeze"),
     parameters=[key_parameter(required=True), CONFIRMATION],
     request=EMPTY_OBJECT,
-    examples=sent({}),
+    examples=request_example({}),
     codes=WIDENING,
     notes={**WRONG_STATUS, "operation_in_progress": "Another change is in progress."},
 )
@@ -181,8 +181,8 @@ CREATE_EPHEMERAL_KEY = describe_route(
     ),
     parameters=[key_parameter(required=True)],
     request=EphemeralKeyInput,
-    examples=sent({"nonce": "ephkn_pub_1OuhmKLkdIwHu7ix"}),
-    codes=(*WITH_A_BODY, *WITH_A_KEY, "idempotency_key_missing"),
+    examples=request_example({"nonce": "ephkn_pub_1OuhmKLkdIwHu7ix"}),
+    codes=(*BODY_ERRORS, *KEY_ERRORS, "idempotency_key_missing"),
     notes=WRONG_STATUS,
 )
 DECIDE_AUTHORIZATION = describe_route(

@@ -8,8 +8,15 @@ from typing import Any
 
 from drf_spectacular.utils import extend_schema, extend_schema_view
 
-from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, describe_route, ok, page
-from orders.api.openapi.schemas import PAGE, key_parameter, query, sent
+from orders.api.openapi.responses import (
+    BODY_ERRORS,
+    KEY_ERRORS,
+    describe_responses,
+    describe_route,
+    ok,
+    page,
+)
+from orders.api.openapi.schemas import PAGE, key_parameter, query, request_example
 from orders.api.validation import catalogue_documents as bodies
 from orders.api.validation.inputs import StrictSerializer
 from orders.base.json_documents import Document
@@ -107,7 +114,9 @@ def describe_list(resource: Resource) -> Any:
         summary=f"List {resource.name}s",
         description=f"Returns the built-in catalogue's {resource.name}s, newest first.",
         parameters=PAGE,
-        responses=answers(page(f"A page of {resource.name}s.", resource.document, example)),
+        responses=describe_responses(
+            page(f"A page of {resource.name}s.", resource.document, example)
+        ),
     )
 
 
@@ -129,7 +138,7 @@ def describe_entry(resource: Resource) -> Any:
             operation_id=f"read{model}",
             summary=f"Retrieve a {name}",
             description=f"Returns a {name} of the built-in catalogue.",
-            responses=answers(ok(f"The {name}.", resource.document, example)),
+            responses=describe_responses(ok(f"The {name}.", resource.document, example)),
         ),
         post=_write(
             resource, "update", description, resource.change_input, resource.example_fields[-1:]
@@ -138,7 +147,7 @@ def describe_entry(resource: Resource) -> Any:
             operation_id=f"delete{model}",
             summary=f"Delete a {name}",
             description=f"Deletes the {name}. Existing orders do not change.",
-            responses=answers(
+            responses=describe_responses(
                 ok(f"The {name} was deleted.", bodies.DeletedCatalogueEntryDocument, deleted)
             ),
         ),
@@ -159,9 +168,9 @@ def _write(
         description=description,
         parameters=[key_parameter(required=False)],
         request=body,
-        examples=sent({name: example[name] for name in fields}),
-        responses=answers(
+        examples=request_example({name: example[name] for name in fields}),
+        responses=describe_responses(
             ok(f"The {resource.name}.", resource.document, example, status=status),
-            codes=(*WITH_A_BODY, *WITH_A_KEY),
+            codes=(*BODY_ERRORS, *KEY_ERRORS),
         ),
     )

@@ -7,7 +7,7 @@ from typing import Any
 from orders.api.openapi import examples
 from orders.api.openapi.mandate_schemas import KEYED_POST, TERMS
 from orders.api.openapi.responses import describe_route, ok, page
-from orders.api.openapi.schemas import PAGE, key_parameter, sent
+from orders.api.openapi.schemas import PAGE, key_parameter, request_example
 from orders.api.validation.confirmation_inputs import ConfirmationIntentInput
 from orders.mandates.confirmation_documents import ConfirmationIntentDocument
 from orders.models import ConfirmationIntent
@@ -34,7 +34,7 @@ CREATE_CONFIRMATION = describe_route(
     ok("The intent.", ConfirmationIntentDocument, _PENDING, status=201),
     parameters=[key_parameter(required=True)],
     request=ConfirmationIntentInput,
-    examples=sent(_REQUEST),
+    examples=request_example(_REQUEST),
     codes=KEYED_POST,
 )
 LIST_CONFIRMATIONS = describe_route(

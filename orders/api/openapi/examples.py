@@ -31,8 +31,8 @@ from orders.core.rules.mandate_rules import (
     MandateNotYours,
     MandateRequired,
     Spend,
-    refuse_out_of_scope,
-    refuse_over_limit,
+    check_mandate_limits,
+    check_mandate_scope,
     usable_mandate,
 )
 from orders.core.spending.mandate_usage import Sums, Usage
@@ -208,7 +208,7 @@ CANCELLED = operation_and_order_document(
 )
 
 
-def under_way(type_: str) -> Example:
+def pending_operation(type_: str) -> Example:
     """Return a capture, void or refund whose outcome is not known yet."""
     return operation_and_order_document(
         _operation(type_, "indeterminate", **_no_response), _order()
@@ -290,8 +290,8 @@ def _mandate_problems() -> dict[str, tuple[str, dict[str, Any]]]:
         mandate = Mandate(id=_MANDATE_ID, agent="default", currency="usd", **terms)
         try:
             usable_mandate(mandate, actor=_AGENT, now=AT)
-            refuse_out_of_scope(mandate, spend, currency="usd", handler="stripe")
-            refuse_over_limit(mandate, today, spend, amount=3500)
+            check_mandate_scope(mandate, spend, currency="usd", handler="stripe")
+            check_mandate_limits(mandate, today, spend, amount=3500)
         except MandateError as error:
             errors.append(error)
     return {error.code: (error.detail, error.members) for error in errors}

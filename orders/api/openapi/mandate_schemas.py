@@ -8,8 +8,8 @@ from typing import Any
 from drf_spectacular.utils import OpenApiParameter
 
 from orders.api.openapi import examples
-from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, describe_route, ok, page
-from orders.api.openapi.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
+from orders.api.openapi.responses import BODY_ERRORS, KEY_ERRORS, describe_route, ok, page
+from orders.api.openapi.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, request_example
 from orders.api.validation.mandate_inputs import LimitsInput, MandateInput
 from orders.core.api_objects.mandate_documents import (
     MandateChangeDocument,
@@ -27,8 +27,8 @@ CONFIRMATION = OpenApiParameter(
     location=OpenApiParameter.HEADER,
     description="The id of an approved confirmation intent, if the merchant requires one.",
 )
-WITH_A_CONFIRMATION = ("confirmation_required", "confirmation_pending", "confirmation_invalid")
-KEYED_POST = (*WITH_A_BODY, *WITH_A_KEY, "idempotency_key_missing")
+CONFIRMATION_ERRORS = ("confirmation_required", "confirmation_pending", "confirmation_invalid")
+KEYED_POST = (*BODY_ERRORS, *KEY_ERRORS, "idempotency_key_missing")
 
 MANDATE_ID = "mnd_01a22f726d8e7a52a99dbd92ab696624"
 TERMS: dict[str, Any] = {
@@ -68,7 +68,7 @@ def _change(action: str, status: str, description: str, *codes: str) -> dict[str
         description=description,
         parameters=[key_parameter(required=True), *([CONFIRMATION] if codes else [])],
         request=EMPTY_OBJECT,
-        examples=sent({}),
+        examples=request_example({}),
         codes=(*KEYED_POST, *codes),
     )
 
@@ -79,8 +79,8 @@ CREATE_MANDATE = describe_route(
     ok("The mandate.", MandateDocument, _mandate("active", spent=0), status=201),
     parameters=[key_parameter(required=True), CONFIRMATION],
     request=MandateInput,
-    examples=sent(TERMS),
-    codes=KEYED_POST + WITH_A_CONFIRMATION,
+    examples=request_example(TERMS),
+    codes=KEYED_POST + CONFIRMATION_ERRORS,
 )
 LIST_MANDATES = describe_route(
     "listMandates",
@@ -97,8 +97,8 @@ CHANGE_LIMITS = describe_route(
     ok("The mandate.", MandateDocument, _mandate("active")),
     parameters=[key_parameter(required=True), CONFIRMATION],
     request=LimitsInput,
-    examples=sent({"max_per_month": 20000, "max_total": None}),
-    codes=(*KEYED_POST, "invalid_transition", *WITH_A_CONFIRMATION),
+    examples=request_example({"max_per_month": 20000, "max_total": None}),
+    codes=(*KEYED_POST, "invalid_transition", *CONFIRMATION_ERRORS),
 )
 _CHARGE = examples.INDETERMINATE
 LIST_RESERVATIONS = describe_route(
@@ -135,5 +135,5 @@ RESUME_MANDATE = _change(
     "active",
     "Allows spending under a suspended mandate again. Cancelled operations stay cancelled.",
     "invalid_transition",
-    *WITH_A_CONFIRMATION,
+    *CONFIRMATION_ERRORS,
 )

@@ -9,8 +9,23 @@ from drf_spectacular.utils import OpenApiResponse
 
 from orders.api.openapi import examples
 from orders.api.openapi.document_schemas import schema_of
-from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, describe_route, ok, page
-from orders.api.openapi.schemas import EMPTY_OBJECT, LOST, PAGE, PREFER, key_parameter, query, sent
+from orders.api.openapi.responses import (
+    BODY_ERRORS,
+    KEY_ERRORS,
+    describe_responses,
+    describe_route,
+    ok,
+    page,
+)
+from orders.api.openapi.schemas import (
+    EMPTY_OBJECT,
+    LOST,
+    PAGE,
+    PREFER,
+    key_parameter,
+    query,
+    request_example,
+)
 from orders.api.validation.order_inputs import (
     AssignInput,
     CaptureInput,
@@ -67,14 +82,14 @@ READ_EVIDENCE: dict[str, Any] = {
     "operation_id": "readEvidence",
     "summary": "Download dispute evidence",
     "responses": {
-        **answers(notes=LOST),
+        **describe_responses(notes=LOST),
         (200, "application/zip"): OpenApiResponse(
             OpenApiTypes.BINARY,
             "A signed archive with `evidence.json`, `evidence.html` and `evidence.pdf`.",
         ),
     },
 }
-_CODES = ("idempotency_key_missing", "invalid_transition", *WITH_A_KEY, *WITH_A_BODY)
+_CODES = ("idempotency_key_missing", "invalid_transition", *KEY_ERRORS, *BODY_ERRORS)
 
 
 def _action(
@@ -95,7 +110,7 @@ def _action(
         description=description,
         parameters=[key_parameter(required=True)],
         request=request,
-        examples=sent(example),
+        examples=request_example(example),
         codes=_CODES + codes,
         notes=LOST,
     )
@@ -122,13 +137,13 @@ def _payment_action(
         ok(
             "The operation, with its `order`. The outcome is not known yet. This is not a failure.",
             OperationWithOrderDocument,
-            examples.under_way(type_),
+            examples.pending_operation(type_),
             status=202,
         ),
         description=description,
         parameters=[key_parameter(required=True), PREFER],
         request=request,
-        examples=sent(example or {}),
+        examples=request_example(example or {}),
         codes=(*_CODES, "operation_in_progress", "payment_handler_unavailable", *codes),
         notes={
             "payment_declined": (

@@ -8,12 +8,12 @@ from orders.api.openapi import examples
 from orders.api.openapi.document_schemas import schema_of
 from orders.api.openapi.mandate_schemas import (
     CONFIRMATION,
+    CONFIRMATION_ERRORS,
     KEYED_POST,
     MANDATE_ID,
-    WITH_A_CONFIRMATION,
 )
-from orders.api.openapi.responses import WITH_A_MANDATE, describe_route, ok, page
-from orders.api.openapi.schemas import PAGE, PREFER, key_parameter, query, sent
+from orders.api.openapi.responses import MANDATE_ERRORS, describe_route, ok, page
+from orders.api.openapi.schemas import PAGE, PREFER, key_parameter, query, request_example
 from orders.api.validation.payout_inputs import (
     BeneficiaryInput,
     ExecutionInput,
@@ -99,8 +99,10 @@ CREATE_BENEFICIARY = describe_route(
     ),
     parameters=[key_parameter(required=True), CONFIRMATION],
     request=BeneficiaryInput,
-    examples=sent({name: BENEFICIARY[name] for name in ("handler", "name", "destination")}),
-    codes=(*KEYED_POST, *WITH_A_CONFIRMATION, "provider_rejected", "operation_in_progress"),
+    examples=request_example(
+        {name: BENEFICIARY[name] for name in ("handler", "name", "destination")}
+    ),
+    codes=(*KEYED_POST, *CONFIRMATION_ERRORS, "provider_rejected", "operation_in_progress"),
     notes=NOT_SENT,
 )
 LIST_BENEFICIARIES = describe_route(
@@ -123,10 +125,10 @@ CREATE_ONBOARDING_LINK = describe_route(
     ok("The beneficiary, with a new link.", BeneficiaryDocument, WITH_LINK),
     parameters=[key_parameter(required=True), CONFIRMATION],
     request=OnboardingLinkInput,
-    examples=sent({"return_url": "https://shop.example.com/suppliers"}),
+    examples=request_example({"return_url": "https://shop.example.com/suppliers"}),
     codes=(
         *KEYED_POST,
-        *WITH_A_CONFIRMATION,
+        *CONFIRMATION_ERRORS,
         "beneficiary_not_ready",
         "payment_handler_unavailable",
     ),
@@ -147,10 +149,12 @@ EXECUTE_MANDATE = describe_route(
     ),
     parameters=[key_parameter(required=True), PREFER],
     request=ExecutionInput,
-    examples=sent({"beneficiary": _beneficiary.id, "amount": 2500, "reference": "INV-1001"}),
+    examples=request_example(
+        {"beneficiary": _beneficiary.id, "amount": 2500, "reference": "INV-1001"}
+    ),
     codes=(
         *KEYED_POST,
-        *WITH_A_MANDATE,
+        *MANDATE_ERRORS,
         "payout_reference_used",
         "beneficiary_not_ready",
         "operation_in_progress",

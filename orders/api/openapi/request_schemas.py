@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from orders.api.openapi import examples
-from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, describe_route, ok, page
-from orders.api.openapi.schemas import LOST, PAGE, key_parameter, sent
+from orders.api.openapi.responses import BODY_ERRORS, KEY_ERRORS, describe_route, ok, page
+from orders.api.openapi.schemas import LOST, PAGE, key_parameter, request_example
 from orders.api.validation.request_inputs import (
     AcceptRequestInput,
     ApproveReturnInput,
@@ -19,7 +19,7 @@ from orders.core.request_results import RequestResult
 from orders.models import Order, OrderRequest
 
 _RETURN = {"type": "return", "line_items": [{"index": 0, "quantity": 1}], "reason": "Too small."}
-_CODES = ("invalid_transition", *WITH_A_KEY, *WITH_A_BODY)
+_CODES = ("invalid_transition", *KEY_ERRORS, *BODY_ERRORS)
 _INSTRUCTIONS = {"message": "Send it to Returns, 1 High Street, London."}
 _REPLY = {"message": "Worn items cannot be returned."}
 
@@ -67,7 +67,7 @@ CREATE_REQUEST = describe_route(
     ok("The pending request for the same change.", OrderRequestDocument, REQUEST),
     parameters=[key_parameter(required=True)],
     request=OrderRequestInput,
-    examples=sent(_RETURN),
+    examples=request_example(_RETURN),
     codes=("idempotency_key_missing", *_CODES),
     notes=LOST,
 )
@@ -82,12 +82,12 @@ ACCEPT_REQUEST = describe_route(
     ok(
         "The refund or void. Its outcome is not known yet. This is not a failure.",
         OperationWithOrderDocument,
-        examples.under_way("refund"),
+        examples.pending_operation("refund"),
         status=202,
     ),
     parameters=[key_parameter(required=False)],
     request=AcceptRequestInput,
-    examples=sent({"restock": True}),
+    examples=request_example({"restock": True}),
     codes=(
         *_CODES,
         "amount_changed",
@@ -109,7 +109,7 @@ APPROVE_RETURN = describe_route(
     ),
     parameters=[key_parameter(required=False)],
     request=ApproveReturnInput,
-    examples=sent(_INSTRUCTIONS),
+    examples=request_example(_INSTRUCTIONS),
     codes=_CODES,
     notes=LOST,
 )
@@ -123,7 +123,7 @@ DECLINE_REQUEST = describe_route(
     ),
     parameters=[key_parameter(required=False)],
     request=DeclineRequestInput,
-    examples=sent(_REPLY),
+    examples=request_example(_REPLY),
     codes=_CODES,
     notes=LOST,
 )

@@ -29,13 +29,13 @@ EVERYWHERE = (
     "forbidden",
     "rate_limited",
 )
-WITH_A_BODY = ("malformed_json", "payload_too_large", "unsupported_media_type")
-WITH_A_KEY = (
+BODY_ERRORS = ("malformed_json", "payload_too_large", "unsupported_media_type")
+KEY_ERRORS = (
     "idempotency_key_invalid",
     "idempotency_key_reused",
     "idempotency_request_in_progress",
 )
-WITH_A_MANDATE = (
+MANDATE_ERRORS = (
     "mandate_not_yours",
     "mandate_revoked",
     "mandate_suspended",
@@ -67,7 +67,7 @@ def page(description: str, document: type[Document], example: Any) -> Success:
     return Success(200, description, page_of(document), {"data": [example], "next_cursor": None})
 
 
-def answers(
+def describe_responses(
     *successes: Success,
     codes: tuple[str, ...] = (),
     notes: Mapping[str, str] | None = None,
@@ -109,7 +109,7 @@ def describe_route(
     **options: Any,
 ) -> dict[str, Any]:
     """Return a route's arguments for `extend_schema`, including its responses."""
-    responses = answers(*successes, codes=codes, notes=notes, everywhere=everywhere)
+    responses = describe_responses(*successes, codes=codes, notes=notes, everywhere=everywhere)
     return {"operation_id": operation_id, "summary": summary, "responses": responses, **options}
 
 

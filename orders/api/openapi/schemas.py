@@ -13,9 +13,9 @@ from orders.api.idempotent import KEY_DESCRIPTION, KEY_SCHEMA
 from orders.api.openapi import examples
 from orders.api.openapi.document_schemas import schema_of
 from orders.api.openapi.responses import (
-    WITH_A_BODY,
-    WITH_A_KEY,
-    WITH_A_MANDATE,
+    BODY_ERRORS,
+    KEY_ERRORS,
+    MANDATE_ERRORS,
     WITHOUT_API_KEY,
     describe_route,
     ok,
@@ -62,7 +62,7 @@ def query(name: str, description: str, kind: Any = str) -> OpenApiParameter:
     return OpenApiParameter(name=name, type=kind, description=description)
 
 
-def sent(example: Any) -> list[OpenApiExample]:
+def request_example(example: Any) -> list[OpenApiExample]:
     """Wrap an example request body."""
     return [OpenApiExample("Request", value=example, request_only=True)]
 
@@ -124,8 +124,8 @@ CREATE_CHECKOUT = describe_route(
         serializers=[CheckoutInput, StoreCheckoutInput],
         resource_type_field_name=None,
     ),
-    examples=sent(examples.CREATE_CHECKOUT),
-    codes=(*WITH_A_BODY, *WITH_A_KEY, "store_unavailable"),
+    examples=request_example(examples.CREATE_CHECKOUT),
+    codes=(*BODY_ERRORS, *KEY_ERRORS, "store_unavailable"),
 )
 UPDATE_CHECKOUT = describe_route(
     "updateCheckout",
@@ -133,10 +133,10 @@ UPDATE_CHECKOUT = describe_route(
     ok("The checkout session.", CheckoutSessionDocument, examples.STORE_CHECKOUT),
     parameters=[key_parameter(required=False)],
     request=CheckoutUpdateInput,
-    examples=sent(examples.UPDATE_CHECKOUT),
+    examples=request_example(examples.UPDATE_CHECKOUT),
     codes=(
-        *WITH_A_BODY,
-        *WITH_A_KEY,
+        *BODY_ERRORS,
+        *KEY_ERRORS,
         "checkout_already_completed",
         "checkout_in_progress",
         "checkout_canceled",
@@ -186,7 +186,7 @@ COMPLETE_CHECKOUT = describe_route(
     ),
     parameters=[key_parameter(required=True), PREFER, MANDATE],
     request=CompleteInput,
-    examples=sent(examples.COMPLETE),
+    examples=request_example(examples.COMPLETE),
     codes=(
         "idempotency_key_missing",
         "checkout_already_completed",
@@ -201,10 +201,10 @@ COMPLETE_CHECKOUT = describe_route(
         "checkout_in_progress",
         "payment_handler_unavailable",
         "mandate_required",
-        *WITH_A_MANDATE,
+        *MANDATE_ERRORS,
         "buyer_required",
-        *WITH_A_KEY,
-        *WITH_A_BODY,
+        *KEY_ERRORS,
+        *BODY_ERRORS,
     ),
     notes={
         "rate_limited": (
@@ -245,8 +245,8 @@ CANCEL_CHECKOUT = describe_route(
         "checkout_in_progress",
         "checkout_expired",
         "checkout_canceled",
-        *WITH_A_KEY,
-        *WITH_A_BODY,
+        *KEY_ERRORS,
+        *BODY_ERRORS,
     ),
 )
 LIST_OPERATIONS = describe_route(
@@ -276,7 +276,7 @@ CANCEL_OPERATION = describe_route(
     ),
     parameters=[key_parameter(required=False)],
     request=NothingInput,
-    codes=(*WITH_A_BODY, *WITH_A_KEY),
+    codes=(*BODY_ERRORS, *KEY_ERRORS),
     notes={
         "invalid_transition": ("The operation has finished or may already have been submitted."),
         **LOST,
@@ -298,7 +298,7 @@ END_AUTHENTICATION = describe_route(
     ),
     parameters=[key_parameter(required=False)],
     request=NothingInput,
-    codes=(*WITH_A_BODY, *WITH_A_KEY),
+    codes=(*BODY_ERRORS, *KEY_ERRORS),
     notes={"invalid_transition": "The operation has no challenge that can be ended.", **LOST},
 )
 LOOK_UP_OPERATION = describe_route(
@@ -307,7 +307,7 @@ LOOK_UP_OPERATION = describe_route(
     ok("The operation after the look-up.", OperationDocument, examples.INDETERMINATE),
     parameters=[key_parameter(required=False)],
     request=NothingInput,
-    codes=(*WITH_A_BODY, *WITH_A_KEY),
+    codes=(*BODY_ERRORS, *KEY_ERRORS),
     notes=LOST,
 )
 LIST_MUTATIONS = describe_route(

@@ -7,14 +7,14 @@ from typing import Any
 from orders.api.openapi import webhook_examples as examples
 from orders.api.openapi.document_schemas import schema_of
 from orders.api.openapi.responses import (
-    WITH_A_BODY,
-    WITH_A_KEY,
+    BODY_ERRORS,
+    KEY_ERRORS,
     Success,
     describe_route,
     ok,
     page,
 )
-from orders.api.openapi.schemas import PAGE, key_parameter, query, sent
+from orders.api.openapi.schemas import PAGE, key_parameter, query, request_example
 from orders.api.validation.inputs import NothingInput
 from orders.api.validation.webhook_inputs import RedeliverInput, WebhookEndpointInput
 from orders.models import WebhookDelivery
@@ -41,8 +41,8 @@ CREATE_ENDPOINT = describe_route(
     ),
     parameters=[key_parameter(required=False)],
     request=WebhookEndpointInput,
-    examples=sent(examples.CREATE_ENDPOINT),
-    codes=(*WITH_A_BODY, *WITH_A_KEY),
+    examples=request_example(examples.CREATE_ENDPOINT),
+    codes=(*BODY_ERRORS, *KEY_ERRORS),
 )
 LIST_ENDPOINTS = describe_route(
     "listWebhookEndpoints",
@@ -73,7 +73,7 @@ def _action(name: str, summary: str, success: Success) -> dict[str, Any]:
         success,
         parameters=[key_parameter(required=False)],
         request=NothingInput,
-        codes=(*WITH_A_BODY, *WITH_A_KEY),
+        codes=(*BODY_ERRORS, *KEY_ERRORS),
     )
 
 
@@ -108,8 +108,8 @@ REDELIVER_SINCE = describe_route(
     ),
     parameters=[key_parameter(required=False)],
     request=RedeliverInput,
-    examples=sent(examples.REDELIVER_SINCE),
-    codes=(*WITH_A_BODY, *WITH_A_KEY),
+    examples=request_example(examples.REDELIVER_SINCE),
+    codes=(*BODY_ERRORS, *KEY_ERRORS),
 )
 REDELIVER = _action("redeliverWebhook", "Resend a webhook delivery", _DELIVERY)
 LIST_DELIVERIES = describe_route(

@@ -17,7 +17,7 @@ from orders.checkouts.repeats import RepeatedPurchase
 from orders.core import access
 from orders.core.access import Principal
 from orders.core.buyers.buyer_links import buyer_url, short_buyer_url
-from orders.core.rules.checkout_rules import NotYourCart, refuse_others_cart
+from orders.core.rules.checkout_rules import NotYourCart, require_own_cart
 from orders.errors import Invalid, NotFound
 
 # A cause is an error code of the REST API, or this.
@@ -79,7 +79,7 @@ def buyer_advice(
         if not can_pay and cause != NO_TOKEN:
             return None
         checkout = access.checkout(principal, checkout_id)
-        refuse_others_cart(checkout, actor=principal.actor)
+        require_own_cart(checkout, actor=principal.actor)
     except (NotFound, NotYourCart, OperationalError, InterfaceError):
         return None
     base_url = optional_public_url(request)

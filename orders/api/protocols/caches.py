@@ -59,7 +59,7 @@ class ExpiringCache(Generic[K, V]):
             self._entries.clear()
 
 
-def forget() -> None:
+def clear_all() -> None:
     """Empty every cache of this process."""
     for cache in _caches:
         cache.clear()

@@ -14,14 +14,14 @@ from django.http import HttpRequest
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
-from orders.api.idempotent import RESERVED
+from orders.api.idempotent import RESERVED_PREFIX
 from orders.api.problems import request_id_of
 from orders.api.protocols.sessions import Session
 from orders.api.public_url import public_url
 from orders.checkouts.repeats import AGENT, find_repeat
 from orders.core.access import Principal
 from orders.core.buyers.buyer_links import buyer_url
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.models import CheckoutSession
 
 
@@ -51,7 +51,7 @@ class Call:
         if not self.sent_key:
             return ""
         digest = _digest(self.principal.actor, self.key_scope, self.sent_key)
-        return f"{RESERVED}{self.protocol}:{digest}"
+        return f"{RESERVED_PREFIX}{self.protocol}:{digest}"
 
     def claim(self, route: str, checkout_id: str = "") -> Claim:
         actor = self.principal.actor
@@ -89,7 +89,7 @@ class Call:
         )
 
     def respond(self, session: Session, *, status: int = 200) -> ActionResponse:
-        return done(self.render(self.with_repeat(session)), status=status)
+        return success_response(self.render(self.with_repeat(session)), status=status)
 
     def with_repeat(self, session: Session) -> Session:
         if session.status == CheckoutSession.Status.OPEN and not session.payment_error:

@@ -25,7 +25,7 @@ from orders.checkouts.seen_totals import record_seen, seen_by
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
 from orders.core import access
 from orders.core.rules.checkout_rules import CheckoutCanceled
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Operation
 
@@ -110,7 +110,7 @@ def _current_session(call: Call, checkout_id: str) -> Session:
     with unless_lost(call, checkout_id):
         checkout = access.checkout(call.principal, checkout_id)
     session = call.session(checkout)
-    charges = Operation.speaking_for(checkout)
+    charges = Operation.ranked_charges(checkout)
     if checkout.status == Status.COMPLETED:
         orders = access.orders(call.principal).filter(checkout=checkout)
         if checkout.amount_total:  # not an earlier order whose authorisation has lapsed
@@ -125,7 +125,7 @@ def _current_session(call: Call, checkout_id: str) -> Session:
             )
         return session
     if checkout.status == Status.OPEN:
-        refuse_after_restore(checkout.merchant)
+        reject_after_restore(checkout.merchant)
     charge = charges.first()
     if charge is None or charge.actor != call.principal.actor:
         return session
@@ -143,7 +143,7 @@ def _current_session(call: Call, checkout_id: str) -> Session:
 
 def has_late_payment(call: Call, checkout_id: str) -> bool:
     """Whether the caller's failed charge was made after all, and has no order or refund yet."""
-    late_charges = Operation.stray_charges().filter(checkout_id=checkout_id)
+    late_charges = Operation.late_charges().filter(checkout_id=checkout_id)
     return late_charges.filter(actor=call.principal.actor).exists()
 
 

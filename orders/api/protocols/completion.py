@@ -48,7 +48,7 @@ class NotCharged(ServiceError):
         self.code = problem["code"]  # type: ignore[misc]
 
 
-class _Overtaken(Exception):
+class _Superseded(Exception):
     """Another key is paying or has paid for the checkout."""
 
 
@@ -65,7 +65,7 @@ def complete(call: Call, checkout_id: str, fields: dict[str, Any]) -> ActionResp
     with unless_lost(call, checkout_id):
         checkout = access.checkout(call.principal, checkout_id)
     try:
-        response = keys.cached_answer(claim, now=call.now) or _pay_or_reprice(
+        response = keys.get_cached_response(claim, now=call.now) or _pay_or_reprice(
             call, claim, checkout, fields
         )
     except keys.RequestInProgress as error:
@@ -184,10 +184,10 @@ def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -
 
     def render(current: CheckoutSession) -> ActionResponse:
         if current.status in (Status.COMPLETING, Status.COMPLETED):
-            raise _Overtaken
+            raise _Superseded
         return call.respond(call.session(current, payment_error=reason))
 
-    with suppress(_Overtaken):
+    with suppress(_Superseded):
         stored = _first_rendering(call, claim, Rendering.DECLINE, render)
         return stored or render(_refreshed(call, checkout))
     try:

@@ -19,10 +19,10 @@ from django.http import HttpRequest
 from orders.api import capacity
 from orders.api.protocols.caches import ExpiringCache
 from orders.base.actor_names import CONNECTIONS, GUESTS, connection_id_of, is_guest
-from orders.base.client_address import SITE, counted_address, subscriber_address
+from orders.base.client_address import SITE_PREFIX, rate_limit_ip, subscriber_network
 from orders.core.access import Principal
 from orders.core.buyers.connection_buyers import buyer_id_of
-from orders.core.rate_counters import REFUSED, Limit, RateCounter
+from orders.core.rate_counters import RATE_LIMITED, Limit, RateCounter
 from orders.errors import RateLimited
 from orders.models import CheckoutSession
 from orders.stores import allowance
@@ -88,7 +88,7 @@ def _count(
 ) -> None:
     if not (limit.amount and (group := _group(principal))):
         return
-    caller = buyer_id_of(principal.actor) or counted_address(request) or "unknown"
+    caller = buyer_id_of(principal.actor) or rate_limit_ip(request) or "unknown"
     # The caller's own limit comes first, so that its refused requests cost the others nothing.
     wait = counter.take(f"{principal.merchant_id}/{caller}", limit)
     if not wait and (factor := settings.SARVEX_GUEST_MERCHANT_FACTOR):
@@ -96,10 +96,12 @@ def _count(
         wait = counter.take(f"{principal.merchant_id}/{group}", shared)
         if wait:
             reserve = f"{principal.merchant_id}/{group}/reserve"
-            own_wait = counter.take(f"{reserve}/{subscriber_address(caller, SITE)}", limit.reduced)
+            own_wait = counter.take(
+                f"{reserve}/{subscriber_network(caller, SITE_PREFIX)}", limit.reduced
+            )
             wait = min(wait, own_wait or counter.take(reserve, shared))
     if wait:
-        REFUSED.labels(counter.name).inc()
+        RATE_LIMITED.labels(counter.name).inc()
         raise RateLimited(
             f"The merchant's limit on {events} has been reached, so this request was not"
             f" processed. Repeat it in {ceil(wait)} seconds.",

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from urllib.parse import quote
 
 from audit.models import MutationAttempt
-from audit.snapshot import one_moment
+from audit.snapshot import consistent_snapshot
 from orders.accounting.order_account import Account, uncaptured_reference
 from orders.accounting.order_units import units_of
 from orders.accounting.refund_records import read_account
@@ -133,7 +133,7 @@ def placed_order(order_id: str, *, base_url: str, reader: str = "") -> PlacedOrd
     The link is for the actor `reader`, by default the order's own. It can pay if the checkout
     reopens, so one actor must not get another's.
     """
-    with one_moment():
+    with consistent_snapshot():
         order = Order.objects.select_related("checkout").get(id=order_id)
         operations = list(order.operations.order_by("retry_count"))
         account = read_account(order)

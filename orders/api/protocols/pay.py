@@ -19,7 +19,7 @@ from orders.buyers.saved_methods import activate_pending
 from orders.checkouts.complete_checkout import Payment, place_order
 from orders.checkouts.completions import Completion
 from orders.checkouts.repeats import Purchaser
-from orders.checkouts.seen_totals import Seen
+from orders.checkouts.seen_totals import TotalSnapshot
 from orders.checkouts.terms import decide_terms, default_mandate, keep_mandate_on_error
 from orders.core.access import Principal
 from orders.core.charge_details import SAVED
@@ -46,7 +46,7 @@ REPEAT_ADVICE = (
 class FromPage:
     """The checkout as the buyer's page showed it, and the page's fields of the `Payment`."""
 
-    seen: Seen
+    seen: TotalSnapshot
     browser: Browser
     purchaser: Purchaser
     is_buyers_own: bool = False

@@ -35,7 +35,7 @@ def platform_with_profile(merchant_id: str, profile_url: str) -> Platform | None
     return _platforms.load(merchant_id, _read_platforms).by_profile_url.get(profile_url)
 
 
-def refuse_if_disabled(principal: Principal) -> None:
+def require_enabled_platform(principal: Principal) -> None:
     """Raise `PlatformDisabled` if the merchant has disabled the caller's platform."""
     platform = platform_of(principal)
     if platform and not platform.is_enabled:
@@ -54,7 +54,7 @@ def principal_of_platform(platform: Platform) -> Principal:
     principal = _principals.load(
         (platform.merchant_id, platform.name), lambda _: _read_principal(platform)
     )
-    refuse_if_disabled(principal)
+    require_enabled_platform(principal)
     return principal
 
 

@@ -16,7 +16,7 @@ from rest_framework.views import APIView
 from orders.api.bodies import read_raw
 from orders.api.openapi import card_schemas as schemas
 from orders.api.problems import django_request, request_id_of
-from orders.base.client_address import client_address
+from orders.base.client_address import get_client_ip
 from orders.cards.authorize import APPROVED, authorize
 from orders.errors import Invalid
 from orders.handlers.base import EventRequest, ForgedEvent
@@ -50,7 +50,7 @@ class DecideAuthorization(APIView):
         except Http404:
             raise
         except ForgedEvent as error:
-            address = client_address(django_request(request))
+            address = get_client_ip(django_request(request))
             log.warning("event_refused", merchant=merchant_id, reason=error.reason, address=address)
             raise Invalid(str(error)) from error
         except UnreadableRequest as error:

@@ -17,7 +17,7 @@ from rest_framework.response import Response
 from idempotency.responses import Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.capacity import slow_request
-from orders.api.idempotent import confirmation_from, reply, required_key
+from orders.api.idempotent import confirmation_from, required_key, to_http_response
 from orders.api.openapi import card_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.rest.card_authorizations import DecideAuthorization
@@ -38,7 +38,7 @@ from orders.core.api_objects.card_documents import (
     current_document,
     with_operation,
 )
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import ServiceUnavailable, first_or_404
 from orders.models import Card
 
@@ -98,7 +98,7 @@ class Cards(CardEndpoint):
                 confirmation=confirmation_from(self.http_request, action=action, body=body),
                 now=timezone.now(),
             )
-        return reply(response, key=claim.key)
+        return to_http_response(response, key=claim.key)
 
 
 class ReadCard(CardEndpoint):
@@ -141,7 +141,7 @@ class StopCard(CardEndpoint):
             except ServiceUnavailable:
                 is_full = True  # A slow provider must not block a stop, so a worker sends it.
             response = stop(claim=claim, card_id=card_id, respond_async=is_full, now=timezone.now())
-        return reply(response, key=claim.key)
+        return to_http_response(response, key=claim.key)
 
 
 @extend_schema_view(post=extend_schema(**schemas.FREEZE_CARD))
@@ -172,7 +172,7 @@ class UnfreezeCard(CardEndpoint):
             response = unfreeze_card(
                 claim=claim, card_id=card_id, confirmation=confirmation, now=timezone.now()
             )
-        return reply(response, key=claim.key)
+        return to_http_response(response, key=claim.key)
 
 
 class CreateEphemeralKey(CardEndpoint):
@@ -189,7 +189,7 @@ class CreateEphemeralKey(CardEndpoint):
         replay(claim)  # rejects a key that another request has used
         with slow_request(merchant_id):
             key = create_ephemeral_key(card=card, nonce=nonce, actor=actor, now=timezone.now())
-        store(claim, done({"card_id": card.id}, status=201))
+        store(claim, success_response({"card_id": card.id}, status=201))
         document = CardEphemeralKeyDocument.of(key, card_id=card.id, reference=card.reference)
         return Response(
             document,

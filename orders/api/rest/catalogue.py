@@ -15,7 +15,7 @@ from rest_framework.response import Response
 
 from idempotency.responses import ActionResponse, Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
-from orders.api.idempotent import reply
+from orders.api.idempotent import to_http_response
 from orders.api.openapi import catalogue_schemas as schemas
 from orders.api.openapi.catalogue_schemas import (
     DISCOUNT_CODES,
@@ -30,7 +30,7 @@ from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import claim_of, write_once
 from orders.api.validation.catalogue_documents import DeletedCatalogueEntryDocument
 from orders.api.validation.inputs import validated
-from orders.core.responses import created, done
+from orders.core.responses import created, success_response
 from orders.errors import NotFound
 from orders.models import Merchant
 from orders.stores.catalogue.entries import (
@@ -54,7 +54,7 @@ class CatalogueEndpoint(Endpoint):
     def write_once(self, action: str, write: Callable[[Claim], ActionResponse]) -> HttpResponse:
         """Run `write`, or replay its response if the request repeats an idempotency key."""
         claim = claim_of(self, f"{action}_{entry_type(self.resource.model)}", self.body)
-        return reply(write_once(claim, lambda: write(claim)), key=claim.key)
+        return to_http_response(write_once(claim, lambda: write(claim)), key=claim.key)
 
 
 class Collection(CatalogueEndpoint):
@@ -103,7 +103,7 @@ class OneEntry(CatalogueEndpoint):
             entry = update_entry(
                 self.entry(), changes=changes, actor=claim.actor, claim=claim, now=timezone.now()
             )
-            return done(self.resource.document.of(entry))
+            return success_response(self.resource.document.of(entry))
 
         return self.write_once("update", update)
 

@@ -18,7 +18,7 @@ from idempotency import request_log
 from idempotency.responses import ActionResponse, Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR, Forbidden
 from orders.api.capacity import slow_request
-from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
+from orders.api.idempotent import claim_from, key_of, prefers_async, required_key, to_http_response
 from orders.api.openapi import schemas
 from orders.api.problems import response_for
 from orders.api.protocols.buyer_advice import buyer_advice, cause_of
@@ -40,7 +40,7 @@ from orders.checkouts.create_checkout import Basket, create_checkout
 from orders.checkouts.repeats import RepeatedPurchase
 from orders.checkouts.seen_totals import show_checkout
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
-from orders.core.checkouts import checkout_as_seen_by, with_buyer_url
+from orders.core.checkouts import retrieve_checkout, with_buyer_url
 from orders.core.key_aliases import resolve_alias
 from orders.core.rules.mandate_rules import MandateError
 from orders.errors import Invalid
@@ -77,7 +77,7 @@ class CreateCheckout(Endpoint):
             expires_in = timedelta(seconds=fields.pop("expires_in"))
             basket = Basket(expires_in=expires_in, **fields)
             result = create_checkout(claim=claim, basket=basket, base_url=base_url, now=now)
-        return _checkout_reply(result, claim, base_url=base_url)
+        return _checkout_response(result, claim, base_url=base_url)
 
 
 class ReadCheckout(Endpoint):
@@ -90,7 +90,7 @@ class ReadCheckout(Endpoint):
         """Returns the checkout session, including its order id or operation if it has one."""
         if not self.principal.is_agent:
             request_log.flush_and_wait()
-        read = checkout_as_seen_by if request.method == "HEAD" else show_checkout
+        read = retrieve_checkout if request.method == "HEAD" else show_checkout
         document = read(self.principal, checkout_id, now=timezone.now())
         base_url = optional_public_url(self.http_request)
         return Response(with_buyer_url(document, actor=self.principal.actor, base_url=base_url))
@@ -104,7 +104,7 @@ class ReadCheckout(Endpoint):
         base_url = optional_public_url(self.http_request)
         with slow_request(claim.merchant):
             result = update_checkout(claim=claim, changes=changes, base_url=base_url, now=now)
-        return _checkout_reply(result, claim, base_url=base_url)
+        return _checkout_response(result, claim, base_url=base_url)
 
 
 class CompleteCheckout(Endpoint):
@@ -157,9 +157,9 @@ class CompleteCheckout(Endpoint):
         if key == alias:
             claim = resolve_alias(claim)
         # A retry with a cached response has already passed validation.
-        cached = keys.cached_answer(claim, now=now) if key else None
+        cached = keys.get_cached_response(claim, now=now) if key else None
         if cached is not None:
-            return reply(cached, key=key)
+            return to_http_response(cached, key=key)
         fields = validated(CompleteInput, body)
         respond_async = prefers_async(self.http_request)
         result = PaymentRequest(
@@ -169,7 +169,7 @@ class CompleteCheckout(Endpoint):
             respond_async=respond_async,
             now=now,
         ).pay(claim)
-        return reply(result, key=key or alias, respond_async=respond_async)
+        return to_http_response(result, key=key or alias, respond_async=respond_async)
 
 
 class CancelCheckout(Endpoint):
@@ -185,12 +185,12 @@ class CancelCheckout(Endpoint):
         claim = request_claim(self, key, "cancel_checkout", body, checkout_id=checkout_id)
         base_url = optional_public_url(self.http_request)
         result = cancel_checkout(claim=claim, base_url=base_url, now=now)
-        return _checkout_reply(result, claim, base_url=base_url)
+        return _checkout_response(result, claim, base_url=base_url)
 
 
-def _checkout_reply(result: ActionResponse, claim: Claim, *, base_url: str) -> HttpResponse:
+def _checkout_response(result: ActionResponse, claim: Claim, *, base_url: str) -> HttpResponse:
     """Add the link to a replay after its window, whose body the core has rebuilt without one."""
     if result.replayed and result.expires_at and result.expires_at <= timezone.now():
         document = with_buyer_url(orjson.loads(result.body), actor=claim.actor, base_url=base_url)
         result = replace(result, body=orjson.dumps(document))
-    return reply(result, key=claim.key)
+    return to_http_response(result, key=claim.key)

@@ -13,7 +13,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from orders.api.authentication import MERCHANT, OPERATOR
-from orders.api.idempotent import reply, required_key
+from orders.api.idempotent import required_key, to_http_response
 from orders.api.openapi import confirmation_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.rest.claims import request_claim
@@ -58,7 +58,7 @@ class ConfirmationIntents(Endpoint):
             base_url=request.build_absolute_uri("/"),
             now=now,
         )
-        return reply(response, key=key)
+        return to_http_response(response, key=key)
 
 
 class ReadConfirmationIntent(Endpoint):

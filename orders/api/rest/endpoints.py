@@ -15,12 +15,12 @@ from orders.api.bodies import read_body, read_optional_body
 from orders.api.lost import lost_in_restore
 from orders.api.problems import django_request
 from orders.core.access import Principal
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import Invalid, NotFound
 from orders.models import ApiKey, Merchant
 
 # Filters that identify a purchase. After a restore, an empty result may mean that it was lost.
-NAMES = frozenset({"idempotency_key", "checkout_session_id", "order_id", "email", "q"})
+PURCHASE_FILTERS = frozenset({"idempotency_key", "checkout_session_id", "order_id", "email", "q"})
 
 
 class Endpoint(APIView):
@@ -58,8 +58,8 @@ class Endpoint(APIView):
 
     def listed(self, page: dict[str, Any]) -> Response:
         """Return a page. After a restore, an empty search for a purchase is an error instead."""
-        if not page["data"] and NAMES & set(self.request.query_params):
-            refuse_after_restore(Merchant.objects.get(id=self.principal.merchant_id))
+        if not page["data"] and PURCHASE_FILTERS & set(self.request.query_params):
+            reject_after_restore(Merchant.objects.get(id=self.principal.merchant_id))
         return Response(page)
 
     @property

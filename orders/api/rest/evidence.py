@@ -11,7 +11,7 @@ from orders.api.authentication import MERCHANT, OPERATOR
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.endpoints import Endpoint
 from orders.core import access
-from orders.reports.export_evidence import give_evidence
+from orders.reports.export_evidence import export_evidence
 
 
 class ReadEvidence(Endpoint):
@@ -22,7 +22,7 @@ class ReadEvidence(Endpoint):
     @extend_schema(**schemas.READ_EVIDENCE)
     def get(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:
         """Returns a signed ZIP archive with the dispute evidence as JSON, HTML and PDF."""
-        evidence = give_evidence(access.order(self.principal, order_id), now=timezone.now())
+        evidence = export_evidence(access.order(self.principal, order_id), now=timezone.now())
         return HttpResponse(
             evidence.content, content_type="application/zip", headers=evidence.headers
         )

@@ -11,7 +11,7 @@ from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.openapi import schemas
 from orders.api.rest.endpoints import Endpoint
 from orders.errors import NotFound
-from orders.purchases.keys import key_as_seen_by
+from orders.purchases.keys import idempotency_key_document
 
 
 class ReadIdempotencyKey(Endpoint):
@@ -32,8 +32,8 @@ class ReadIdempotencyKey(Endpoint):
         path = self.http_request.path
         as_sent = key + "/" * (len(path) - len(path.rstrip("/")))
         try:
-            return Response(key_as_seen_by(self.principal, as_sent))
+            return Response(idempotency_key_document(self.principal, as_sent))
         except NotFound:
             if as_sent == key:
                 raise
-            return Response(key_as_seen_by(self.principal, key))
+            return Response(idempotency_key_document(self.principal, key))

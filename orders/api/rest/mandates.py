@@ -14,7 +14,7 @@ from rest_framework.response import Response
 
 from idempotency.responses import Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
-from orders.api.idempotent import confirmation_from, reply, required_key
+from orders.api.idempotent import confirmation_from, required_key, to_http_response
 from orders.api.openapi import mandate_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.rest.claims import request_claim
@@ -72,7 +72,7 @@ class Mandates(Endpoint):
         claim = request_claim(self, key, action, body)
         confirmation = confirmation_from(self.http_request, action=action, body=body)
         now = timezone.now()
-        return reply(
+        return to_http_response(
             create_mandate(claim=claim, terms=terms, confirmation=confirmation, now=now), key=key
         )
 
@@ -100,7 +100,7 @@ class ReadMandate(Endpoint):
         response = change_limits(
             claim=claim, limits=limits, confirmation=confirmation, now=timezone.now()
         )
-        return reply(response, key=key)
+        return to_http_response(response, key=key)
 
 
 class ListReservations(Endpoint):
@@ -134,7 +134,7 @@ class ChangeMandate(Endpoint):
         response = change_mandate(
             claim=claim, action=self.change, confirmation=confirmation, now=timezone.now()
         )
-        return reply(response, key=key)
+        return to_http_response(response, key=key)
 
 
 @extend_schema_view(post=extend_schema(**schemas.SUSPEND_MANDATE))

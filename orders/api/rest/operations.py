@@ -13,7 +13,7 @@ from rest_framework.response import Response
 
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.capacity import slow_request
-from orders.api.idempotent import reply
+from orders.api.idempotent import to_http_response
 from orders.api.openapi import schemas
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
@@ -24,7 +24,7 @@ from orders.clock import database_now
 from orders.core import access
 from orders.core.api_objects.operation_documents import operation_document
 from orders.core.key_aliases import expand_key
-from orders.core.responses import done, under_way
+from orders.core.responses import pending_response, success_response
 from orders.models import Operation
 from orders.payments import look_up
 from orders.payments.cancel_operation import cancel_operation
@@ -76,13 +76,13 @@ class CancelOperation(Endpoint):
         operation = access.operation(self.principal, operation_id)
         claim = claim_of(self, "cancel_operation", {})
         if response := replay(claim):
-            return reply(response, key=claim.key)
+            return to_http_response(response, key=claim.key)
         # The audit log files the cancellation under the operation's own key and subject.
         request_to_cancel = replace(claim, key="", subject=operation.subject_id)
         response = cancel_operation(
             operation_id=operation.id, claim=request_to_cancel, now=timezone.now()
         )
-        return reply(store(claim, response), key=claim.key)
+        return to_http_response(store(claim, response), key=claim.key)
 
 
 class EndAuthentication(Endpoint):
@@ -97,14 +97,14 @@ class EndAuthentication(Endpoint):
         operation = access.operation(self.principal, operation_id)
         claim = claim_of(self, "end_authentication", {})
         if response := replay(claim):
-            return reply(response, key=claim.key)
+            return to_http_response(response, key=claim.key)
         request_to_end = replace(claim, key="", subject=operation.subject_id)
         with slow_request(self.principal.merchant_id):
             operation = end_hand_off(operation_id=operation.id, claim=request_to_end)
         if not operation.is_final:
-            return reply(under_way(operation), key=claim.key)
-        response = done(operation_document(operation, for_merchant=True))
-        return reply(store(claim, response), key=claim.key)
+            return to_http_response(pending_response(operation), key=claim.key)
+        response = success_response(operation_document(operation, for_merchant=True))
+        return to_http_response(store(claim, response), key=claim.key)
 
 
 class LookUpOperation(Endpoint):
@@ -119,10 +119,12 @@ class LookUpOperation(Endpoint):
         operation = access.operation(self.principal, operation_id)
         claim = claim_of(self, "look_up_operation", {})
         if response := replay(claim):
-            return reply(response, key=claim.key)
+            return to_http_response(response, key=claim.key)
         with slow_request(self.principal.merchant_id):
             look_up.look_up(operation.id, actor=self.principal.actor, now=database_now())
         operation.refresh_from_db()
-        response = done(operation_document(operation, for_merchant=True))
+        response = success_response(operation_document(operation, for_merchant=True))
         # An unknown outcome is never stored, so a retry looks it up again.
-        return reply(store(claim, response) if operation.is_final else response, key=claim.key)
+        return to_http_response(
+            store(claim, response) if operation.is_final else response, key=claim.key
+        )

@@ -43,7 +43,7 @@ def replay(claim: Claim) -> ActionResponse | None:
     """
     if not claim.key:
         return None
-    unused = keys.Change(answer=UNUSED, is_nothing=True)
+    unused = keys.Change(answer=UNUSED, is_noop=True)
     response = keys.respond_once(claim, lambda _: unused, now=timezone.now())
     return None if response is UNUSED else response
 

@@ -14,9 +14,9 @@ from rest_framework.request import Request
 
 from idempotency.responses import ActionResponse, Claim
 from orders.api.authentication import MERCHANT
-from orders.api.bodies import announces_no_body
+from orders.api.bodies import declares_no_body
 from orders.api.capacity import slow_request
-from orders.api.idempotent import prefers_async, reply, required_key
+from orders.api.idempotent import prefers_async, required_key, to_http_response
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import Endpoint
@@ -49,7 +49,7 @@ from orders.refunds.refund_order import refund_order
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class VerbRequest:
+class OrderActionRequest:
     """An action's input. `fields` is the validated body. `order` was read without a lock."""
 
     claim: Claim
@@ -59,7 +59,7 @@ class VerbRequest:
     now: datetime
 
 
-class OrderVerb(Endpoint):
+class OrderActionEndpoint(Endpoint):
     """An idempotent action on an order. `route` identifies it in the request fingerprint."""
 
     roles = {"POST": frozenset({MERCHANT})}
@@ -70,7 +70,7 @@ class OrderVerb(Endpoint):
 
     def post(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:
         """Run the action, or replay the cached response for a retry."""
-        is_omitted = not self.requires_body and announces_no_body(self.http_request)
+        is_omitted = not self.requires_body and declares_no_body(self.http_request)
         body, now = {} if is_omitted else self.body, timezone.now()
         key = required_key(self.http_request)
         try:
@@ -78,42 +78,42 @@ class OrderVerb(Endpoint):
         except Invalid:
             validated(self.form, body)  # its error names the invalid field
             raise
-        cached = keys.cached_answer(claim, now=now)
+        cached = keys.get_cached_response(claim, now=now)
         if cached is not None:
-            return reply(cached, key=key)
+            return to_http_response(cached, key=key)
         fields = validated(self.form, body)
         order = access.order(self.principal, order_id)
         respond_async = self.may_be_async and prefers_async(self.http_request)
-        action_request = VerbRequest(
+        action_request = OrderActionRequest(
             claim=claim, order=order, fields=fields, respond_async=respond_async, now=now
         )
         with slow_request(self.principal.merchant_id, claim):
             result = self.do(action_request)
-        return reply(result, key=key, respond_async=respond_async)
+        return to_http_response(result, key=key, respond_async=respond_async)
 
     @abstractmethod
-    def do(self, request: VerbRequest) -> ActionResponse:
+    def do(self, request: OrderActionRequest) -> ActionResponse:
         """Run the action."""
 
 
 @extend_schema_view(post=extend_schema(**schemas.CONFIRM_ORDER))
-class ConfirmOrder(OrderVerb):
+class ConfirmOrder(OrderActionEndpoint):
     """Confirm an order whose payment is captured; 200 with the order."""
 
     route, form = "confirm_order", ConfirmInput
 
-    def do(self, request: VerbRequest) -> ActionResponse:
+    def do(self, request: OrderActionRequest) -> ActionResponse:
         in_stock = request.fields.get("stock_available")
         return confirm_order(claim=request.claim, stock_available=in_stock, now=request.now)
 
 
 @extend_schema_view(post=extend_schema(**schemas.SHIP_ORDER))
-class ShipOrder(OrderVerb):
+class ShipOrder(OrderActionEndpoint):
     """Ship all or some items of a confirmed order; 200 with the order."""
 
     route, form = "ship_order", ShipInput
 
-    def do(self, request: VerbRequest) -> ActionResponse:
+    def do(self, request: OrderActionRequest) -> ActionResponse:
         items = request.fields.get("line_items")
         return ship_order(
             claim=request.claim,
@@ -132,22 +132,22 @@ class ShipOrder(OrderVerb):
 
 
 @extend_schema_view(post=extend_schema(**schemas.UPDATE_SHIPPING))
-class UpdateShipping(OrderVerb):
+class UpdateShipping(OrderActionEndpoint):
     """Correct a parcel or the shipping address; 200 with the order."""
 
     route, form, requires_body = "update_shipping", ShippingInput, True
 
-    def do(self, request: VerbRequest) -> ActionResponse:
+    def do(self, request: OrderActionRequest) -> ActionResponse:
         return update_shipping(claim=request.claim, changes=request.fields, now=request.now)
 
 
 @extend_schema_view(post=extend_schema(**schemas.CAPTURE_ORDER))
-class CaptureOrder(OrderVerb):
+class CaptureOrder(OrderActionEndpoint):
     """Capture all or part of the payment, and confirm the order; 200 with the operation."""
 
     route, form, may_be_async = "capture_order", CaptureInput, True
 
-    def do(self, request: VerbRequest) -> ActionResponse:
+    def do(self, request: OrderActionRequest) -> ActionResponse:
         fields, items = request.fields, None
         if "line_items" in fields:
             defaults = {"shipping_amount": request.order.amount_total, "restock": True}
@@ -165,23 +165,23 @@ class CaptureOrder(OrderVerb):
 
 
 @extend_schema_view(post=extend_schema(**schemas.VOID_ORDER))
-class VoidOrder(OrderVerb):
+class VoidOrder(OrderActionEndpoint):
     """Void the authorisation and cancel the order; 200 with the operation."""
 
     route, may_be_async = "void_order", True
 
-    def do(self, request: VerbRequest) -> ActionResponse:
+    def do(self, request: OrderActionRequest) -> ActionResponse:
         return void_order(claim=request.claim, respond_async=request.respond_async, now=request.now)
 
 
 @extend_schema_view(post=extend_schema(**schemas.REFUND_ORDER))
-class RefundOrder(OrderVerb):
+class RefundOrder(OrderActionEndpoint):
     """Refund all or part of the captured payment; 200 with the operation."""
 
     route, form, may_be_async = "refund_order", RefundInput, True
     requires_body = True  # a forgotten body must not become a full refund
 
-    def do(self, request: VerbRequest) -> ActionResponse:
+    def do(self, request: OrderActionRequest) -> ActionResponse:
         fields, currency = request.fields, request.order.currency
         if fields.get("currency", currency) != currency:
             message = f"The refund currency must match the order's currency, {currency}."
@@ -202,12 +202,12 @@ class RefundOrder(OrderVerb):
 
 
 @extend_schema_view(post=extend_schema(**schemas.ASSIGN_AMOUNT))
-class AssignAmount(OrderVerb):
+class AssignAmount(OrderActionEndpoint):
     """Assign money to items, or call it goodwill; 200 with the order."""
 
     route, form, requires_body = "assign_amount", AssignInput, True
 
-    def do(self, request: VerbRequest) -> ActionResponse:
+    def do(self, request: OrderActionRequest) -> ActionResponse:
         return assign_amount(
             claim=request.claim,
             refund=request.fields.get("refund", ""),

@@ -15,7 +15,7 @@ from rest_framework.response import Response
 from idempotency.responses import ActionResponse, Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.capacity import slow_request
-from orders.api.idempotent import claim_from, key_of, reply, required_key
+from orders.api.idempotent import claim_from, key_of, required_key, to_http_response
 from orders.api.openapi import request_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.rest.endpoints import Endpoint
@@ -64,7 +64,7 @@ def _decide(view: Endpoint, route: str, action: Callable[..., ActionResponse]) -
         message=message,
         now=timezone.now(),
     )
-    return reply(response, key=key)
+    return to_http_response(response, key=key)
 
 
 class OrderRequests(Endpoint):
@@ -98,7 +98,7 @@ class OrderRequests(Endpoint):
             reason=fields.get("reason", ""),
         )
         claim = _claim(self, "create_request", key=key, body=body)
-        return reply(create_request(claim=claim, new=new, now=timezone.now()), key=key)
+        return to_http_response(create_request(claim=claim, new=new, now=timezone.now()), key=key)
 
 
 class ReadRequest(Endpoint):
@@ -141,7 +141,7 @@ class AcceptRequest(Endpoint):
             response = accept_request(
                 claim=claim, request_id=request_id, decision=decision, now=timezone.now()
             )
-        return reply(response, key=key)
+        return to_http_response(response, key=key)
 
 
 class ApproveReturn(Endpoint):

@@ -25,7 +25,7 @@ from orders.search.order_lists import NEWEST_FIRST, filtered_orders
 from orders.search.unindexed import is_index_behind
 
 
-def moment_of(name: str, text: str) -> datetime:
+def parse_timestamp(name: str, text: str) -> datetime:
     """Parse an RFC 3339 timestamp and convert it to UTC. Raises `Invalid`."""
     try:
         parsed = parse_datetime(text)
@@ -46,7 +46,7 @@ def _time_bound(parameters: dict[str, str], name: str, *, last: bool = False) ->
     """
     if name not in parameters:
         return None
-    parsed = moment_of(name, parameters[name])
+    parsed = parse_timestamp(name, parameters[name])
     first = parsed.microsecond // 1000 * 1000
     return parsed.replace(microsecond=first + (999 if last else 0))
 

@@ -19,8 +19,8 @@ from orders.api.capacity import slow_request
 from orders.api.idempotent import (
     confirmation_from,
     prefers_async,
-    reply,
     required_key,
+    to_http_response,
 )
 from orders.api.openapi import payout_schemas as schemas
 from orders.api.path_ids import M
@@ -37,7 +37,7 @@ from orders.api.validation.payout_inputs import (
 )
 from orders.core.api_objects.payout_documents import beneficiary_document, payout_document
 from orders.core.paging import page
-from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import ProviderUnreadable
 from orders.models import Beneficiary, Merchant, Payout
@@ -87,7 +87,7 @@ class Beneficiaries(_KeyedEndpoint):
                 response = onboarding_links.with_first_link(
                     response, claim, return_url=return_url, now=timezone.now()
                 )
-        return reply(response, key=key)
+        return to_http_response(response, key=key)
 
 
 class ReadBeneficiary(Endpoint):
@@ -124,7 +124,7 @@ class CreateOnboardingLink(_KeyedEndpoint):
             response = onboarding_links.create_onboarding_link(
                 claim=claim, return_url=return_url, confirmation=confirmation, now=timezone.now()
             )
-        return reply(response, key=key)
+        return to_http_response(response, key=key)
 
 
 class ExecuteMandate(_KeyedEndpoint):
@@ -138,8 +138,8 @@ class ExecuteMandate(_KeyedEndpoint):
         body, key, now = self.body, required_key(self.http_request), timezone.now()
         fields = validated(ExecutionInput, body)
         claim = self.claim(key, execute_mandate.ROUTE, body, mandate_id=mandate_id)
-        if cached := keys.cached_answer(claim, now=now):
-            return reply(cached, key=key)
+        if cached := keys.get_cached_response(claim, now=now):
+            return to_http_response(cached, key=key)
         respond_async = prefers_async(self.http_request)
         with slow_request(merchant_id, claim):
             response = execute_mandate.execute_mandate(
@@ -150,7 +150,7 @@ class ExecuteMandate(_KeyedEndpoint):
                 respond_async=respond_async,
                 now=now,
             )
-        return reply(response, key=key, respond_async=respond_async)
+        return to_http_response(response, key=key, respond_async=respond_async)
 
 
 class ListPayouts(Endpoint):
@@ -169,7 +169,7 @@ class ListPayouts(Endpoint):
         listed = page(rows, document=payout_document, order=("-id",), parameters=parameters)
         if "reference" in parameters and not listed["data"]:
             # After a restore, an empty list would wrongly say that the reference is unpaid.
-            refuse_after_restore(Merchant.objects.get(id=merchant_id))
+            reject_after_restore(Merchant.objects.get(id=merchant_id))
         return self.listed(listed)
 
 

@@ -13,10 +13,10 @@ from rest_framework.response import Response
 from rest_framework.views import APIView
 
 from orders.api.bodies import read_raw
-from orders.api.capacity import providers_event
+from orders.api.capacity import webhook_slot
 from orders.api.openapi import schemas
 from orders.api.problems import django_request, request_id_of
-from orders.base.client_address import client_address
+from orders.base.client_address import get_client_ip
 from orders.core.api_objects.provider_documents import ProviderEventReceivedDocument
 from orders.errors import Invalid, ServiceUnavailable
 from orders.handlers.base import EventRequest, ForgedEvent, ProviderUnreadable
@@ -52,10 +52,10 @@ class ReceiveProviderEvent(APIView):
                 "event_refused",
                 merchant=merchant.id,
                 reason=error.reason,
-                address=client_address(django_request(request)),
+                address=get_client_ip(django_request(request)),
             )
             raise Invalid(str(error)) from error
-        with providers_event(merchant.id) as has_slot:
+        with webhook_slot(merchant.id) as has_slot:
             effect = receive_events(
                 merchant=merchant,
                 handler=handler,

@@ -12,16 +12,16 @@ from rest_framework.response import Response
 
 from idempotency.responses import ActionResponse, Claim
 from orders.api.authentication import MERCHANT
-from orders.api.idempotent import ACCEPTED, reply
+from orders.api.idempotent import ACCEPTED, to_http_response
 from orders.api.openapi import webhook_schemas as schemas
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import claim_of, replay, store, write_once
-from orders.api.rest.orders import moment_of, one_of
+from orders.api.rest.orders import one_of, parse_timestamp
 from orders.api.validation.inputs import NothingInput, validated
 from orders.api.validation.webhook_inputs import RedeliverInput, WebhookEndpointInput
 from orders.base.json_documents import time_text
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import Invalid
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.issued_secrets import response_to_store, with_secret
@@ -71,7 +71,7 @@ class WebhookEndpoints(Endpoint):
             )
             return response_to_store(endpoint, secret, status=201)
 
-        return reply(with_secret(write_once(claim, create), now=now), key=claim.key)
+        return to_http_response(with_secret(write_once(claim, create), now=now), key=claim.key)
 
 
 class OneWebhookEndpoint(Endpoint):
@@ -105,7 +105,7 @@ class SendTestEvent(Endpoint):
             delivery = send_test_event(
                 merchant_id=merchant_id, endpoint_id=endpoint_id, now=timezone.now()
             )
-            return done(WebhookDeliveryDocument.of(delivery))
+            return success_response(WebhookDeliveryDocument.of(delivery))
 
         return _queued(write_once(claim, send), claim)
 
@@ -126,7 +126,7 @@ class RotateWebhookSecret(Endpoint):
             )
             return response_to_store(endpoint, secret, status=200)
 
-        return reply(with_secret(write_once(claim, rotate), now=now), key=claim.key)
+        return to_http_response(with_secret(write_once(claim, rotate), now=now), key=claim.key)
 
 
 class EnableWebhookEndpoint(Endpoint):
@@ -146,9 +146,9 @@ class EnableWebhookEndpoint(Endpoint):
                 actor=claim.actor,
                 now=timezone.now(),
             )
-            return done(WebhookEndpointDocument.of(endpoint))
+            return success_response(WebhookEndpointDocument.of(endpoint))
 
-        return reply(write_once(claim, enable), key=claim.key)
+        return to_http_response(write_once(claim, enable), key=claim.key)
 
 
 class DisableWebhookEndpoint(Endpoint):
@@ -169,9 +169,9 @@ class DisableWebhookEndpoint(Endpoint):
                 actor=claim.actor,
                 now=timezone.now(),
             )
-            return done(WebhookEndpointDocument.of(endpoint))
+            return success_response(WebhookEndpointDocument.of(endpoint))
 
-        return reply(write_once(claim, disable), key=claim.key)
+        return to_http_response(write_once(claim, disable), key=claim.key)
 
 
 class RedeliverToWebhookEndpoint(Endpoint):
@@ -182,7 +182,7 @@ class RedeliverToWebhookEndpoint(Endpoint):
     @extend_schema(**schemas.REDELIVER_SINCE)
     def post(self, request: Request, merchant_id: str, endpoint_id: str) -> HttpResponse:
         """Resends the endpoint's events from `since` onwards, including delivered events."""
-        since = moment_of("since", validated(RedeliverInput, self.body)["since"])
+        since = parse_timestamp("since", validated(RedeliverInput, self.body)["since"])
         claim = claim_of(self, "redeliver_webhooks", self.body)
         if response := replay(claim):
             return _queued(response, claim)
@@ -196,7 +196,7 @@ class RedeliverToWebhookEndpoint(Endpoint):
         document = RedeliveredDocument.of(
             None, id=endpoint_id, since=time_text(since), redelivered=redelivered
         )
-        return _queued(store(claim, done(document)), claim)
+        return _queued(store(claim, success_response(document)), claim)
 
 
 class ListWebhookDeliveries(Endpoint):
@@ -238,7 +238,7 @@ class RedeliverWebhook(Endpoint):
                 actor=claim.actor,
                 now=timezone.now(),
             )
-            return done(WebhookDeliveryDocument.of(delivery))
+            return success_response(WebhookDeliveryDocument.of(delivery))
 
         return _queued(write_once(claim, send), claim)
 
@@ -266,7 +266,7 @@ def _claim_without_body(view: Endpoint, route: str) -> Claim:
 
 def _queued(response: ActionResponse, claim: Claim) -> HttpResponse:
     """Return a 202. It is stored as a 200, because the database stores no 202."""
-    return reply(replace(response, status=ACCEPTED), key=claim.key)
+    return to_http_response(replace(response, status=ACCEPTED), key=claim.key)
 
 
 def _sequence(text: str) -> int:

@@ -17,7 +17,7 @@ from http_message_signatures import (
     VerifyResult,
 )
 
-from orders.api.bodies import announces_no_body, read_raw
+from orders.api.bodies import declares_no_body, read_raw
 from orders.api.signatures.errors import (
     ComponentNotCovered,
     DigestMismatch,
@@ -84,7 +84,7 @@ def verify_request(
         SignatureError
         IncompleteBody, PayloadTooLarge
     """
-    body = b"" if announces_no_body(request) else read_raw(request)
+    body = b"" if declares_no_body(request) else read_raw(request)
     required = ["@method", "@authority", "@path"]
     if request.META.get("QUERY_STRING"):
         required.append("@query")

@@ -12,7 +12,7 @@ from orders.stores.feeds.short_ids import feed_id
 from orders.stores.quotes import Quote
 
 
-def remembered(checkout: CheckoutSession) -> dict[str, Any]:
+def stored_fields(checkout: CheckoutSession) -> dict[str, Any]:
     """Return the last UCP request's fields that have no native equivalent. Any can be missing."""
     fields: dict[str, Any] = (checkout.client_data or {}).get("ucp", {})
     return fields
@@ -31,7 +31,7 @@ def item_id(sku: str, known: Mapping[str, str]) -> str:
 
 
 def line_items(checkout: CheckoutSession, quote: Quote) -> list[dict[str, Any]]:
-    known = remembered(checkout).get("line_ids", {})
+    known = stored_fields(checkout).get("line_ids", {})
     ids = line_ids((item_id(line.sku, known) for line in quote.lines), known)
     is_itemised = bool(_items_discount(quote))
     items = []

@@ -116,7 +116,7 @@ def _key_holder(request: HttpRequest, profile_url: str) -> Principal:
     if principal.role == ApiKey.Role.OPERATOR:
         content = "This request requires an API key with the agent or merchant role."
         raise ProtocolError(403, "forbidden", content)
-    platforms.refuse_if_disabled(principal)
+    platforms.require_enabled_platform(principal)
     own = platforms.platform_of(principal)
     if own and own.profile_url:
         is_own_profile = own.profile_url == profile_url

@@ -22,7 +22,7 @@ from orders.api.ucp.carts import read_estimate
 from orders.api.ucp.checkouts import render_cart
 from orders.api.ucp.fields import Field
 from orders.api.ucp.operations import requires
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import ServiceError
 from orders.models import CheckoutSession
 
@@ -91,11 +91,11 @@ def _show(caller: Caller, cart_id: str, errors: Sequence[dict[str, Any]] = ()) -
     call = _call(caller)
     document = call.render(call.with_repeat(operations.cart_session(call, cart_id)))
     document["messages"] += errors
-    return done(document)
+    return success_response(document)
 
 
 def _reject(caller: Caller, cart_id: str, error: ServiceError) -> ActionResponse:
     """Return the unchanged cart with the reason. The key is not used up."""
     if operations.is_protocol_error(error) and error.code not in operations.GONE_CODES:
         raise error
-    return _show(caller, cart_id, messages.refusal_messages(error))
+    return _show(caller, cart_id, messages.error_messages(error))

@@ -9,7 +9,7 @@ from typing import Any
 from django.db.models import Exists
 
 from orders.api.ucp import addresses
-from orders.api.ucp.amounts import item_id, line_ids, remembered
+from orders.api.ucp.amounts import item_id, line_ids, stored_fields
 from orders.api.ucp.errors import ProtocolError
 from orders.api.ucp.fields import Field
 from orders.api.ucp.fulfillment import Shipping, read_shipping, shipping_of
@@ -53,7 +53,9 @@ def read_estimate(body: Any, *, merchant_id: str, current: CheckoutSession | Non
     root = Field(body)
     fields, kept = _read_contents(root, current)
     region = addresses.native_address(root["context"].texts(REGION_LENGTHS))
-    shipping, earlier = (shipping_of(current), remembered(current)) if current else (Shipping(), {})
+    shipping, earlier = (
+        (shipping_of(current), stored_fields(current)) if current else (Shipping(), {})
+    )
     is_at_checkout = CONVERSION_KEY in earlier or shipping.destinations or shipping.pickup_id
     if is_at_checkout or (current and "buyer_version" in (current.pricing or {})):
         if not fields["buyer"]:
@@ -73,7 +75,7 @@ def read_conversion(body: Any, cart: CheckoutSession) -> CartRequest:
     The region of an estimate is dropped: it is a hint, and must not decide the tax.
     """
     assert cart.pricing is not None
-    root, kept, shipping = Field(body), remembered(cart), shipping_of(cart)
+    root, kept, shipping = Field(body), stored_fields(cart), shipping_of(cart)
     buyer, codes = root["buyer"].texts(BUYER_LENGTHS), _read_codes(root)
     delivery, sent_shipping = _read_delivery(root, cart.merchant_id, Shipping())
     fields: dict[str, Any] = {} if cart.locale else _read_locale(root)
@@ -158,7 +160,7 @@ def _read_items(
     if not items:
         raise field.error("Must have at least one item.")
     if current is not None:
-        known = remembered(current).get("line_ids", {})
+        known = stored_fields(current).get("line_ids", {})
         old_skus = [item_id(item.get("sku", ""), known) for item in current.line_items]
         old_ids = line_ids(old_skus, known)
         for sku, line_id in zip(old_skus, old_ids, strict=True):

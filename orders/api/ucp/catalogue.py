@@ -15,7 +15,7 @@ from orders.api.ucp.errors import ProtocolError
 from orders.api.ucp.fields import Field
 from orders.api.ucp.messages import error as error_message
 from orders.api.ucp.operations import requires
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import Invalid, NotFound
 from orders.stores.base import ProductFilter
 from orders.stores.feeds.short_ids import full_sku
@@ -67,7 +67,7 @@ def search(caller: Caller, body: Any) -> ActionResponse:
         except Invalid as error:
             raise pagination["cursor"].error(error.detail) from error
     following = {"cursor": page.next_cursor} if page.next_cursor else {}
-    return done(
+    return success_response(
         {
             "ucp": caller.agreement.envelope(SEARCH),
             "products": [_search_result(match, filters) for match in page.matches],
@@ -96,7 +96,7 @@ def lookup(caller: Caller, body: Any) -> ActionResponse:
     messages += [
         {"type": "info", "code": "not_found", "content": id_} for id_ in ids if id_ not in matches
     ]
-    return done(
+    return success_response(
         {
             "ucp": caller.agreement.envelope(LOOKUP),
             "products": [_lookup_result(*entry) for entry in by_product.items()],
@@ -127,7 +127,7 @@ def get_product(caller: Caller, body: Any) -> ActionResponse:
     product |= products.render_selection(match.variants, selected)
     for variant in product["variants"]:
         variant["seller"] = {"name": caller.shop.name, "links": render_links(caller.shop)}
-    return done(
+    return success_response(
         {"ucp": caller.agreement.envelope(LOOKUP), "product": product, "messages": messages}
     )
 

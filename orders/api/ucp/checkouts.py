@@ -36,7 +36,7 @@ def render_checkout(
     checkout, quote, version = session.checkout, session.quote, agreement.version
     shipping = shipping_of(checkout)
     line_items = amounts.line_items(checkout, quote)
-    kept = amounts.remembered(checkout) if session.status == Status.COMPLETED else {}
+    kept = amounts.stored_fields(checkout) if session.status == Status.COMPLETED else {}
     document: dict[str, Any] = {
         "ucp": {
             **agreement.envelope(CHECKOUT),
@@ -106,7 +106,7 @@ def _buyer(session: Session) -> dict[str, str]:
     """Return the buyer, with the name split as the platform sent it."""
     name, sent = (
         session.buyer.get("name", ""),
-        amounts.remembered(session.checkout).get("buyer", {}),
+        amounts.stored_fields(session.checkout).get("buyer", {}),
     )
     names = sent if addresses.full_name(sent) == name else addresses.split_name(name)
     buyer = {

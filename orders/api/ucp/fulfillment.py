@@ -7,7 +7,7 @@ from typing import Any
 
 from orders.api.protocols.sessions import Session
 from orders.api.ucp import addresses
-from orders.api.ucp.amounts import remembered
+from orders.api.ucp.amounts import stored_fields
 from orders.api.ucp.capabilities import PREVIOUS
 from orders.api.ucp.fields import Field
 from orders.checkouts.delivery import has_goods
@@ -77,7 +77,7 @@ class Shipping:
 def shipping_of(checkout: CheckoutSession) -> Shipping:
     """Return the checkout's method, whichever protocol set its address."""
     pickup_id = _pickup_id(checkout)
-    if stored := remembered(checkout).get("shipping"):
+    if stored := stored_fields(checkout).get("shipping"):
         return Shipping(**stored, pickup_id=pickup_id)
     if not checkout.shipping_address:
         return Shipping(pickup_id=pickup_id)
@@ -90,7 +90,9 @@ def _pickup_id(checkout: CheckoutSession) -> str:
     if checkout.pricing is None:
         return ""
     quote, chosen = Quote.load(checkout.pricing["quote"]), checkout.pricing["shipping_option"]
-    is_unmet = chosen == remembered(checkout).get("pickup_id") and chosen != quote.shipping_option
+    is_unmet = (
+        chosen == stored_fields(checkout).get("pickup_id") and chosen != quote.shipping_option
+    )
     return str(chosen) if has_goods(quote) and (quote.is_pickup or is_unmet) else ""
 
 

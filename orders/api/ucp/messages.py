@@ -132,7 +132,7 @@ def cart_messages(session: Session) -> list[dict[str, Any]]:
     return messages
 
 
-def refusal_messages(refusal: ServiceError, session: Session | None = None) -> list[dict[str, Any]]:
+def error_messages(refusal: ServiceError, session: Session | None = None) -> list[dict[str, Any]]:
     """Return an error for each field that was rejected, unless the session already has it."""
     code, by_field = CODES.get(refusal.code, refusal.code), refusal.members.get("errors", {})
     if code == "payment_failed" or any(field.startswith("payment") for field in by_field):

@@ -25,7 +25,7 @@ from orders.api.protocols.calls import Call
 from orders.api.protocols.sessions import Session, Status
 from orders.api.public_url import public_url
 from orders.api.ucp import messages, webhooks
-from orders.api.ucp.amounts import remembered
+from orders.api.ucp.amounts import stored_fields
 from orders.api.ucp.callers import Caller
 from orders.api.ucp.capabilities import CART, CHECKOUT, ORDER
 from orders.api.ucp.carts import CONVERSION_KEY, CartRequest, read_cart, read_conversion
@@ -37,7 +37,7 @@ from orders.api.ucp.orders import render_order
 from orders.api.ucp.payments import UnknownHandler, payment_handlers, read_payment
 from orders.api.ucp.profile import business_profile_url
 from orders.core import access
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.checkout_rules import CheckoutInProgress, OutOfStock
 from orders.errors import NotFound, ServiceError
 from orders.mails.credential_notices import notify_if_missing
@@ -91,7 +91,7 @@ def requires(capability: str) -> Callable[[Operation[Arguments]], Operation[Argu
             except ServiceError as error:
                 if is_protocol_error(error):
                     raise
-                return _failure(caller, messages.refusal_messages(error))
+                return _failure(caller, messages.error_messages(error))
 
         return run
 
@@ -181,7 +181,7 @@ def get_order(caller: Caller, order_id: str) -> ActionResponse:
     with checkouts.unless_lost(new_call(caller), order_id):
         order = access.order(caller.principal, _resource_id(order_id))
     version, base_url = caller.agreement.version, public_url(caller.request)
-    return done(
+    return success_response(
         render_order(order, version=version, base_url=base_url, reader=caller.principal.actor)
     )
 
@@ -198,8 +198,8 @@ def open_session(caller: Caller, call: Call, cart: CartRequest, *, lifetime: int
 def changes_of(caller: Caller, current: CheckoutSession, cart: CartRequest) -> dict[str, Any]:
     fields = cart.fields if current.locale else _header_locale(caller) | cart.fields
     client_data = _client_data(caller, cart)
-    if CONVERSION_KEY in remembered(current):
-        client_data["ucp"][CONVERSION_KEY] = remembered(current)[CONVERSION_KEY]
+    if CONVERSION_KEY in stored_fields(current):
+        client_data["ucp"][CONVERSION_KEY] = stored_fields(current)[CONVERSION_KEY]
     try:
         return checkouts.validated_changes(fields, client_data=client_data)
     except ValidationError as error:
@@ -220,14 +220,14 @@ def cart_session(call: Call, cart_id: str) -> Session:
     session = checkouts.read(call, find_cart(call, cart_id).id)
     if session.status not in (Status.CANCELED, Status.EXPIRED):
         return session
-    if models.Operation.stray_charges().filter(checkout_id=cart_id).exists():
+    if models.Operation.late_charges().filter(checkout_id=cart_id).exists():
         return replace(session, has_late_payment=True)
     raise NotFound("The cart was canceled or has expired.")
 
 
 def _convert(caller: Caller, call: Call, cart_id: str, body: Any) -> ActionResponse:
     """Return the cart's only checkout, at the current prices if it is still open."""
-    first_key = remembered(find_cart(call, cart_id)).get(CONVERSION_KEY, call.derived_key)
+    first_key = stored_fields(find_cart(call, cart_id)).get(CONVERSION_KEY, call.derived_key)
 
     def changes(current: CheckoutSession) -> dict[str, Any]:
         nonlocal first_key
@@ -302,7 +302,7 @@ def _reject(
     if isinstance(error, NotFound) or is_protocol_error(error):
         raise error
     session = replace(checkouts.read(call, checkout_id), payment_error="")
-    errors = messages.refusal_messages(error, session)
+    errors = messages.error_messages(error, session)
     if errors:
         cause = cause_of(error.code, error.members.get("errors", ()))
         errors[0]["content"] += _buyer_advice(caller, checkout_id, cause)
@@ -313,7 +313,7 @@ def _reject(
         errors=errors,
         is_incomplete=is_incomplete,
     )
-    return done(document)
+    return success_response(document)
 
 
 def _buyer_advice(caller: Caller, checkout_id: str, cause: str) -> str:
@@ -326,7 +326,7 @@ def _failure(
     caller: Caller, errors: list[dict[str, Any]], *, severity: str = "unrecoverable"
 ) -> ActionResponse:
     """Return the error envelope. Without a checkout to change, no error is recoverable."""
-    return done(
+    return success_response(
         {
             "ucp": {"version": caller.agreement.version, "status": "error"},
             "messages": [error | {"severity": severity} for error in errors],

@@ -19,7 +19,7 @@ from orders.base import storable
 from orders.errors import ServiceUnavailable
 from orders.models import PlatformProfile
 from orders.outbound import guarded_http
-from orders.outbound.address_guard import AddressRefused
+from orders.outbound.address_guard import AddressRejected
 from orders.platforms.profiles import (
     MAX_STALENESS,
     check_profile_url,
@@ -194,7 +194,7 @@ def _fetch(merchant_id: str, url: str) -> PlatformProfile:
             read=MAX_BYTES + 1,
         )
     except guarded_http.RequestFailed as error:
-        is_blocked = isinstance(error.__cause__, AddressRefused)
+        is_blocked = isinstance(error.__cause__, AddressRejected)
         error_type = InvalidProfileUrl if is_blocked else ProfileUnreachable
         raise error_type(f"The profile could not be fetched. {error}") from error
     if response.status != 200:

@@ -12,7 +12,7 @@ from django.http import HttpRequest, HttpResponse
 from http_message_signatures import ContentDigest, HTTPMessageSignaturesException
 
 from orders.api.bodies import read_body, read_raw
-from orders.api.idempotent import reply, required_key
+from orders.api.idempotent import required_key, to_http_response
 from orders.api.protocols.shops import merchant_of_host, shop_of
 from orders.api.signatures.verify import is_signed
 from orders.api.ucp import cart_operations, catalogue, operations
@@ -66,71 +66,77 @@ def profile(request: HttpRequest, version: str = LATEST, merchant_id: str = "") 
 def create(request: HttpRequest) -> HttpResponse:
     caller, key = _caller(request), required_key(request)
     body, content = _body(request)
-    return reply(operations.create(caller, body, key=key, content=content), key=key)
+    return to_http_response(operations.create(caller, body, key=key, content=content), key=key)
 
 
 @_view("GET", "PUT")
 def checkout(request: HttpRequest, checkout_id: str) -> HttpResponse:
     caller = _caller(request)
     if request.method != "PUT":
-        return reply(operations.get(caller, checkout_id), key="")
+        return to_http_response(operations.get(caller, checkout_id), key="")
     key, (body, content) = required_key(request), _body(request)
-    return reply(operations.update(caller, checkout_id, body, key=key, content=content), key=key)
+    return to_http_response(
+        operations.update(caller, checkout_id, body, key=key, content=content), key=key
+    )
 
 
 @_view("POST")
 def complete(request: HttpRequest, checkout_id: str) -> HttpResponse:
     caller, key = _caller(request), required_key(request)
     body, content = _body(request)
-    return reply(operations.complete(caller, checkout_id, body, key=key, content=content), key=key)
+    return to_http_response(
+        operations.complete(caller, checkout_id, body, key=key, content=content), key=key
+    )
 
 
 @_view("POST")
 def cancel(request: HttpRequest, checkout_id: str) -> HttpResponse:
     caller, key = _caller(request), required_key(request)
-    return reply(operations.cancel(caller, checkout_id, key=key), key=key)
+    return to_http_response(operations.cancel(caller, checkout_id, key=key), key=key)
 
 
 @_view("GET")
 def order(request: HttpRequest, order_id: str) -> HttpResponse:
-    return reply(operations.get_order(_caller(request), order_id), key="")
+    return to_http_response(operations.get_order(_caller(request), order_id), key="")
 
 
 @_view("POST")
 def create_cart(request: HttpRequest) -> HttpResponse:
     caller, key = _caller(request), required_key(request)
     body, content = _body(request)
-    return reply(cart_operations.create(caller, body, key=key, content=content), key=key)
+    return to_http_response(cart_operations.create(caller, body, key=key, content=content), key=key)
 
 
 @_view("GET", "PUT")
 def cart(request: HttpRequest, cart_id: str) -> HttpResponse:
     caller = _caller(request)
     if request.method != "PUT":
-        return reply(cart_operations.get(caller, cart_id), key="")
+        return to_http_response(cart_operations.get(caller, cart_id), key="")
     key, (body, content) = required_key(request), _body(request)
-    return reply(cart_operations.update(caller, cart_id, body, key=key, content=content), key=key)
+    return to_http_response(
+        cart_operations.update(caller, cart_id, body, key=key, content=content), key=key
+    )
 
 
 @_view("POST")
 def cancel_cart(request: HttpRequest, cart_id: str) -> HttpResponse:
     caller, key = _caller(request), required_key(request)
-    return reply(cart_operations.cancel(caller, cart_id, key=key), key=key)
+    return to_http_response(cart_operations.cancel(caller, cart_id, key=key), key=key)
 
 
 @_view("POST")
 def search(request: HttpRequest) -> HttpResponse:
-    return reply(catalogue.search(_caller(request), _body(request)[0]), key="")
+    return to_http_response(catalogue.search(_caller(request), _body(request)[0]), key="")
 
 
 @_view("POST")
 def lookup(request: HttpRequest) -> HttpResponse:
-    return reply(catalogue.lookup(_caller(request), _body(request)[0]), key="")
+    return to_http_response(catalogue.lookup(_caller(request), _body(request)[0]), key="")
 
 
 @_view("POST")
 def product(request: HttpRequest) -> HttpResponse:
-    return reply(catalogue.get_product(_caller(request), _body(request)[0]), key="")
+    return to_http_response(catalogue.get_product(_caller(request), _body(request)[0]), key="")
 
 
 def not_found(request: HttpRequest) -> HttpResponse:

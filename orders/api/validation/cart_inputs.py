@@ -14,7 +14,7 @@ from orders.api.validation.checkout_inputs import (
     locale_field,
 )
 from orders.api.validation.inputs import (
-    OF_LISTS,
+    LIST_MESSAGES,
     Choice,
     Currency,
     Integer,
@@ -43,7 +43,7 @@ def _cart_items(*, required: bool) -> CartItem:
         required=required,
         allow_empty=False,
         max_length=MAX_ITEMS,
-        error_messages=OF_LISTS,
+        error_messages=LIST_MESSAGES,
     )
 
 
@@ -67,7 +67,10 @@ class CheckoutUpdateInput(StrictSerializer):
     shipping_address = CartAddress(required=False, allow_null=True)
     shipping_option = Text(required=False, allow_null=True, max_length=200)
     discount_codes = serializers.ListField(
-        child=Text(max_length=100), required=False, max_length=MAX_CODES, error_messages=OF_LISTS
+        child=Text(max_length=100),
+        required=False,
+        max_length=MAX_CODES,
+        error_messages=LIST_MESSAGES,
     )
     locale = locale_field()
 

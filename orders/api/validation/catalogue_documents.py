@@ -11,7 +11,7 @@ from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
 from orders.api.validation.inputs import (
-    OF_LISTS,
+    LIST_MESSAGES,
     Amount,
     Integer,
     Metadata,
@@ -88,11 +88,11 @@ class ShippingOptionChangeInput(StrictSerializer):
     amount = Amount(required=False)
     description = _optional_text(MAX_DESCRIPTION_LENGTH)
     countries = serializers.ListField(
-        child=Text(max_length=2), required=False, max_length=300, error_messages=OF_LISTS
+        child=Text(max_length=2), required=False, max_length=300, error_messages=LIST_MESSAGES
     )
     free_from = Amount(required=False, allow_null=True)
     states = serializers.ListField(
-        child=Text(max_length=100), required=False, max_length=300, error_messages=OF_LISTS
+        child=Text(max_length=100), required=False, max_length=300, error_messages=LIST_MESSAGES
     )
     pickup = StrictBooleanField(required=False)
 

@@ -10,7 +10,7 @@ from rest_framework import serializers
 
 from orders.api.validation.card_data import has_card_data
 from orders.api.validation.inputs import (
-    OF_LISTS,
+    LIST_MESSAGES,
     Amount,
     Choice,
     Currency,
@@ -163,7 +163,7 @@ class CheckoutInput(StrictSerializer):
 
     currency = Currency()
     line_items = LineItem(  # type: ignore[call-arg]
-        many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
+        many=True, allow_empty=False, max_length=500, error_messages=LIST_MESSAGES
     )
     shipping_amount = Amount(required=False, default=0)
     tax_amount = Amount(required=False, default=0)

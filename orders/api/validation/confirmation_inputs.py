@@ -21,7 +21,7 @@ from orders.api.validation.inputs import (
 )
 from orders.api.validation.mandate_inputs import limits_from, terms_from
 from orders.api.validation.payout_inputs import OnboardingLinkInput, beneficiary_details
-from orders.core.rules.mandate_rules import MandateError, Spend, refuse_out_of_scope, usable_mandate
+from orders.core.rules.mandate_rules import MandateError, Spend, check_mandate_scope, usable_mandate
 from orders.core.spending.confirmations import Confirmation
 from orders.errors import Invalid
 from orders.mandates.create_mandate import check_terms
@@ -78,7 +78,7 @@ def _check_card(fields: dict[str, Any], *, merchant_id: str, now: datetime) -> N
         raise serializers.ValidationError({"mandate": ["No such mandate."]})
     try:
         usable_mandate(mandate, actor=mandate.actor, now=now)
-        refuse_out_of_scope(mandate, Spend(), currency=mandate.currency, handler=fields["handler"])
+        check_mandate_scope(mandate, Spend(), currency=mandate.currency, handler=fields["handler"])
     except MandateError as error:
         raise serializers.ValidationError({"mandate": [error.reason]}) from error
 

@@ -22,7 +22,7 @@ from orders.base.keywords import renamed
 from orders.currencies import MAX_AMOUNT, is_currency
 
 MAX_METADATA_KEYS = 50
-NO_OBJECT = {"non_field_errors": ["Must be an object."]}
+NOT_AN_OBJECT = {"non_field_errors": ["Must be an object."]}
 
 
 class Messages:
@@ -38,7 +38,7 @@ class Messages:
     }
 
 
-OF_LISTS = {
+LIST_MESSAGES = {
     **Messages.default_error_messages,
     "not_a_list": "Must be a list.",
     "empty": "Must not be empty.",
@@ -208,7 +208,7 @@ class StrictSerializer(Messages, serializers.Serializer[Any]):
 
     def to_internal_value(self, data: Any) -> Any:
         if not isinstance(data, dict):
-            raise serializers.ValidationError(NO_OBJECT)
+            raise serializers.ValidationError(NOT_AN_OBJECT)
         known = self._input_fields
         if unknown := [name for name in data if name not in known]:
             raise serializers.ValidationError({name: ["Unknown field."] for name in unknown})
@@ -253,7 +253,7 @@ class NothingInput(StrictSerializer):
 def validated(form: type[StrictSerializer], body: Any) -> dict[str, Any]:
     """Return the body's validated fields. Raises DRF's `ValidationError` (`invalid_request`)."""
     if body is None:  # DRF would treat it as a null field
-        raise serializers.ValidationError(NO_OBJECT)
+        raise serializers.ValidationError(NOT_AN_OBJECT)
     values: dict[str, Any] = _serializer(form).run_validation(body)
     return values
 

@@ -7,7 +7,7 @@ from typing import Any
 from rest_framework import serializers
 
 from orders.api.validation.inputs import (
-    OF_LISTS,
+    LIST_MESSAGES,
     Amount,
     Currency,
     Integer,
@@ -46,7 +46,7 @@ def _field(name: str) -> serializers.Field[Any, Any, Any, Any]:
         case "names" | "choices":
             child = Text(max_length=MAX_NAME_LENGTH if kind == "names" else 40)
             return serializers.ListField(
-                child=child, required=False, max_length=MAX_NAMES, error_messages=OF_LISTS
+                child=child, required=False, max_length=MAX_NAMES, error_messages=LIST_MESSAGES
             )
 
 

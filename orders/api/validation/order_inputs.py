@@ -7,7 +7,7 @@ from rest_framework import serializers
 from orders.accounting.shipping_holds import Code
 from orders.api.validation.checkout_inputs import Address
 from orders.api.validation.inputs import (
-    OF_LISTS,
+    LIST_MESSAGES,
     Amount,
     Choice,
     Currency,
@@ -39,7 +39,7 @@ class CaptureInput(StrictSerializer):
 
     amount = Amount(required=False, min_value=1)
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
-        required=False, many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
+        required=False, many=True, allow_empty=False, max_length=500, error_messages=LIST_MESSAGES
     )
     shipping_amount = Amount(
         required=False, help_text="With line_items. Before tax; defaults to all of the shipping."
@@ -61,7 +61,7 @@ class ShipInput(StrictSerializer):
     """Parameters for shipping a parcel. Without `line_items`, it has all that is left to ship."""
 
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
-        required=False, many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
+        required=False, many=True, allow_empty=False, max_length=500, error_messages=LIST_MESSAGES
     )
     carrier = Text(required=False, allow_null=True, max_length=100)
     tracking_number = Text(required=False, allow_null=True, max_length=200)
@@ -75,7 +75,7 @@ class ShipInput(StrictSerializer):
         child=Choice([code.value for code in Code]),
         required=False,
         max_length=100,
-        error_messages=OF_LISTS,
+        error_messages=LIST_MESSAGES,
         help_text="The codes of the order's shipping_holds to override.",
     )
 
@@ -93,7 +93,7 @@ class ShippingInput(StrictSerializer):
 
 class RefundedItemsInput(StrictSerializer):
     line_items = RefundItemInput(  # type: ignore[call-arg]
-        required=False, many=True, max_length=500, error_messages=OF_LISTS
+        required=False, many=True, max_length=500, error_messages=LIST_MESSAGES
     )
     shipping_amount = Amount(
         required=False, help_text="As in the checkout, before tax. Its tax is refunded too."
@@ -103,7 +103,7 @@ class RefundedItemsInput(StrictSerializer):
         required=False,
         allow_empty=False,
         max_length=100,
-        error_messages=OF_LISTS,
+        error_messages=LIST_MESSAGES,
         help_text="Positions in the order's fees, counted from 0. Each is taken whole, with tax.",
     )
     restock = StrictBooleanField(required=False)

@@ -15,7 +15,7 @@ from orders.api.validation.inputs import (
     Text,
     validated,
 )
-from orders.base.actor_names import has_unseen, is_one_line
+from orders.base.actor_names import has_invisible_chars, is_one_line
 from orders.payouts.create_beneficiary import BeneficiaryDetails, checked_destination
 
 RETURN_URL = (
@@ -29,7 +29,7 @@ class Line(Text):
 
     def to_internal_value(self, data: Any) -> str:
         text = super().to_internal_value(data)
-        if not is_one_line(text) or has_unseen(text):
+        if not is_one_line(text) or has_invisible_chars(text):
             message = "Must be one line of visible text, without spaces around it."
             raise serializers.ValidationError(message)
         return text

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.api.validation.checkout_inputs import Address
 from orders.api.validation.inputs import (
-    OF_LISTS,
+    LIST_MESSAGES,
     Amount,
     Choice,
     StrictBooleanField,
@@ -20,7 +20,7 @@ class OrderRequestInput(StrictSerializer):
 
     type = Choice(OrderRequest.Type.values)
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
-        required=False, many=True, max_length=500, error_messages=OF_LISTS
+        required=False, many=True, max_length=500, error_messages=LIST_MESSAGES
     )
     shipping_address = Address(required=False)
     reason = Text(required=False, allow_blank=True)
@@ -44,7 +44,7 @@ class AcceptRequestInput(DeclineRequestInput):
         many=True,
         allow_empty=False,
         max_length=500,
-        error_messages=OF_LISTS,
+        error_messages=LIST_MESSAGES,
         help_text="For a return: the units that arrived. Defaults to all of them.",
     )
     restock = StrictBooleanField(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from rest_framework import serializers
 
-from orders.api.validation.inputs import OF_LISTS, Choice, StrictSerializer, Text
+from orders.api.validation.inputs import LIST_MESSAGES, Choice, StrictSerializer, Text
 from orders.core.events import FOR_MERCHANTS
 
 
@@ -17,7 +17,7 @@ class WebhookEndpointInput(StrictSerializer):
         required=False,
         default=list,
         max_length=20,
-        error_messages=OF_LISTS,
+        error_messages=LIST_MESSAGES,
     )
 
 

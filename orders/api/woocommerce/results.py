@@ -12,7 +12,7 @@ from idempotency.responses import ActionResponse
 from orders.errors import ServiceError
 from orders.handlers.base import NOT_SETTLED, REFUND_PENDING
 from orders.refunds.store_questions import AnswersNeeded, Question
-from orders.refunds.unassigned_rules import PerhapsPaid
+from orders.refunds.unassigned_rules import PossiblyRefunded
 
 
 class Result(NamedTuple):
@@ -62,7 +62,9 @@ def result_of_error(error: ServiceError) -> Result:
     if error.kind.retryable:
         return UNKNOWN
     reason = " ".join(error.members.get("violations", ())) or error.detail
-    advice = " Open the order in Sarvex to assign it." if isinstance(error, PerhapsPaid) else ""
+    advice = (
+        " Open the order in Sarvex to assign it." if isinstance(error, PossiblyRefunded) else ""
+    )
     return _rejected(reason + advice)
 
 

@@ -11,7 +11,7 @@ from orders.api.authentication import principal_of
 from orders.api.bodies import read_body
 from orders.api.capacity import slow_request
 from orders.api.idempotent import claim_from
-from orders.api.problems import refusal_response, response_for
+from orders.api.problems import response_for, response_for_code
 from orders.api.validation.inputs import validated
 from orders.api.woocommerce.refund_forms import FormInput, find_order, read_refund
 from orders.api.woocommerce.results import Result, result_of, result_of_error
@@ -23,7 +23,7 @@ from orders.refunds.refund_from_store import refund_from_store, refund_key
 def refund(request: HttpRequest, order_id: str) -> HttpResponse:
     """Return 200 with the result for staff, or a problem document if the request is unusable."""
     if request.method != "POST":
-        response = refusal_response("method_not_allowed", "Use POST.", request)
+        response = response_for_code("method_not_allowed", "Use POST.", request)
         response.headers["Allow"] = "POST"
         return response
     try:

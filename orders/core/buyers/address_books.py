@@ -65,7 +65,7 @@ def redirect_address(order: Order, address: dict[str, str], *, now: datetime) ->
                 book.remove(book.id_of(order.shipping_address), at=now)
 
 
-def note_stored_address(order: Order, stored: dict[str, str], *, now: datetime) -> None:
+def sync_stored_address(order: Order, stored: dict[str, str], *, now: datetime) -> None:
     """Stop using the locked order's address if the store's staff have replaced it."""
     address = order.shipping_address
     if not (address and stored.get("line1")) or is_reformatted(address, stored):

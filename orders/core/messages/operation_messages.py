@@ -10,10 +10,10 @@ from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.handlers.base import (
     ADDRESS_INVALID,
     AMOUNT_NOT_ALLOWED,
-    BY_HAND,
     NOT_CONFIRMED,
     PAYMENT_METHOD_UNKNOWN,
     PAYMENT_METHOD_UNUSABLE,
+    SETTLED_MANUALLY,
 )
 from orders.models import Operation
 
@@ -34,7 +34,7 @@ CAUSES = {
     "authentication_canceled": "The payment was cancelled before the bank confirmed it.",
     "authentication_expired": "The buyer did not authenticate the payment in time.",
 }
-LOCAL_ERRORS = ("authentication_canceled", "authentication_expired", BY_HAND)
+LOCAL_ERRORS = ("authentication_canceled", "authentication_expired", SETTLED_MANUALLY)
 # Brands whose display name is not just the capitalised code.
 BRANDS = {
     "amex": "American Express",
@@ -47,7 +47,7 @@ BRANDS = {
 
 def failure_cause(operation: Operation) -> str:
     """Return a buyer-safe sentence for a failure that is not a decline; otherwise ""."""
-    if operation.error_code == BY_HAND:
+    if operation.error_code == SETTLED_MANUALLY:
         if operation.may_complete_late:
             return RELEASED_UNCONFIRMED
         is_charge = operation.type == Operation.Type.CHARGE and operation.mismatch_amount is None
@@ -72,7 +72,7 @@ def private_error(operation: Operation) -> str:
 
 def is_released_unconfirmed(operation: Operation) -> bool:
     """Whether a user marked the operation as failed while the provider could still complete it."""
-    return operation.may_complete_late and operation.error_code == BY_HAND
+    return operation.may_complete_late and operation.error_code == SETTLED_MANUALLY
 
 
 def pending_message(waiting_for: str) -> str:

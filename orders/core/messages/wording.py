@@ -8,7 +8,7 @@ from typing import Any
 from idempotency.models import OutboxEvent
 from orders.base.geography import addresses
 from orders.base.geography.addresses import POSTAL_FIELDS
-from orders.base.operation_types import VERBS
+from orders.base.operation_types import ACTION_LABELS
 from orders.core.events import FOR_MERCHANTS
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
@@ -25,10 +25,10 @@ OUTCOMES = {
     "indeterminate": "The outcome of the first one was not known yet; nothing was sent again.",
 }
 ROUTES = {
-    **{f"{name}_order": labels.request for name, labels in VERBS.items()},
+    **{f"{name}_order": labels.request for name, labels in ACTION_LABELS.items()},
     "create_checkout": "Opening the checkout",
     "cancel_checkout": "Cancelling the checkout",
-    "complete_checkout": VERBS["charge"].request,
+    "complete_checkout": ACTION_LABELS["charge"].request,
     "cancel_operation": "Cancelling an operation",
     "end_authentication": "Cancelling a payment",
     "resolve_operation": "Resolving an operation manually",

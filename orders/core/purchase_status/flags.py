@@ -50,7 +50,7 @@ class StatusFlag(StrEnum):
 
 
 # States without an order in which the buyer was definitely not charged.
-NOTHING_TAKEN = {
+UNCHARGED_FLAGS = {
     StatusFlag.LAPSED,
     StatusFlag.NOT_CHARGED,
     StatusFlag.REFUSED,
@@ -86,7 +86,7 @@ class PurchaseFacts:
     """The inputs to a purchase's status messages. Amounts are in minor units of `currency`.
 
     `signs` holds every status flag that applies. `amount_unknown` is the amount that may have
-    moved, or that moved without an order. `unknown_verb` is its operation type: charge, capture,
+    moved, or that moved without an order. `unknown_operation_type` is its operation type: charge, capture,
     refund or void.
     """
 
@@ -100,7 +100,7 @@ class PurchaseFacts:
     amount_refund_failed: int = 0
     amount_to_approve: int = 0
     amount_unknown: int = 0
-    unknown_verb: str = ""
+    unknown_operation_type: str = ""
     other_amount: str = ""  # a sentence, if the provider's amount differs from `amount_unknown`
     is_unshipped: bool = False
     progress: Progress = field(default_factory=Progress)

@@ -22,7 +22,7 @@ from orders.core.purchase_status.progress import count_items
 from orders.currencies import local_amount
 from orders.models.orders import CAPTURE_FAILED
 
-BANKS_TAKE = gettext_noop("Banks usually take 5 to 10 days.")
+BANK_DELAY_NOTICE = gettext_noop("Banks usually take 5 to 10 days.")
 NO_MONEY_TAKEN = gettext_noop("No money was taken.")
 SETTLE_TO_RELEASE = "The buyer cannot pay again until the payment is resolved."
 FREE_ORDER = gettext_noop("Free order: there is nothing to pay.")
@@ -34,7 +34,7 @@ DO_NOT_SHIP = "Do not ship the order."
 EXCLUDED = "Do not ship this test order. It is not included in your totals or work queues."
 
 
-class Words(NamedTuple):
+class StatusText(NamedTuple):
     """A state's display text: a label for lists (`word`), a headline and the next action."""
 
     word: str
@@ -56,8 +56,8 @@ def _with_shipping_warning(facts: PurchaseFacts, label: str) -> str:
     return f"{label}: do not ship" if facts.is_unshipped else label
 
 
-def charged_twice(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words(
+def charged_twice(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText(
         _("Charged twice"),
         _("Charged twice: %(amount)s was paid a second time.")
         % {"amount": _money(facts.amount_unknown, facts)},
@@ -65,8 +65,8 @@ def charged_twice(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     )
 
 
-def charged_without_order(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words(
+def charged_without_order(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText(
         "Charged, no order",
         _("Charged without an order: %(amount)s was taken, but no order was created.")
         % {"amount": _money(facts.amount_unknown, facts)},
@@ -74,7 +74,7 @@ def charged_without_order(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     )
 
 
-def charged_in_error(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def charged_in_error(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     charge = facts.error_charge
     assert charge is not None
     no_order = _("The checkout was for %(amount)s, and no order was created.") % {
@@ -83,15 +83,17 @@ def charged_in_error(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     headline = f"{charge.local_summary}. {no_order}"
     is_open = StatusFlag.BEING_CHECKED in facts.signs
     if charge.is_returned:
-        return Words(charge.label, headline, SETTLE_TO_RELEASE if is_open else "")
+        return StatusText(charge.label, headline, SETTLE_TO_RELEASE if is_open else "")
     action = "Refund it in full" if charge.was_charged else "Void it"
     advice = f"{action} in the {facts.dashboard}."
-    return Words(charge.label, headline, f"{advice} {SETTLE_TO_RELEASE}" if is_open else advice)
+    return StatusText(
+        charge.label, headline, f"{advice} {SETTLE_TO_RELEASE}" if is_open else advice
+    )
 
 
-def being_checked(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def being_checked(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     if facts.other_amount:
-        return Words(
+        return StatusText(
             _("Being checked"),
             f"Being checked: {facts.other_amount[0].lower()}{facts.other_amount[1:]}",
             "Check the payment at the provider. Sarvex does not send it again.",
@@ -110,12 +112,12 @@ def being_checked(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
             "Being checked: a refund of %(amount)s may have been sent. It is not sent again."
         ),
     }
-    headline = headlines[facts.unknown_verb] % {"amount": money, "total": total}
+    headline = headlines[facts.unknown_operation_type] % {"amount": money, "total": total}
     advice = "Do not ship the order until the outcome is known." if facts.is_unshipped else ""
-    return Words(_("Being checked"), headline, advice)
+    return StatusText(_("Being checked"), headline, advice)
 
 
-def disputed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def disputed(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     label = _("Disputed")
     if facts.disputed_at:
         label = _("Disputed since %(date)s") % {"date": _day(facts.disputed_at, zone)}
@@ -124,19 +126,19 @@ def disputed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     money = _money(facts.amount_disputed, facts)
     shipping_advice = f"{DO_NOT_SHIP} " if facts.is_unshipped else ""
     if facts.is_under_review:
-        return Words(
+        return StatusText(
             _with_shipping_warning(facts, _(UNDER_REVIEW)),
             held % {"status": _(UNDER_REVIEW), "amount": money},
             f"{shipping_advice}{NO_RESPONSE_NEEDED}",
         )
-    return Words(
+    return StatusText(
         _with_shipping_warning(facts, _("Disputed")),
         held % {"status": label, "amount": money},
         f"{shipping_advice}Respond to the dispute in the {facts.dashboard}{due}.",
     )
 
 
-def dispute_lost(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def dispute_lost(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     advice = DO_NOT_SHIP if facts.is_unshipped else ""
     money = _money(facts.amount_disputed, facts)
     headline = _("Dispute lost: the buyer's bank returned %(amount)s to the buyer.") % {
@@ -146,26 +148,26 @@ def dispute_lost(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         headline += " " + _("Refunded: %(amount)s.") % {
             "amount": _money(facts.amount_refunded, facts)
         }
-    return Words(_with_shipping_warning(facts, _("Dispute lost")), headline, advice)
+    return StatusText(_with_shipping_warning(facts, _("Dispute lost")), headline, advice)
 
 
-def inquiry(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def inquiry(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     due = f" by {_day(facts.answer_due_at, zone)}" if facts.answer_due_at else ""
     headline = _("The buyer's bank opened an inquiry about this payment. No money was withdrawn.")
     if facts.is_under_review:
-        return Words(
+        return StatusText(
             _("Inquiry under review"), f"{_(UNDER_REVIEW)}. {headline}", NO_RESPONSE_NEEDED
         )
-    return Words(
+    return StatusText(
         _("Bank inquiry"),
         headline,
         f"Respond to the inquiry in the {facts.dashboard}{due}, or it may become a dispute.",
     )
 
 
-def differs(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def differs(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     if facts.differs.startswith(CAPTURE_FAILED):
-        return Words(
+        return StatusText(
             _("Capture failed"),
             _(
                 "%(provider)s failed the capture after reporting it as successful, so this order "
@@ -176,20 +178,20 @@ def differs(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
             if facts.is_unshipped
             else "Check the payment there, and ask the buyer to pay again.",
         )
-    return Words(
+    return StatusText(
         "Check at the provider",
         f"The payment provider's record of this payment differs: {facts.differs}.",
         f"Check the payment in the {facts.dashboard} before you act on this order.",
     )
 
 
-def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     money = _money(facts.amount_refund_failed, facts)
     shipping_advice = f" {DO_NOT_SHIP}" if facts.holds else ""
     if StatusFlag.TO_SHIP in facts.signs and facts.progress.to_ship and not facts.holds:
         shipping_advice = f" {to_ship(facts, zone).advice}"
     if facts.has_unconfirmed_refund:
-        return Words(
+        return StatusText(
             _("Refund not confirmed"),
             _("Refund not confirmed: %(amount)s may not have reached the buyer.")
             % {"amount": money},
@@ -203,24 +205,24 @@ def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     if others := facts.amount_refunded + facts.amount_refund_pending:
         # The merchant may have repeated it before the provider reported the failure.
         advice += f" First check whether the other refunds ({_money(others, facts)}) replaced it."
-    return Words(
+    return StatusText(
         _("Refund failed"),
         _("Refund failed: %(amount)s has not reached the buyer.") % {"amount": money},
         f"{advice}{shipping_advice}",
     )
 
 
-def restoring(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words(
+def restoring(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText(
         "Reconciling: do not ship",
         "The database was restored, and this payment is still being reconciled with the provider.",
         "Do not ship the order yet: it may have been refunded.",
     )
 
 
-def to_approve(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def to_approve(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     money = _money(facts.amount_to_approve, facts)
-    return Words(
+    return StatusText(
         "Refund to approve",
         _fulfilment(facts)
         if facts.store_notice
@@ -229,10 +231,10 @@ def to_approve(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     )
 
 
-def waiting_for_buyer(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def waiting_for_buyer(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     deadline = facts.action_expires_at
     due = f" by {_day(deadline, zone)}, {deadline.astimezone(zone):%H:%M %Z}" if deadline else ""
-    return Words(
+    return StatusText(
         "Waiting for the buyer",
         f"Waiting for the buyer to authenticate the payment of {_money(facts.amount_total, facts)}"
         f" with their bank{due}.",
@@ -240,82 +242,82 @@ def waiting_for_buyer(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     )
 
 
-def waiting_for_provider(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def waiting_for_provider(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     headlines = {
         "charge": _("Waiting for the payment provider to process a charge of %(amount)s."),
         "capture": _("Waiting for the payment provider to process a capture of %(amount)s."),
         "refund": _("Waiting for the payment provider to process a refund of %(amount)s."),
         "void": _("Waiting for the payment provider to process a release of %(amount)s."),
     }
-    return Words(
+    return StatusText(
         _("Waiting for the provider"),
-        headlines[facts.unknown_verb] % {"amount": _money(facts.amount_unknown, facts)},
+        headlines[facts.unknown_operation_type] % {"amount": _money(facts.amount_unknown, facts)},
         "Do not ship the order yet." if facts.is_unshipped else "",
     )
 
 
-def under_way(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def in_progress(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     headlines = {
         "charge": _("In progress: a charge of %(amount)s is being sent to the payment provider."),
         "capture": _("In progress: a capture of %(amount)s is being sent to the payment provider."),
         "refund": _("In progress: a refund of %(amount)s is being sent to the payment provider."),
         "void": _("In progress: a void of %(amount)s is being sent to the payment provider."),
     }
-    return Words(
+    return StatusText(
         _("In progress"),
-        headlines[facts.unknown_verb] % {"amount": _money(facts.amount_unknown, facts)},
+        headlines[facts.unknown_operation_type] % {"amount": _money(facts.amount_unknown, facts)},
     )
 
 
-def refund_pending(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    label, timing = _("Refund pending"), _(BANKS_TAKE)
+def refund_pending(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    label, timing = _("Refund pending"), _(BANK_DELAY_NOTICE)
     if facts.amount_unfunded:
         label, timing = _("Refund delayed"), _("It has not been sent to the bank yet.")
-    return Words(
+    return StatusText(
         _with_shipping_warning(facts, label),
         f"{label}: {_money(facts.amount_unfunded or facts.amount_refund_pending, facts)}. {timing}",
         DO_NOT_SHIP if facts.is_unshipped else "",
     )
 
 
-def refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def refunded(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     offline = {"amount": _money(facts.amount_refunded_offline, facts)}
     if facts.amount_refunded_offline and not facts.amount_refunded:
         headline = _("Refunded: %(amount)s was paid to the buyer another way.") % offline
-        return Words("Refunded", headline)
+        return StatusText("Refunded", headline)
     sentences = [
         _("Refunded: %(amount)s.") % {"amount": _money(facts.amount_refunded, facts)},
-        _(BANKS_TAKE),
+        _(BANK_DELAY_NOTICE),
     ]
     if facts.amount_refunded_offline:
         sentences.append(_("%(amount)s was paid to the buyer another way.") % offline)
-    return Words("Refunded", " ".join(sentences))
+    return StatusText("Refunded", " ".join(sentences))
 
 
-def cancelled(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def cancelled(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     if facts.release == Release.VOIDED:
         money = _money(facts.amount_total, facts)
         headline = _("Cancelled: the authorisation of %(amount)s was voided.") % {"amount": money}
-        return Words(_("Cancelled"), f"{headline} {_(NO_MONEY_TAKEN)}")
+        return StatusText(_("Cancelled"), f"{headline} {_(NO_MONEY_TAKEN)}")
     text = lapsed(facts, zone)
     return text if facts.release == Release.EXPIRED else text._replace(word=_("Cancelled"))
 
 
-def fraud_warning(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def fraud_warning(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     payment = _paid(facts) if facts.amount_captured else authorised(facts, zone).headline
     deadline = facts.capture_due_at
     due = f" The authorisation expires on {_day(deadline, zone)}." if deadline else ""
-    return Words(
+    return StatusText(
         _with_shipping_warning(facts, "Fraud warning"),
         f"{payment} The order is on hold.",
         f"Do not ship until you have checked the payment.{due}",
     )
 
 
-def authorised(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def authorised(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     due = f" by {_day(facts.capture_due_at, zone)}" if facts.capture_due_at else ""
     stock = "" if facts.is_in_stock else "The items are out of stock. "
-    return Words(
+    return StatusText(
         "Authorised",
         _("Authorised: %(amount)s is on hold and has not been captured.")
         % {"amount": _money(facts.amount_total, facts)},
@@ -323,50 +325,52 @@ def authorised(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     )
 
 
-def out_of_stock(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words(
+def out_of_stock(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText(
         "Out of stock",
         " ".join([_paid(facts), _("The items are out of stock.")]),
         "Confirm the order when they are back in stock, or refund it.",
     )
 
 
-def to_confirm(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words("To confirm", _paid(facts), "Confirm the order when you can fulfil it.")
+def to_confirm(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText("To confirm", _paid(facts), "Confirm the order when you can fulfil it.")
 
 
-def to_ship(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def to_ship(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     progress = facts.progress
     advice = "Ship the order."
     if (left := progress.to_ship - progress.owed) < progress.ordered:
         advice = f"Ship the remaining {count_items(left)}."
     if progress.is_pickup:
         advice = f"Choose “Mark collected” when the buyer has collected {count_items(left)}."
-    return Words(
+    return StatusText(
         progress.label or ("To collect" if progress.is_pickup else "To ship"),
         _fulfilment(facts),
         advice,
     )
 
 
-def items_refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def items_refunded(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     headline = " ".join([_fulfilment(facts), _("No further items will be sent.")])
     if facts.amount_refund_pending:
-        return Words(
+        return StatusText(
             _("Refund pending"), headline, "Do not ship the items that are being refunded."
         )
-    return Words(_("Items refunded") if facts.amount_total else _("Cancelled"), headline)
+    return StatusText(_("Items refunded") if facts.amount_total else _("Cancelled"), headline)
 
 
-def partially_refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def partially_refunded(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     is_pending = facts.amount_refund_pending and not (
         facts.amount_refunded or facts.amount_refunded_offline
     )
-    return Words(_("Refund pending") if is_pending else "Partially refunded", _fulfilment(facts))
+    return StatusText(
+        _("Refund pending") if is_pending else "Partially refunded", _fulfilment(facts)
+    )
 
 
-def shipped(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words(facts.progress.label or "Shipped", _fulfilment(facts))
+def shipped(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText(facts.progress.label or "Shipped", _fulfilment(facts))
 
 
 def _fulfilment(facts: PurchaseFacts) -> str:
@@ -400,15 +404,15 @@ def _paid(facts: PurchaseFacts) -> str:
     return _("Paid: %(amount)s, of an order of %(total)s.") % {"amount": captured, "total": total}
 
 
-def released_unconfirmed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words(
+def released_unconfirmed(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText(
         "Not confirmed",
         f"Not confirmed: the payment provider may still take {_money(facts.amount_total, facts)}.",
         "The payment was marked as failed. If the buyer pays again, they may be charged twice.",
     )
 
 
-def lapsed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def lapsed(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     money = _money(facts.amount_total, facts)
     advice = "To keep the sale, ask the buyer to pay again."
     if facts.release == Release.EXPIRED:
@@ -420,24 +424,24 @@ def lapsed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
             "Not paid: the authorisation of %(amount)s expired or was cancelled at the "
             "payment provider before it was captured."
         )
-    return Words(label, " ".join([reason % {"amount": money}, _(NO_MONEY_TAKEN)]), advice)
+    return StatusText(label, " ".join([reason % {"amount": money}, _(NO_MONEY_TAKEN)]), advice)
 
 
-def not_charged(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words(
+def not_charged(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText(
         "Not paid",
-        f"Not paid: {reason_of_refusal(NOT_CHARGED)} {NO_MONEY_TAKEN}",
+        f"Not paid: {format_decline_reason(NOT_CHARGED)} {NO_MONEY_TAKEN}",
         "To keep the sale, ask the buyer to pay again.",
     )
 
 
-def refused(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def declined(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     label = DECLINED if facts.is_decline else "Not paid"
-    reason = reason_of_refusal(facts.refusal)
-    return Words(label, f"{label}: {reason} {NO_MONEY_TAKEN}", facts.private_error)
+    reason = format_decline_reason(facts.refusal)
+    return StatusText(label, f"{label}: {reason} {NO_MONEY_TAKEN}", facts.private_error)
 
 
-def reason_of_refusal(message: str) -> str:
+def format_decline_reason(message: str) -> str:
     """Rewrite a provider's decline message to follow "Declined:".
 
     Providers address the buyer ("Your card has insufficient funds."), but the reader here is not
@@ -449,23 +453,23 @@ def reason_of_refusal(message: str) -> str:
     return f"{reason[0].lower()}{reason[1:]}".rstrip(".") + "."
 
 
-def not_sent(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+def not_sent(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     if facts.private_error:
-        return refused(facts, zone)
-    return Words(
+        return declined(facts, zone)
+    return StatusText(
         "Not paid",
         "Not paid: the payment did not reach the payment provider. No money was taken.",
         "The same request can be sent again.",
     )
 
 
-def canceled(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words("Checkout cancelled", "The checkout was cancelled. No money was taken.")
+def canceled(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText("Checkout cancelled", "The checkout was cancelled. No money was taken.")
 
 
-def expired(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words("Expired", "The checkout expired. No money was taken.")
+def expired(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText("Expired", "The checkout expired. No money was taken.")
 
 
-def unpaid(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words("Not paid yet", "Not paid yet. No money was taken.")
+def unpaid(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    return StatusText("Not paid yet", "Not paid yet. No money was taken.")

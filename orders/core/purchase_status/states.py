@@ -22,8 +22,8 @@ from zoneinfo import ZoneInfo
 
 from orders.accounting.shipping_holds import Code, Hold
 from orders.core.purchase_status import labels
-from orders.core.purchase_status.flags import NOTHING_TAKEN, PurchaseFacts, StatusFlag
-from orders.core.purchase_status.labels import Words
+from orders.core.purchase_status.flags import UNCHARGED_FLAGS, PurchaseFacts, StatusFlag
+from orders.core.purchase_status.labels import StatusText
 from orders.core.purchase_status.warnings import may_be_paid_twice, warnings_of
 
 UTC = ZoneInfo("UTC")
@@ -47,57 +47,57 @@ class PurchaseState:
     is_nothing_taken: bool = False  # the buyer was definitely never charged
     is_likely_duplicate: bool = False
     holds: tuple[Hold, ...] = ()
-    export_word: str = ""  # programs read it, so holds and pickups do not change it
+    export_label: str = ""  # programs read it, so holds and pickups do not change it
     is_test: bool = False
     is_excluded: bool = False  # a test purchase of a live merchant
 
 
-class Telling(NamedTuple):
+class StateDisplay(NamedTuple):
     """A state's presentation: its tone, its icon and the function that builds its text."""
 
     tone: str
     mark: str
-    say: Callable[[PurchaseFacts, ZoneInfo], Words]
+    say: Callable[[PurchaseFacts, ZoneInfo], StatusText]
 
 
-STATES: dict[StatusFlag, Telling] = {
-    StatusFlag.CHARGED_TWICE: Telling("bad", "dot", labels.charged_twice),
-    StatusFlag.CHARGED_WITHOUT_ORDER: Telling("bad", "dot", labels.charged_without_order),
-    StatusFlag.DISPUTED: Telling("bad", "dot", labels.disputed),
-    StatusFlag.DISPUTE_LOST: Telling("bad", "cross", labels.dispute_lost),
-    StatusFlag.BEING_CHECKED: Telling("warn", "dot", labels.being_checked),
-    StatusFlag.DIFFERS_AT_PROVIDER: Telling("bad", "dot", labels.differs),
-    StatusFlag.REFUND_FAILED: Telling("bad", "back", labels.refund_failed),
-    StatusFlag.RESTORING: Telling("warn", "dot", labels.restoring),
-    StatusFlag.REFUND_TO_APPROVE: Telling("warn", "back", labels.to_approve),
-    StatusFlag.INQUIRY: Telling("warn", "dot", labels.inquiry),
-    StatusFlag.WAITING_FOR_BUYER: Telling("busy", "ring", labels.waiting_for_buyer),
-    StatusFlag.WAITING_FOR_PROVIDER: Telling("busy", "half", labels.waiting_for_provider),
-    StatusFlag.UNDER_WAY: Telling("busy", "half", labels.under_way),
-    StatusFlag.REFUND_PENDING: Telling("warn", "back", labels.refund_pending),
-    StatusFlag.REFUNDED: Telling("idle", "back", labels.refunded),
-    StatusFlag.CANCELLED: Telling("idle", "cross", labels.cancelled),
-    StatusFlag.ITEMS_REFUNDED: Telling("idle", "back", labels.items_refunded),
-    StatusFlag.FRAUD_WARNING: Telling("bad", "dot", labels.fraud_warning),
-    StatusFlag.AUTHORISED: Telling("warn", "ring", labels.authorised),
-    StatusFlag.OUT_OF_STOCK: Telling("warn", "ring", labels.out_of_stock),
-    StatusFlag.TO_CONFIRM: Telling("busy", "ring", labels.to_confirm),
-    StatusFlag.TO_SHIP: Telling("busy", "half", labels.to_ship),
-    StatusFlag.PARTIALLY_REFUNDED: Telling("good", "half", labels.partially_refunded),
-    StatusFlag.SHIPPED: Telling("good", "check", labels.shipped),
-    StatusFlag.RELEASED_UNCONFIRMED: Telling("warn", "dot", labels.released_unconfirmed),
-    StatusFlag.LAPSED: Telling("idle", "cross", labels.lapsed),
-    StatusFlag.NOT_CHARGED: Telling("idle", "cross", labels.not_charged),
-    StatusFlag.REFUSED: Telling("bad", "cross", labels.refused),
-    StatusFlag.NOT_SENT: Telling("warn", "cross", labels.not_sent),
-    StatusFlag.CANCELED: Telling("idle", "cross", labels.canceled),
-    StatusFlag.EXPIRED: Telling("idle", "cross", labels.expired),
-    StatusFlag.UNPAID: Telling("idle", "ring", labels.unpaid),
+STATES: dict[StatusFlag, StateDisplay] = {
+    StatusFlag.CHARGED_TWICE: StateDisplay("bad", "dot", labels.charged_twice),
+    StatusFlag.CHARGED_WITHOUT_ORDER: StateDisplay("bad", "dot", labels.charged_without_order),
+    StatusFlag.DISPUTED: StateDisplay("bad", "dot", labels.disputed),
+    StatusFlag.DISPUTE_LOST: StateDisplay("bad", "cross", labels.dispute_lost),
+    StatusFlag.BEING_CHECKED: StateDisplay("warn", "dot", labels.being_checked),
+    StatusFlag.DIFFERS_AT_PROVIDER: StateDisplay("bad", "dot", labels.differs),
+    StatusFlag.REFUND_FAILED: StateDisplay("bad", "back", labels.refund_failed),
+    StatusFlag.RESTORING: StateDisplay("warn", "dot", labels.restoring),
+    StatusFlag.REFUND_TO_APPROVE: StateDisplay("warn", "back", labels.to_approve),
+    StatusFlag.INQUIRY: StateDisplay("warn", "dot", labels.inquiry),
+    StatusFlag.WAITING_FOR_BUYER: StateDisplay("busy", "ring", labels.waiting_for_buyer),
+    StatusFlag.WAITING_FOR_PROVIDER: StateDisplay("busy", "half", labels.waiting_for_provider),
+    StatusFlag.UNDER_WAY: StateDisplay("busy", "half", labels.in_progress),
+    StatusFlag.REFUND_PENDING: StateDisplay("warn", "back", labels.refund_pending),
+    StatusFlag.REFUNDED: StateDisplay("idle", "back", labels.refunded),
+    StatusFlag.CANCELLED: StateDisplay("idle", "cross", labels.cancelled),
+    StatusFlag.ITEMS_REFUNDED: StateDisplay("idle", "back", labels.items_refunded),
+    StatusFlag.FRAUD_WARNING: StateDisplay("bad", "dot", labels.fraud_warning),
+    StatusFlag.AUTHORISED: StateDisplay("warn", "ring", labels.authorised),
+    StatusFlag.OUT_OF_STOCK: StateDisplay("warn", "ring", labels.out_of_stock),
+    StatusFlag.TO_CONFIRM: StateDisplay("busy", "ring", labels.to_confirm),
+    StatusFlag.TO_SHIP: StateDisplay("busy", "half", labels.to_ship),
+    StatusFlag.PARTIALLY_REFUNDED: StateDisplay("good", "half", labels.partially_refunded),
+    StatusFlag.SHIPPED: StateDisplay("good", "check", labels.shipped),
+    StatusFlag.RELEASED_UNCONFIRMED: StateDisplay("warn", "dot", labels.released_unconfirmed),
+    StatusFlag.LAPSED: StateDisplay("idle", "cross", labels.lapsed),
+    StatusFlag.NOT_CHARGED: StateDisplay("idle", "cross", labels.not_charged),
+    StatusFlag.REFUSED: StateDisplay("bad", "cross", labels.declined),
+    StatusFlag.NOT_SENT: StateDisplay("warn", "cross", labels.not_sent),
+    StatusFlag.CANCELED: StateDisplay("idle", "cross", labels.canceled),
+    StatusFlag.EXPIRED: StateDisplay("idle", "cross", labels.expired),
+    StatusFlag.UNPAID: StateDisplay("idle", "ring", labels.unpaid),
 }
 
 
 # States whose text is replaced if the checkout has a payment made in error.
-IN_ERROR = {*NOTHING_TAKEN, StatusFlag.BEING_CHECKED, StatusFlag.CHARGED_WITHOUT_ORDER}
+IN_ERROR = {*UNCHARGED_FLAGS, StatusFlag.BEING_CHECKED, StatusFlag.CHARGED_WITHOUT_ORDER}
 CHECK_FIRST = "Check with the customer before you ship or capture."
 CHECK_BEFORE_SHIPPING = "Check with the customer before you ship."
 CHECK_AFTERWARDS = "Check with the customer."
@@ -125,7 +125,9 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
     charge = facts.error_charge
     if charge is not None and flag in IN_ERROR:
         tone = "warn" if flag == StatusFlag.BEING_CHECKED else "idle"
-        display = Telling(tone if charge.is_returned else "bad", "back", labels.charged_in_error)
+        display = StateDisplay(
+            tone if charge.is_returned else "bad", "back", labels.charged_in_error
+        )
     text = _with_store_notice(display.say(facts, zone), flag, facts)
     if facts.duplicate and flag in DUPLICATE_ADVICE:
         display = display._replace(tone="warn")
@@ -157,10 +159,10 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         mark=display.mark,
         headline=text.headline,
         advice=" ".join([*warnings_of(facts), text.advice]).strip(),
-        is_nothing_taken=flag in NOTHING_TAKEN and charge is None,
+        is_nothing_taken=flag in UNCHARGED_FLAGS and charge is None,
         is_likely_duplicate=bool(facts.duplicate),
         holds=facts.holds,
-        export_word=_plain_label(facts) if facts.holds or facts.progress.is_pickup else text.word,
+        export_label=_plain_label(facts) if facts.holds or facts.progress.is_pickup else text.word,
         is_test=facts.is_test,
         is_excluded=facts.is_excluded,
     )
@@ -171,7 +173,7 @@ def _plain_label(facts: PurchaseFacts) -> str:
     return state_of(replace(facts, holds=(), progress=progress)).word
 
 
-def _with_store_notice(text: Words, flag: StatusFlag, facts: PurchaseFacts) -> Words:
+def _with_store_notice(text: StatusText, flag: StatusFlag, facts: PurchaseFacts) -> StatusText:
     if not facts.store_notice or flag in (
         StatusFlag.REFUNDED,
         StatusFlag.CANCELLED,
@@ -183,7 +185,7 @@ def _with_store_notice(text: Words, flag: StatusFlag, facts: PurchaseFacts) -> W
     return text._replace(headline=f"{text.headline} {facts.store_notice}")
 
 
-def _with_holds(text: Words, flag: StatusFlag, facts: PurchaseFacts) -> Words:
+def _with_holds(text: StatusText, flag: StatusFlag, facts: PurchaseFacts) -> StatusText:
     """Add the shipping holds that the text does not explain yet."""
     if flag in (StatusFlag.REFUNDED, StatusFlag.ITEMS_REFUNDED):
         return text
@@ -194,7 +196,7 @@ def _with_holds(text: Words, flag: StatusFlag, facts: PurchaseFacts) -> Words:
         explained.add(Code.CANCELLED_IN_STORE)
     reasons = [str(hold) for hold in facts.holds if hold.code not in explained]
     if flag == StatusFlag.TO_SHIP:
-        text = Words(labels.ON_HOLD, text.headline, text.advice if facts.duplicate else "")
+        text = StatusText(labels.ON_HOLD, text.headline, text.advice if facts.duplicate else "")
         if reasons:
             text = text._replace(headline=f"{text.headline} The order is on hold.")
     return text._replace(advice=" ".join([*reasons, text.advice]).strip())

@@ -84,7 +84,7 @@ PRECONDITIONS = (
 PASSED: list[dict[str, Any]] = [{"name": name, "passed": True} for name in PRECONDITIONS]
 
 # Error code -> the precondition that failed.
-BROKEN_BY: dict[str, str] = {
+PRECONDITION_BY_ERROR: dict[str, str] = {
     "checkout_already_completed": "no_live_charge",
     "checkout_in_progress": "no_live_charge",
     "checkout_canceled": "checkout_open",
@@ -97,7 +97,7 @@ BROKEN_BY: dict[str, str] = {
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CheckoutSeen:
+class CheckoutSnapshot:
     """A snapshot of a checkout, with the order or charge that blocks completing or cancelling it.
 
     `order_id` is a completed checkout's latest order. `operation` is the charge in progress, or a
@@ -109,7 +109,7 @@ class CheckoutSeen:
     operation: Operation | None = None
 
 
-def refuse_unless_open(seen: CheckoutSeen, *, actor: str, now: datetime) -> None:
+def require_open(seen: CheckoutSnapshot, *, actor: str, now: datetime) -> None:
     """Raise the error for the locked checkout's status unless it is open."""
     status, operation = seen.checkout.status_at(now), seen.operation
     if status == CheckoutSession.Status.COMPLETED:
@@ -131,8 +131,8 @@ def refuse_unless_open(seen: CheckoutSeen, *, actor: str, now: datetime) -> None
         raise CheckoutExpired("The checkout has expired.")
 
 
-def refuse_second_payment(
-    checkout: CheckoutSession, paid_by: CheckoutSeen | None, *, actor: str
+def reject_second_payment(
+    checkout: CheckoutSession, paid_by: CheckoutSnapshot | None, *, actor: str
 ) -> None:
     """Raise if another checkout has paid, or is paying, for the same merchant order."""
     if paid_by is None:
@@ -188,7 +188,7 @@ def _render_operation(actor: str, operation: Operation) -> dict[str, Any]:
     return OperationSummaryDocument.of(operation)
 
 
-def refuse_others_cart(checkout: CheckoutSession, *, actor: str) -> None:
+def require_own_cart(checkout: CheckoutSession, *, actor: str) -> None:
     """Raise `NotYourCart` if another agent may have changed the cart that the caller is paying."""
     if checkout.version > 1 and checkout.belongs_to_other_agent_than(actor):
         raise NotYourCart(
@@ -197,7 +197,7 @@ def refuse_others_cart(checkout: CheckoutSession, *, actor: str) -> None:
         )
 
 
-def refuse_other_amount(checkout: CheckoutSession, expected: int | None) -> None:
+def check_expected_amount(checkout: CheckoutSession, expected: int | None) -> None:
     """Raise `AmountChanged` if the caller expects a different total."""
     if expected is not None and expected != checkout.amount_total:
         total, expected_total = (
@@ -210,7 +210,7 @@ def refuse_other_amount(checkout: CheckoutSession, expected: int | None) -> None
         )
 
 
-def refuse_unsupported_payment(checkout: CheckoutSession, payment: Payment) -> None:
+def require_supported_payment(checkout: CheckoutSession, payment: Payment) -> None:
     """Raise `Invalid` if the handler cannot take this method, capture mode or amount."""
     capabilities = capabilities_of(payment.handler)
     if payment.method not in capabilities.payment_methods:
@@ -222,10 +222,10 @@ def refuse_unsupported_payment(checkout: CheckoutSession, payment: Payment) -> N
     if checkout.capture == CheckoutSession.Capture.MANUAL and not capabilities.manual_capture:
         message = f"{label_of(payment.handler)} cannot authorise a payment for later capture."
         raise Invalid(f"{message} Nothing was charged.", errors={"payment.handler": [message]})
-    refuse_too_small_a_charge(checkout, handler=payment.handler)
+    check_charge_limits(checkout, handler=payment.handler)
 
 
-def refuse_too_small_a_charge(checkout: CheckoutSession, *, handler: str = "") -> None:
+def check_charge_limits(checkout: CheckoutSession, *, handler: str = "") -> None:
     """Raise `Invalid` if the total is outside the handler's limits."""
     reason = amounts_of(handler).refusal(checkout.amount_total, checkout.currency, charge=True)
     if reason is not None:

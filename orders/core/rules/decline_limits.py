@@ -17,18 +17,18 @@ from django.conf import settings
 from django.db import transaction
 
 from orders.base.actor_names import GUESTS, is_guest
-from orders.base.client_address import SITE, subscriber_address
+from orders.base.client_address import SITE_PREFIX, subscriber_network
 from orders.core.buyers.connection_buyers import buyer_id_of
 from orders.core.messages.operation_messages import CAUSES
-from orders.core.rate_counters import REFUSED, Limit, RateCounter
+from orders.core.rate_counters import RATE_LIMITED, Limit, RateCounter
 from orders.errors import RateLimited
-from orders.handlers.base import AUTHORIZATION_GONE, BY_HAND, KEY_SPENT, Outcome, Result
+from orders.handlers.base import AUTHORIZATION_GONE, KEY_SPENT, SETTLED_MANUALLY, Outcome, Result
 from orders.models import CheckoutSession, Operation
 
 # Final failures in which no bank or fraud check judged the payment method.
 NOT_DECLINES = frozenset(CAUSES) | {
     AUTHORIZATION_GONE,
-    BY_HAND,
+    SETTLED_MANUALLY,
     KEY_SPENT,
     "invalid_input",
     "invalid_request",
@@ -36,7 +36,7 @@ NOT_DECLINES = frozenset(CAUSES) | {
 }
 
 # On the buyer's page, one IP address can have as many declines as this many checkouts.
-CHECKOUTS_PER_ADDRESS = 3
+CHECKOUTS_PER_IP = 3
 
 agent_declines = RateCounter("agent_declines")
 address_declines = RateCounter("address_declines")
@@ -57,7 +57,7 @@ def count_decline(charge: Operation, outcome: Outcome | None, *, now: datetime) 
     if counter := _agent_counter(charge.merchant_id, charge.actor):
         transaction.on_commit(partial(agent_declines.add, *counter), robust=True)
     ip_address = charge.handler_request.get("browser", {}).get("ip_address", "")
-    if counter := _address_counter(charge.merchant_id, ip_address):
+    if counter := _ip_counter(charge.merchant_id, ip_address):
         transaction.on_commit(partial(address_declines.add, *counter), robust=True)
     if is_guest(charge.actor):
         for counter in _guest_counters(charge.merchant_id, ip_address):
@@ -73,14 +73,14 @@ def agent_wait(*, merchant_id: str, actor: str) -> float:
     return agent_declines.wait(*counter) if counter else 0.0
 
 
-def refuse_after_declines(checkout: CheckoutSession, *, agent_wait: float, now: datetime) -> None:
+def check_decline_limits(checkout: CheckoutSession, *, agent_wait: float, now: datetime) -> None:
     """Raise `RateLimited` for a new attempt to pay. Never call it for a retry."""
     checkout_wait = _checkout_wait(checkout, now)
     wait = ceil(max(checkout_wait, agent_wait))
     if not wait:
         return
     by_checkout = checkout_wait >= agent_wait
-    REFUSED.labels("checkout_declines" if by_checkout else agent_declines.name).inc()
+    RATE_LIMITED.labels("checkout_declines" if by_checkout else agent_declines.name).inc()
     source = "for this checkout" if by_checkout else "by this agent"
     expires_first = (checkout.expires_at - now).total_seconds() <= wait
     raise RateLimited(
@@ -91,30 +91,30 @@ def refuse_after_declines(checkout: CheckoutSession, *, agent_wait: float, now: 
     )
 
 
-def refuse_declined_address(merchant_id: str, ip_address: str) -> None:
+def check_ip_decline_limit(merchant_id: str, ip_address: str) -> None:
     """Raise `RateLimited` for a card tester with many links. Call it outside a transaction."""
     own, guests = (
-        _address_counter(merchant_id, ip_address),
+        _ip_counter(merchant_id, ip_address),
         _guest_counters(merchant_id, ip_address),
     )
     is_share_used = guests and all(address_declines.wait(*counter) for counter in guests)
     if is_share_used or (own and address_declines.wait(*own)):
-        REFUSED.labels(address_declines.name).inc()
+        RATE_LIMITED.labels(address_declines.name).inc()
         raise RateLimited("Too many payments from this IP address were declined.")
 
 
-def _address_counter(merchant_id: str, ip_address: str) -> tuple[str, Limit] | None:
-    amount = settings.SARVEX_CHECKOUT_DECLINE_LIMIT * CHECKOUTS_PER_ADDRESS
+def _ip_counter(merchant_id: str, ip_address: str) -> tuple[str, Limit] | None:
+    amount = settings.SARVEX_CHECKOUT_DECLINE_LIMIT * CHECKOUTS_PER_IP
     if not (amount and ip_address):
         return None
-    return f"{merchant_id}/{subscriber_address(ip_address)}", _per_window(amount)
+    return f"{merchant_id}/{subscriber_network(ip_address)}", _per_window(amount)
 
 
 def _guest_counters(merchant_id: str, ip_address: str) -> list[tuple[str, Limit]]:
     """Return the counters of all guests, and of the guests in this address's network."""
     if not (amount := settings.SARVEX_AGENT_DECLINE_LIMIT):
         return []
-    guests, network = f"{merchant_id}/{GUESTS}", subscriber_address(ip_address, SITE)
+    guests, network = f"{merchant_id}/{GUESTS}", subscriber_network(ip_address, SITE_PREFIX)
     return [(guests, _per_window(amount)), (f"{guests}/{network}", _buyer_limit().reduced)]
 
 
@@ -141,7 +141,7 @@ def _agent_counter(merchant_id: str, actor: str) -> tuple[str, Limit] | None:
 
 def _buyer_limit() -> Limit:
     per_agent = settings.SARVEX_AGENT_DECLINE_LIMIT
-    per_address = settings.SARVEX_CHECKOUT_DECLINE_LIMIT * CHECKOUTS_PER_ADDRESS
+    per_address = settings.SARVEX_CHECKOUT_DECLINE_LIMIT * CHECKOUTS_PER_IP
     return _per_window(min(per_agent, per_address or per_agent))
 
 

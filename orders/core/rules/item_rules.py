@@ -158,7 +158,7 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
         raise _has_shipped(order, "cancelled", HAS_SHIPPED)
     account, lines = account_of(order), []
     left = account.left
-    step = currencies.row_of(order.currency).step
+    step = currencies.get_currency(order.currency).step
     for units in units_of(order):
         wanted = units.refundable if choice.is_everything else choice.quantities.get(units.index, 0)
         if not is_made:
@@ -208,7 +208,7 @@ def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
             raise Invalid(message, errors={"line_items": [message]})
         if wanted < item["quantity"]:
             omitted[index] = item["quantity"] - wanted
-    paid, step = paid_amounts(order.checkout).shipping, currencies.row_of(order.currency).step
+    paid, step = paid_amounts(order.checkout).shipping, currencies.get_currency(order.currency).step
     shipping = paid.total - _shipping(captured, paid, paid.total, step)
     pairs = zip(shipping_parts(order.checkout), chosen_parts(order, captured), strict=True)
     parts = [whole.total - part for whole, part in pairs]
@@ -224,7 +224,7 @@ def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
 def amount_to_capture(order: Order, items: ItemChoice, amount: int | None) -> int:
     """Return the price of the items, or a lower `amount`. Raises `Invalid`."""
     omitted, paid = released_by(order, items), paid_amounts(order.checkout).lines
-    step = currencies.row_of(order.currency).step
+    step = currencies.get_currency(order.currency).step
     released = omitted.shipping + sum(
         _price(paid[index].total, quantity, order.line_items[index]["quantity"], step)
         for index, quantity in omitted.quantities.items()
@@ -278,7 +278,7 @@ def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> in
 
 def chosen_parts(order: Order, choice: ItemChoice, left: list[int] | None = None) -> list[int]:
     """Return the chosen amount of each of `shipping_parts`. By default, all of each is `left`."""
-    paid, step = shipping_parts(order.checkout), currencies.row_of(order.currency).step
+    paid, step = shipping_parts(order.checkout), currencies.get_currency(order.currency).step
     left = left or [part.total for part in paid]
     if choice.is_everything or not paid:
         return left

@@ -22,7 +22,9 @@ from orders.errors import ServiceError
 from orders.models import Mandate
 from orders.models.mandates import EXPIRED, SCHEDULED
 
-ASK = "Do not retry, split the payment or pay another way. Ask the person you are acting for."
+DEFAULT_ADVICE = (
+    "Do not retry, split the payment or pay another way. Ask the person you are acting for."
+)
 PERIODS = {name: TERMS[name].label.lower() for name in (*PERIODIC_LIMITS, TOTAL)}
 
 
@@ -44,7 +46,7 @@ class Spend:
 class MandateError(ServiceError):
     """The mandate does not allow the request. No operation started, so the key can be reused."""
 
-    advice = ASK
+    advice = DEFAULT_ADVICE
 
     def __init__(self, reason: str, **fields: Any) -> None:
         super().__init__(f"{reason} Nothing was spent. {self.advice}", **fields)
@@ -106,7 +108,7 @@ class ApprovalRejected(MandateError):
     code = "approval_rejected"
 
 
-def refuse_without_mandate(mandate_id: str, mandate: Mandate | None, *, is_required: bool) -> None:
+def check_mandate_present(mandate_id: str, mandate: Mandate | None, *, is_required: bool) -> None:
     """Raise if a request names no mandate but needs one, or names one that does not exist."""
     if is_required and not mandate_id:
         raise MandateRequired
@@ -144,7 +146,7 @@ def usable_mandate(mandate: Mandate | None, *, actor: str, now: datetime) -> Man
     return mandate
 
 
-def refuse_out_of_scope(mandate: Mandate, spend: Spend, *, currency: str, handler: str) -> None:
+def check_mandate_scope(mandate: Mandate, spend: Spend, *, currency: str, handler: str) -> None:
     """Raise `MandateScopeMismatch`, listing everything that the mandate does not allow."""
     violations = []
     if currency != mandate.currency:
@@ -177,7 +179,7 @@ def _needed(limit: Limit, spend: Spend, amount: int) -> int:
     return needed.get(limit.type, amount)
 
 
-def refuse_over_limit(mandate: Mandate, usage: Usage, spend: Spend, *, amount: int) -> None:
+def check_mandate_limits(mandate: Mandate, usage: Usage, spend: Spend, *, amount: int) -> None:
     """Raise `MandateLimitExceeded` for the tightest limit that the spend exceeds."""
     exceeded = [
         limit for limit in limits_of(mandate, usage) if _needed(limit, spend, amount) > limit.left

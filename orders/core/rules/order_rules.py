@@ -5,15 +5,15 @@ from __future__ import annotations
 from typing import Any
 
 from idempotency.rows import Rows
-from orders.base.operation_types import VERBS
+from orders.base.operation_types import ACTION_LABELS
 from orders.core.api_objects.operation_documents import operation_document
-from orders.core.rules.transitions import LEADS_TO, checks, obstacles
+from orders.core.rules.transitions import TARGET_STATUSES, checks, obstacles
 from orders.currencies import format_amount
 from orders.errors import Invalid, ServiceError
 from orders.handlers.registry import amounts_of, handler_for
 from orders.models import ExternalMovement, Operation, Order
 
-UNDER_WAY = [
+UNRESOLVED_STATUSES = [
     Operation.Status.ACCEPTED,
     Operation.Status.SUBMITTING,
     Operation.Status.INDETERMINATE,
@@ -21,7 +21,7 @@ UNDER_WAY = [
 WAITING_DISPUTE = "The provider has reported a dispute whose details are not available yet."
 
 
-class OrderRefusal(ServiceError):
+class OrderStateError(ServiceError):
     """The order's state forbids an action. The audit log records it with the preconditions."""
 
     def __init__(
@@ -32,19 +32,19 @@ class OrderRefusal(ServiceError):
         self.preconditions = preconditions
 
 
-class InvalidTransition(OrderRefusal):
+class InvalidTransition(OrderStateError):
     """The order's status does not allow this action; `violations` lists the reasons."""
 
     code = "invalid_transition"
 
 
-class RefundExceedsCaptured(OrderRefusal):
+class RefundExceedsCaptured(OrderStateError):
     """The refund exceeds the remaining captured amount."""
 
     code = "refund_exceeds_captured"
 
 
-class OperationInProgress(OrderRefusal):
+class OperationInProgress(OrderStateError):
     """Another operation on the order is in progress or has an unknown outcome; see `operation`."""
 
     code = "operation_in_progress"
@@ -54,19 +54,19 @@ class BeingRefunded(OperationInProgress):
     """The order's entire remaining amount is being refunded, or may have been."""
 
 
-class AmountRefundedChanged(OrderRefusal):
+class AmountRefundedChanged(OrderStateError):
     """The refunded amount differs from the amount that the caller expects."""
 
     code = "amount_changed"
 
 
-class AmountDisputedChanged(OrderRefusal):
+class AmountDisputedChanged(OrderStateError):
     """The disputed amount differs from the amount that the caller expects."""
 
     code = "amount_changed"
 
 
-def refuse_other_disputed(order: Order, expected: int | None) -> None:
+def check_expected_disputed(order: Order, expected: int | None) -> None:
     """Raise `AmountDisputedChanged` if the caller expects a different disputed amount."""
     if expected is None or expected == order.amount_disputed:
         return
@@ -81,26 +81,26 @@ def refuse_other_disputed(order: Order, expected: int | None) -> None:
     )
 
 
-def refuse_unless_allowed(order: Order, verb: str) -> None:
+def require_allowed(order: Order, verb: str) -> None:
     """Raise `InvalidTransition` if the order fails a precondition of the action `verb`."""
     violations = obstacles(order, verb)
     if violations:
         raise InvalidTransition(
-            f"The order cannot be {VERBS[verb].order}. {violations[0]}",
+            f"The order cannot be {ACTION_LABELS[verb].order}. {violations[0]}",
             order=order,
             preconditions=checks(order, verb),
             violations=violations,
         )
 
 
-def settling(order: Order) -> Operation | None:
+def pending_capture_or_void(order: Order) -> Operation | None:
     """Return the order's unresolved capture or void, if any."""
     return _unresolved_operation(order, Operation.Type.CAPTURE, Operation.Type.VOID)
 
 
-def refuse_while_settling(order: Order) -> None:
+def reject_while_settling(order: Order) -> None:
     """Raise `OperationInProgress` if the order has an unresolved capture or void."""
-    operation = settling(order)
+    operation = pending_capture_or_void(order)
     if operation is not None:
         raise OperationInProgress(
             f"A {operation.type} is in progress for this order. This request was not processed.",
@@ -111,7 +111,7 @@ def refuse_while_settling(order: Order) -> None:
         )
 
 
-def all_reserved(
+def amount_to_capture_or_void(
     order: Order, earlier: Operation | None, *, verb: str, amount: int | None = None
 ) -> tuple[int, Rows]:
     """Return the amount of a capture or void: `amount`, or the whole authorisation.
@@ -121,8 +121,8 @@ def all_reserved(
         OperationInProgress: the order has an unresolved capture or void.
         Invalid: `amount` exceeds the authorisation, or is not valid in the order's currency.
     """
-    refuse_unless_allowed(order, verb)
-    refuse_while_settling(order)
+    require_allowed(order, verb)
+    reject_while_settling(order)
     if amount is None:
         return order.amount_total, []
     if not 1 <= amount <= order.amount_total:
@@ -137,7 +137,7 @@ def all_reserved(
     return amount, []
 
 
-def refuse_other_refunded(
+def check_expected_refunded(
     order: Order, expected: int | None, *, expected_pending: int | None = None
 ) -> None:
     """Raise `AmountRefundedChanged` if the caller expects a different refunded amount.
@@ -167,7 +167,7 @@ def refuse_other_refunded(
     )
 
 
-def refuse_other_refunded_offline(order: Order, expected: int) -> None:
+def check_expected_refunded_offline(order: Order, expected: int) -> None:
     """Raise `AmountRefundedChanged` if the caller expects a different offline refund total."""
     actual = order.amount_refunded_offline
     if expected == actual:
@@ -199,7 +199,7 @@ def _raise_refund_in_progress(order: Order) -> None:
     )
 
 
-def refuse_if_perhaps_made(order: Order, amount: int) -> None:
+def reject_possible_duplicate(order: Order, amount: int) -> None:
     """Raise `InvalidTransition` if this refund may repeat one that the database has lost.
 
     Older refunds carry no request digest, so they can be matched only by amount.
@@ -230,8 +230,8 @@ def amount_to_refund(order: Order, amount: int | None) -> int:
         Invalid: the provider does not support this amount in the order's currency.
     """
     if not order.amount_captured:
-        refuse_while_settling(order)
-        refuse_unless_allowed(order, "refund")
+        reject_while_settling(order)
+        require_allowed(order, "refund")
     refundable = order.amount_refundable
     requested = refundable if amount is None else amount
     if 0 < requested <= refundable:
@@ -284,15 +284,15 @@ def _require_supported_amount(amount: int, order: Order) -> None:
         raise Invalid(reason, errors={"amount": [reason]})
 
 
-def destination(verb: str) -> str:
+def target_status_of(verb: str) -> str:
     """Return an action's target status. Only a full refund reaches `refunded`."""
-    return str(LEADS_TO.get(verb, Order.Status.REFUNDED))
+    return str(TARGET_STATUSES.get(verb, Order.Status.REFUNDED))
 
 
 def _unresolved_operation(order: Order, *types: Operation.Type) -> Operation | None:
     """Return the order's newest unresolved operation of these types."""
     return (
-        order.operations.filter(type__in=types, status__in=UNDER_WAY)
+        order.operations.filter(type__in=types, status__in=UNRESOLVED_STATUSES)
         .order_by("-created_at", "-id")
         .first()
     )

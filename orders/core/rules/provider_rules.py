@@ -26,7 +26,7 @@ def has_other_mode(operation: Operation, livemode: bool | None) -> bool:
     return is_new and {operation.livemode, livemode} == {True, False}
 
 
-def refuse_unoffered_provider(operation: Operation, credential: ProviderCredential) -> None:
+def require_offered_provider(operation: Operation, credential: ProviderCredential) -> None:
     """Raise `Invalid` if the provider is disabled, or in test mode at a live merchant.
 
     An operation with a reference recovers money that has moved, so it is never rejected.

@@ -12,7 +12,7 @@ class ClosedAfterRestore(ServiceUnavailable):
     """The database was restored, and may have lost payments that the provider has made."""
 
 
-def refuse_after_restore(merchant: Merchant) -> None:
+def reject_after_restore(merchant: Merchant) -> None:
     """Raise `ClosedAfterRestore` until the lost period has been reconciled with the provider."""
     if merchant.restored_since is not None:
         raise ClosedAfterRestore(

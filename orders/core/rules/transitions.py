@@ -15,9 +15,9 @@ from orders.core import audit_entries
 from orders.core.audit_entries import Origin
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Order
-from orders.models.orders import PRECONDITIONS, REACHED_FROM, all_money_is_back
+from orders.models.orders import PRECONDITIONS, REACHED_FROM, is_refunded_in_full
 
-WORDS = {
+VIOLATION_MESSAGES = {
     "captured": "the payment has not been captured",
     "stock": "the merchant reported that the items are not in stock",
     "nothing_captured": "the payment has been captured; refund it instead",
@@ -27,7 +27,7 @@ WORDS = {
 EXCLUDED = "Do not ship this test order: no real money was paid."
 
 # Each action's target status. Refund is absent: only a full refund changes the status.
-LEADS_TO: dict[str, str] = {
+TARGET_STATUSES: dict[str, str] = {
     "confirm": Order.Status.CONFIRMED,
     "capture": Order.Status.CONFIRMED,
     "ship": Order.Status.SHIPPED,
@@ -130,7 +130,7 @@ def can_transition(order: Order, to: str) -> list[str]:
             f"The order's status must be {sources} to change to {to}, but it is {order.status}."
         )
     violations += [
-        f"The order's status cannot change to {to}: {WORDS[name]}."
+        f"The order's status cannot change to {to}: {VIOLATION_MESSAGES[name]}."
         for name, passes in PRECONDITIONS[to]
         if not passes(order)
     ]
@@ -144,7 +144,7 @@ def checks(order: Order, verb: str) -> list[dict[str, Any]]:
     """
     rules = MONEY_RULES.get(verb)
     if rules is None:
-        return preconditions(order, LEADS_TO[verb])
+        return preconditions(order, TARGET_STATUSES[verb])
     return [{"name": name, "passed": passes(order)} for name, passes, _ in rules]
 
 
@@ -155,7 +155,7 @@ def obstacles(order: Order, verb: str) -> list[str]:
     """
     rules = MONEY_RULES.get(verb)
     if rules is None:
-        return [EXCLUDED] if order.is_excluded else can_transition(order, LEADS_TO[verb])
+        return [EXCLUDED] if order.is_excluded else can_transition(order, TARGET_STATUSES[verb])
     if order.is_free:
         return [f"The order is free, so there is no payment to {verb}."]
     # Report only the first failure. The others follow from it and would be confusing.
@@ -167,12 +167,12 @@ def ends_refunded(order: Order) -> bool:
 
     False while an external refund awaits the bank's confirmation, because it can still fail.
     """
-    if not all_money_is_back(order) or can_transition(order, Order.Status.REFUNDED):
+    if not is_refunded_in_full(order) or can_transition(order, Order.Status.REFUNDED):
         return False
-    return not ExternalMovement.on_their_way(order).exists()
+    return not ExternalMovement.pending_refunds(order).exists()
 
 
-def step(
+def apply_transition(
     order: Order, transition: Callable[[], None], to: str, *, origin: Origin
 ) -> MutationAttempt:
     """Apply a transition to a locked order and return its audit entry."""

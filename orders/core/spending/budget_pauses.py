@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.utils.translation import gettext, gettext_noop
 
-from audit.models import ABOUT_A_MANDATE, MANDATE_ID, MutationAttempt
+from audit.models import IS_MANDATE_ENTRY, MANDATE_ID, MutationAttempt
 from orders.models import Mandate
 
 BUYER, MERCHANT = "buyer", "merchant"
@@ -70,7 +70,7 @@ def pauses_of(budget: Mandate) -> set[str]:
     if budget.pauses or budget.is_revoked or not budget.owner_id:
         return set(budget.pauses)
     # An earlier release suspended it. If its entry has been pruned, either side may have.
-    side = side_that_did("suspend_mandate", budget)
+    side = last_changed_by("suspend_mandate", budget)
     return {side} if side else {BUYER, MERCHANT}
 
 
@@ -80,10 +80,10 @@ def can_lift(budget: Mandate, own: frozenset[str]) -> bool:
     return bool(pauses & own) and UNCOUNTED not in pauses
 
 
-def side_that_did(mutation_type: str, budget: Mandate) -> str:
+def last_changed_by(mutation_type: str, budget: Mandate) -> str:
     """Return `pause_by` of the last actor to make this change, or "" without an audit entry."""
     entries = MutationAttempt.objects.alias(mandate=MANDATE_ID).filter(
-        ABOUT_A_MANDATE,
+        IS_MANDATE_ENTRY,
         mandate=budget.id,
         local_status="succeeded",
         mutation_type=mutation_type,

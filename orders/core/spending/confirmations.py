@@ -9,7 +9,7 @@ from typing import Any
 from idempotency.fingerprints import fingerprint
 from idempotency.responses import Claim
 from idempotency.rows import Rows, track_changes
-from orders.base.actor_names import PEOPLE
+from orders.base.actor_names import USER_SUFFIX
 from orders.core import audit_entries
 from orders.errors import ServiceError
 from orders.models import ConfirmationIntent, Merchant
@@ -76,7 +76,7 @@ def audit_facts(intent: ConfirmationIntent) -> dict[str, str]:
 
 def needs_confirmation(merchant: Merchant, actor: str) -> bool:
     """Whether this actor needs a user's approval to increase spending authority."""
-    is_api_key = actor.startswith("merchant:") and not actor.endswith(PEOPLE)
+    is_api_key = actor.startswith("merchant:") and not actor.endswith(USER_SUFFIX)
     return merchant.requires_confirmation and is_api_key
 
 

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from audit.record import record
 from orders.base.actor_names import CONNECTIONS
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.models import ApiKey, Merchant
 
 
@@ -41,7 +41,7 @@ def apply_requirement(
     keys.exclude(requires_mandate=required).update(requires_mandate=required)
     if was_required != required:
         facts = {"name": name, "before": was_required, "after": required}
-        entry = noted(
+        entry = change_entry(
             "set_requires_mandate", actor=actor, now=now, facts=facts, merchant_id=merchant.id
         )
         record([entry])

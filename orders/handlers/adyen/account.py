@@ -111,7 +111,7 @@ SCHEMA = CredentialSchema(
 )
 
 
-def checkout_address(secrets: Mapping[str, str]) -> str:
+def checkout_url(secrets: Mapping[str, str]) -> str:
     """Return the Checkout API's base URL, without its version."""
     if secrets["environment"] == "test":
         return "https://checkout-test.adyen.com"

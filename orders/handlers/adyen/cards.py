@@ -37,7 +37,7 @@ DECLINE_CODES = {
 }
 
 
-def refusal(reason: object, *, reference: str, advice: str = "") -> Outcome:
+def decline_outcome(reason: object, *, reference: str, advice: str = "") -> Outcome:
     """Return a refused authorisation's outcome."""
     decline_code = DECLINE_CODES.get(str(reason).lower(), GENERIC_CODE)
     requires_action = decline_code == AUTHENTICATION_REQUIRED

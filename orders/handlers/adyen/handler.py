@@ -69,7 +69,7 @@ class AdyenHandler(HttpHandler):
     time_path = f"/{VERSION}/paymentMethods"
 
     def provider_address(self) -> str:
-        return account.checkout_address(self.secrets)
+        return account.checkout_url(self.secrets)
 
     def payment_form(self, public: Mapping[str, str]) -> AdyenCardForm | None:
         client_key = public.get("publishable_key", "")

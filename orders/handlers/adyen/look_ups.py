@@ -9,7 +9,7 @@ from django.conf import settings
 
 from orders.clock import RemoteClock
 from orders.handlers.adyen import cards, records, references
-from orders.handlers.adyen.movements import TAKEN, pending
+from orders.handlers.adyen.movements import KEY_CONFLICT, pending
 from orders.handlers.adyen.payments import authorisation_in, by_payment, payment_of
 from orders.handlers.adyen.records import Record, records_of
 from orders.handlers.adyen.redirects import AWAITS_BUYER
@@ -92,7 +92,7 @@ class LookUps:
             return _cancelled(request, reference)
         if payment and not payment.may_have_money:
             if authorisation and not authorisation.success:
-                decline = cards.refusal(authorisation.reason, reference=reference)
+                decline = cards.decline_outcome(authorisation.reason, reference=reference)
                 return cards.after_challenge(decline) if request.was_redirected else decline
             return _cancelled(request, reference)
         if request.cancel_requested and not cancels and not is_captured:
@@ -135,7 +135,7 @@ class LookUps:
             return _already_captured(payment) if own else self._absent()
         if payment.status == "voided":
             return GONE
-        return _refused("capture", own) if own else self._absent()
+        return _rejected("capture", own) if own else self._absent()
 
     def void(self, request: LookUpRequest) -> Outcome:
         """Find a void. A cancellation by others or an expiry counts as a success."""
@@ -147,7 +147,7 @@ class LookUps:
             return replace(
                 _succeeded(payment, request.amount, captured=0), currency=request.currency
             )
-        return _refused("cancellation", own) if own else self._waiting(references.VOID, request)
+        return _rejected("cancellation", own) if own else self._waiting(references.VOID, request)
 
     def refund(self, request: LookUpRequest) -> Outcome:
         """Find a refund by Adyen's id or by ours."""
@@ -160,7 +160,7 @@ class LookUps:
         if not matches:
             digits = {refund.request_digits for refund in refunds} - {""}
             is_taken = request.request_digits in digits
-            return TAKEN if is_taken else self._waiting(references.REFUND, request)
+            return KEY_CONFLICT if is_taken else self._waiting(references.REFUND, request)
         refund = min(matches, key=lambda match: match.status == "failed")
         if refund.operation_id not in ("", request.operation_id):
             return OTHER
@@ -259,7 +259,7 @@ def _already_captured(payment: ProviderPayment) -> Outcome:
     )
 
 
-def _refused(action: str, events: list[Record]) -> Outcome:
+def _rejected(action: str, events: list[Record]) -> Outcome:
     reason = next((event.reason for event in events if event.reason), "")
     return Outcome(
         result=Result.DECLINED, code=f"{action}_failed", message=_failure(action, reason)

@@ -37,7 +37,7 @@ UNDECIDED = ("Received", "Pending")
 # Without a hand-off nobody receives their `action`, so these can never be authorised.
 NEEDS_SHOPPER = ("RedirectShopper", "IdentifyShopper", "ChallengeShopper")
 
-TAKEN = Outcome(
+KEY_CONFLICT = Outcome(
     result=Result.UNKNOWN,
     code=KEY_TAKEN,
     message="Adyen returned the response to another request with the same idempotency key.",
@@ -111,11 +111,11 @@ def charge_outcome(
         reason = (
             response.get("refusalReason") if result_code in REFUSED else "Authentication required"
         )
-        return cards.refusal(
+        return cards.decline_outcome(
             reason, reference=payment if is_own else "", advice=cards.advice_code(response)
         )
     if not is_own:
-        return TAKEN
+        return KEY_CONFLICT
     if result_code in UNDECIDED:
         return pending(references.SALE, payment)
     if result_code != "Authorised" or not payment:
@@ -159,7 +159,7 @@ def modify(client: Client, kind: str, request: ModificationRequest, merchant_id:
         kind == references.REFUND and response.get("reference", reference) != reference
     )
     if is_other_refund or response.get("paymentPspReference") != request.payment:
-        return TAKEN
+        return KEY_CONFLICT
     return replace(pending(kind, modification), response={"status": "received"})
 
 

@@ -149,7 +149,7 @@ def _converted(disputed: Node, disbursement: Node | None) -> tuple[int, str]:
     _, target = money(disbursement["amount"])
     if target == currency:
         return amount, currency
-    decimals = currencies.row_of(target).exponent - currencies.row_of(currency).exponent
+    decimals = currencies.get_currency(target).exponent - currencies.get_currency(currency).exponent
     return round(amount * Fraction(disbursement["exchangeRate"]) * Fraction(10) ** decimals), target
 
 

@@ -150,7 +150,7 @@ def _search(client: Client, operation_id: str, request_digits: str) -> Outcome |
         return _outcome(client, [client.node(match.node["id"]) for match in own])
     matches = client.search(orderId={"endsWith": f":{request_digits}"}) if request_digits else []
     is_taken = any(match.metadata.request == request_digits for match in matches)
-    return errors.TAKEN if is_taken else None
+    return errors.KEY_CONFLICT if is_taken else None
 
 
 def _outcome(client: Client, transactions: list[Transaction]) -> Outcome:

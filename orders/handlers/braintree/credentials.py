@@ -9,7 +9,7 @@ from orders import currencies
 from orders.handlers.credentials import BOOLEAN, CredentialField, CredentialSchema, WebhookSetup
 
 ACCOUNT = r"([A-Za-z]{3}) *= *([A-Za-z0-9_.-]+)"
-WHERE = "In the Control Panel, under the gear icon, API."
+KEY_HELP = "In the Control Panel, under the gear icon, API."
 
 
 def merchant_accounts(values: Mapping[str, str]) -> dict[str, str]:
@@ -40,7 +40,7 @@ SCHEMA = CredentialSchema(
             secret=False,
             pattern=r"[A-Za-z0-9_-]+",
             hint="Must be letters, digits, - and _.",
-            help=WHERE,
+            help=KEY_HELP,
         ),
         CredentialField(
             name="public_key",
@@ -48,10 +48,10 @@ SCHEMA = CredentialSchema(
             secret=False,
             pattern=r"[A-Za-z0-9_-]+",
             hint="Must be letters, digits, - and _.",
-            help=WHERE,
+            help=KEY_HELP,
         ),
         CredentialField(
-            name="private_key", label="Private key", help=f"{WHERE} It also verifies webhooks."
+            name="private_key", label="Private key", help=f"{KEY_HELP} It also verifies webhooks."
         ),
         CredentialField(
             name="merchant_accounts",

@@ -65,7 +65,7 @@ UNREADABLE = unknown("unreadable", "Braintree's response could not be read.")
 # A mutation ran, but a part of its result failed. A search that finds nothing is probably late.
 INCOMPLETE = replace(UNREADABLE, may_complete_late=True)
 SERVER_ERROR = unknown("provider_error", "Braintree reported an error.", may_complete_late=True)
-TAKEN = unknown(KEY_TAKEN, "Braintree has another request for this idempotency key.")
+KEY_CONFLICT = unknown(KEY_TAKEN, "Braintree has another request for this idempotency key.")
 UNSETTLED = Outcome(
     result=Result.NOT_SENT,
     code=NOT_SETTLED,
@@ -129,7 +129,7 @@ _BY_CODE = {
         ("91521 91522", TOO_LARGE),
         ("915200 915201", declined("refund_declined", "The buyer's bank declined the refund.")),
         ("915230 915231", NO_KEYS),
-        ("915232", TAKEN),
+        ("915232", KEY_CONFLICT),
         ("915233", unknown("key_in_use", "Braintree is still processing this idempotency key.")),
         ("915234", unknown("key_failed", "An earlier request with this key failed at Braintree.")),
         ("915235", SERVER_ERROR),

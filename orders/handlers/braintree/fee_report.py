@@ -26,7 +26,7 @@ ADVICE = (
 )
 
 
-class Refused(ProviderUnreadable):
+class ReportUnavailable(ProviderUnreadable):
     """The account or its API user lacks the report."""
 
 
@@ -52,7 +52,7 @@ def read_fees(
         if failure.has_class("NOT_FOUND"):
             return {}
         if failure.has_class("AUTHORIZATION") or failure.has_class("VALIDATION"):
-            raise Refused(f"Braintree refused its fee report. {ADVICE}") from None
+            raise ReportUnavailable(f"Braintree refused its fee report. {ADVICE}") from None
         raise
     if not (report and report["url"]):
         return {}

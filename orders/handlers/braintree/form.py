@@ -96,7 +96,7 @@ class BraintreeForm(CardForm):
                 "challengeRequested": visit.wants_challenge,
                 "holderName": visit.cardholder,
                 "ipAddress": valid_ip(visit.ip_address),
-                "fields": _field_words(),
+                "fields": _field_labels(),
                 "notVerified": _("Your card could not be verified. Try again or use another card."),
             },
             scripts=tuple(f"{host}/web/{VERSION}/js/{name}.min.js" for name in components),
@@ -133,7 +133,7 @@ class BraintreeForm(CardForm):
         return POLICY_WITH_3DS if has_3ds else POLICY
 
 
-def _field_words() -> dict[str, dict[str, str]]:
+def _field_labels() -> dict[str, dict[str, str]]:
     """Hosted Fields take no locale: all their labels come from the page."""
     fields = {
         "number": (_("Card number"), "1234 1234 1234 1234", _("Check your card number.")),

@@ -16,7 +16,7 @@ def read_merchant(client: Client) -> str:
     try:
         return str(client.read(queries.MERCHANT, "viewer.merchant.id") or "")
     except READ_ERRORS as error:
-        _raise_if_refused(error)
+        _raise_if_rejected(error)
         return ""
 
 
@@ -27,7 +27,7 @@ def check_key(client: Client, accounts: Mapping[str, str]) -> KeyCheck:
         actual = {node["id"]: (node["currencyCode"].lower(), node["status"]) for node in nodes}
         without_3ds = {node["id"] for node in nodes if not has_3ds(node)}
     except READ_ERRORS as error:
-        _raise_if_refused(error)
+        _raise_if_rejected(error)
         reason = failed_look_up(error).message
         return KeyCheck(problems=(f"The merchant accounts' currencies were not checked. {reason}",))
     problems = []
@@ -53,6 +53,6 @@ def check_key(client: Client, accounts: Mapping[str, str]) -> KeyCheck:
     return KeyCheck(problems=tuple(problems), blocks_payments=blocks_payments)
 
 
-def _raise_if_refused(error: Exception) -> None:
+def _raise_if_rejected(error: Exception) -> None:
     if isinstance(error, Failure) and error.has_class(AUTHENTICATION):
         raise CredentialsRefused("Braintree does not recognise the API keys") from None

@@ -148,7 +148,7 @@ def _find_refund(
     if own := [refund for refund in refunds if refund.operation_id == operation_id]:
         return refund_outcome(min(own, key=lambda refund: refund.status == "failed"))
     if request_digits and any(refund.request_digits == request_digits for refund in refunds):
-        return errors.TAKEN
+        return errors.KEY_CONFLICT
     if amount == transaction.captured and (reversal := transaction.api_reversal):
         return refund_outcome(reversal)
     return errors.ALREADY_REFUNDED if transaction.is_reversed else None

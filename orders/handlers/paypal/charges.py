@@ -147,7 +147,7 @@ def look_up(client: Client, request: LookUpRequest) -> Outcome:
     paid_by = order.charge
     if request.reference and paid_by is not None:
         if paid_by.metadata.operation or order.payee != client.merchant_id or len(order.units) > 1:
-            return outcomes.of_another(paid_by.metadata, request.request_digits)
+            return outcomes.of_other_operation(paid_by.metadata, request.request_digits)
         return outcomes.of_charge(order, paid_by)
     if order_id == request.reference and order.status == "COMPLETED":
         return outcomes.of_charge(order, order.attempts[-1])  # a pending attempt has failed
@@ -185,7 +185,7 @@ def _own_outcome(order: Order, operation_id: str, request_digits: str) -> Outcom
     if paid_by is not None and paid_by.metadata.operation == operation_id:
         return outcomes.of_charge(order, paid_by)
     if paid_by is not None and paid_by.metadata.is_same_request(request_digits):
-        return outcomes.of_another(paid_by.metadata, request_digits)
+        return outcomes.of_other_operation(paid_by.metadata, request_digits)
     for attempt in order.attempts:
         if attempt.metadata.operation == operation_id:
             return outcomes.of_charge(order, attempt)
@@ -198,7 +198,7 @@ def _existing_outcome(order: Order, request: ChargeRequest) -> Outcome | None:
     if outcome := _own_outcome(order, request.metadata["sarvex_operation"], digits):
         return outcome
     if request.is_saved_method and order.charge:  # only this request can have paid it
-        return outcomes.of_another(order.charge.metadata, digits)
+        return outcomes.of_other_operation(order.charge.metadata, digits)
     return _unusable(ALREADY_USED) if order.charge or order.status == "COMPLETED" else None
 
 
@@ -255,7 +255,7 @@ def _response_outcome(client: Client, response: Response, request: ChargeRequest
     if (is_named and is_new) or (is_own and (is_named or request.is_saved_method)):
         details = {REPORTED: vault.ids_of(order)} if request.saves_method else {}
         return replace(outcomes.of_charge(order, attempt), details=details)
-    return outcomes.of_another(attempt.metadata, request.metadata.get("sarvex_request", ""))
+    return outcomes.of_other_operation(attempt.metadata, request.metadata.get("sarvex_request", ""))
 
 
 def _other_app(error: PayPalError) -> Outcome:

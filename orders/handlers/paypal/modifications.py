@@ -93,7 +93,7 @@ def capture(client: Client, request: ModificationRequest) -> Outcome:
             raise
         parent = authorization_id_of(response.body)
         if parent != order.charge.id and (parent or response.status != HTTPStatus.CREATED):
-            return outcomes.of_another(Metadata(), "")
+            return outcomes.of_other_operation(Metadata(), "")
         return outcomes.of_transaction(parse_transaction("capture", response.body), order.id)
 
     return modify(client, request, partial(_existing_capture, amount=request.amount), send)
@@ -128,7 +128,7 @@ def void(client: Client, request: ModificationRequest) -> Outcome:
             if text(response.body, "status") in RELEASED:
                 return _voided(order)
         elif response.body:
-            return outcomes.of_another(Metadata(), "")
+            return outcomes.of_other_operation(Metadata(), "")
         # An empty response can also be the replay of another authorisation's void.
         unconfirmed = errors.unreadable()
         unconfirmed.needs_check = True

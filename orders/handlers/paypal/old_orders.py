@@ -14,7 +14,7 @@ from typing import Any
 from django.utils import timezone
 
 from orders.handlers.base import Outcome
-from orders.handlers.look_up_request import LATEST_ARRIVAL, LookUpRequest
+from orders.handlers.look_up_request import MAX_TRANSIT_TIME, LookUpRequest
 from orders.handlers.paypal import outcomes, reports, stored_ids
 from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.documents import (
@@ -143,7 +143,7 @@ class OldOrder:
         self.search_refunds()
         if self._lacks_refund():
             return self.order
-        is_covered = request.sent_at is not None and until >= request.sent_at + LATEST_ARRIVAL
+        is_covered = request.sent_at is not None and until >= request.sent_at + MAX_TRANSIT_TIME
         is_complete = is_covered and account == self._client.merchant_id and not self._has_gaps
         return replace(self.order, read_at=until if is_complete else None)
 

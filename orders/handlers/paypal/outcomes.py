@@ -87,7 +87,7 @@ def of_charge(order: Order, attempt: Transaction) -> Outcome:
     return outcome
 
 
-def of_another(metadata: Metadata, request_digits: str) -> Outcome:
+def of_other_operation(metadata: Metadata, request_digits: str) -> Outcome:
     """Return the outcome for an object that a different operation created."""
     if metadata.is_same_request(request_digits):
         message = "PayPal has the same request under a different operation id."

@@ -41,7 +41,7 @@ def refund(client: Client, request: ModificationRequest) -> Outcome:
         is_own = is_new or created.metadata.operation == operation_id
         if is_own and created.capture_id in ("", capture.id):
             return outcomes.of_transaction(created, created.id)
-        return outcomes.of_another(created.metadata, digits)
+        return outcomes.of_other_operation(created.metadata, digits)
 
     existing = partial(_existing, operation_id=operation_id, request_digits=digits)
     return modifications.modify(client, request, existing, send)
@@ -59,7 +59,7 @@ def look_up(client: Client, request: LookUpRequest) -> Outcome:
             if candidate.id != request.reference:
                 continue
             if candidate.metadata.operation not in ("", request.operation_id):
-                return outcomes.of_another(candidate.metadata, "")
+                return outcomes.of_other_operation(candidate.metadata, "")
             return outcomes.of_transaction(candidate, candidate.id)
         message = "The PayPal order has no refund with this id."
         return Outcome(result=Result.UNKNOWN, code=NO_SUCH_ID, message=message)
@@ -73,7 +73,7 @@ def _existing(order: Order, *, operation_id: str, request_digits: str) -> Outcom
             return outcomes.of_transaction(candidate, candidate.id)
     for candidate in order.refunds:
         if candidate.metadata.is_same_request(request_digits):
-            return outcomes.of_another(candidate.metadata, request_digits)
+            return outcomes.of_other_operation(candidate.metadata, request_digits)
     return None
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from django.utils import timezone
 
-from orders.handlers.look_up_request import LATEST_ARRIVAL, LookUpRequest
+from orders.handlers.look_up_request import MAX_TRANSIT_TIME, LookUpRequest
 from orders.handlers.paypal import custom_ids
 from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.errors import PayPalError, unreadable
@@ -71,10 +71,10 @@ def absent_until(client: Client, request: LookUpRequest) -> datetime | None:
     now = client.now()
     if now is None or request.sent_at is None or not request.spans:
         return None
-    if now - DELAY < request.sent_at + LATEST_ARRIVAL:
+    if now - DELAY < request.sent_at + MAX_TRANSIT_TIME:
         return None
     complete_until, account = read_status(client, now)
-    if account != client.merchant_id or complete_until < request.sent_at + LATEST_ARRIVAL:
+    if account != client.merchant_id or complete_until < request.sent_at + MAX_TRANSIT_TIME:
         return None
     listed = rows(client, request.spans[-1].begin, now)
     is_listed = any(metadata_of(row).operation == request.operation_id for row in listed)

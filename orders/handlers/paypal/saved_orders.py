@@ -42,7 +42,7 @@ GONE_ISSUES = frozenset(
 )
 NOT_ELIGIBLE = "NOT_ELIGIBLE_FOR_TOKEN_PROCESSING"
 # PayPal did not take the wallet from the request, or does not let the account use it.
-REFUSED_ISSUES = frozenset(
+REJECTED_ISSUES = frozenset(
     {
         "INCOMPATIBLE_PARAMETER_VALUE",
         "MISMATCHED_VAULT_ID_TO_PAYMENT_SOURCE",
@@ -118,7 +118,7 @@ def explain(client: Client, request: ChargeRequest, error: PayPalError) -> Outco
                 return gone if read_error.is_not_found else errors.not_sent(read_error)
         return not_enabled(error)
     is_invalid = error.status == HTTPStatus.BAD_REQUEST and error.outcome.result is Result.DECLINED
-    return not_enabled(error) if is_invalid or error.issue in REFUSED_ISSUES else None
+    return not_enabled(error) if is_invalid or error.issue in REJECTED_ISSUES else None
 
 
 def not_enabled(error: PayPalError) -> Outcome:

@@ -34,7 +34,7 @@ from orders.handlers.shop_pay.records import Receipt, text
 
 log = structlog.get_logger(__name__)
 
-POLL_PAUSES = (0.0, 0.5, 0.5, 1.0, 1.0, 1.0)  # seconds before each read of a new receipt
+POLL_DELAYS = (0.0, 0.5, 0.5, 1.0, 1.0, 1.0)  # seconds before each read of a new receipt
 DECLINE_CODES = {
     "": "generic_decline",
     "card_declined": "generic_decline",
@@ -182,7 +182,7 @@ def _after_used_key(client: Client, request: ChargeRequest, session: tokens.Sess
 
 def _poll(client: Client, request: ChargeRequest, token: str) -> Outcome:
     pending = replace(PROCESSING, reference=token)
-    for delay in POLL_PAUSES:
+    for delay in POLL_DELAYS:
         time.sleep(delay)
         try:
             outcome = _by_token(client, token, request.metadata, capture=request.capture)

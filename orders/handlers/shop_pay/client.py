@@ -19,7 +19,7 @@ from orders.handlers.shop_pay.errors import ShopifyError, parsing
 
 API_VERSION = "2026-10"
 TOKEN_MARGIN = 300  # seconds before its expiry at which an access token is replaced
-MAX_THROTTLE_PAUSE = 10.0  # seconds
+MAX_THROTTLE_DELAY = 10.0  # seconds
 
 # Admin API tokens and their expiry by `time.monotonic`, by URL and credentials.
 _access_tokens: dict[tuple[str, str], tuple[str, float]] = {}
@@ -66,7 +66,7 @@ class Client:
                 return
             if cursor in (None, previous):
                 raise ShopifyError(errors.UNREADABLE)
-            time.sleep(throttle_pause(self._cost))
+            time.sleep(throttle_delay(self._cost))
 
     def absence(self, message: str) -> Outcome:
         """Return the outcome of a look-up that found nothing, dated by its first request."""
@@ -129,11 +129,11 @@ class Client:
             return orjson.loads(response.content)
 
 
-def throttle_pause(cost: Any) -> float:
+def throttle_delay(cost: Any) -> float:
     """Return the seconds until the rate limit allows another query of the same cost."""
     try:
         bucket = cost["throttleStatus"]
         missing = cost["requestedQueryCost"] - bucket["currentlyAvailable"]
-        return min(max(float(missing / bucket["restoreRate"]), 0.0), MAX_THROTTLE_PAUSE)
+        return min(max(float(missing / bucket["restoreRate"]), 0.0), MAX_THROTTLE_DELAY)
     except (LookupError, TypeError, ZeroDivisionError):
         return 0.0

@@ -19,7 +19,7 @@ def read_shop_id(client: Client) -> str:
         client.admin(documents.ORDER_LINK, id=NO_ORDER)
         shop = client.storefront(documents.SHOP)
     except ShopifyError as error:
-        _raise_if_refused(error)
+        _raise_if_rejected(error)
         return ""
     return str(shop.get("id") or "") if isinstance(shop, dict) else ""
 
@@ -48,7 +48,7 @@ def check(client: Client) -> KeyCheck:
         try:
             probe()
         except ShopifyError as error:
-            _raise_if_refused(error)
+            _raise_if_rejected(error)
             if not error.outcome.misconfigured:
                 problems.append(f"The credentials could not be checked completely. {error}")
                 break
@@ -57,6 +57,6 @@ def check(client: Client) -> KeyCheck:
     return KeyCheck(problems=tuple(problems), blocks_payments=blocks_payments)
 
 
-def _raise_if_refused(error: ShopifyError) -> None:
+def _raise_if_rejected(error: ShopifyError) -> None:
     if error.outcome.code in ("http_401", "http_404"):
         raise CredentialsRefused(str(error)) from error

@@ -10,7 +10,7 @@ import stripe
 
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import ProviderUnreadable
-from orders.handlers.stripe.documents import id_of, member, sent_with
+from orders.handlers.stripe.documents import id_of, metadata_value, nested
 from orders.handlers.stripe.lists import Listing, readable
 
 # Keyed by Stripe's reporting category. Unlisted categories map to `other`.
@@ -66,7 +66,7 @@ def paid_out_with(client: stripe.StripeClient, payout: str) -> Iterator[str]:
 
 
 def transaction_data(transaction: dict[str, Any]) -> BalanceTransactionData:
-    source = member(transaction, "source")
+    source = nested(transaction, "source")
     category = str(transaction.get("reporting_category") or transaction["type"])
     fees = transaction.get("fee_details") or []
     return BalanceTransactionData(
@@ -80,7 +80,7 @@ def transaction_data(transaction: dict[str, Any]) -> BalanceTransactionData:
         currency=str(transaction["currency"]),
         source=id_of(transaction.get("source")),
         payment=id_of(source.get("payment_intent")),
-        merchant_id=sent_with(source, "merchant"),
+        merchant_id=metadata_value(source, "merchant"),
         made_at=datetime.fromtimestamp(int(transaction["created"]), UTC),
         available_at=datetime.fromtimestamp(int(transaction["available_on"]), UTC),
     )

@@ -16,14 +16,14 @@ from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.stripe.challenges import is_provisional
 from orders.handlers.stripe.charge_params import CARD_TOKEN, intent_params, token_id
 from orders.handlers.stripe.documents import (
-    ANSWERED_ANOTHER,
     PAYABLE,
+    WRONG_PAYMENT,
     charge_outcome,
     hand_off_outcome,
     id_of,
-    member,
-    of_another,
+    nested,
     operation_of,
+    wrong_object,
 )
 from orders.handlers.stripe.errors import body_of, query, sending
 from orders.handlers.stripe.look_ups import read_intent
@@ -51,10 +51,10 @@ def create_payment(client: stripe.StripeClient, request: ChargeRequest) -> Outco
             # A raw request: building the SDK's objects would cost more than the rest of the call.
             intent: Any = client.raw_request("post", "/v1/payment_intents", **params).data
             is_ours = operation_of(intent) == operation
-            attempt.outcome = read(intent) if is_ours else of_another(ANSWERED_ANOTHER)
-    rejected_intent = member(body_of(attempt.refusal), "payment_intent") if attempt.refusal else {}
+            attempt.outcome = read(intent) if is_ours else wrong_object(WRONG_PAYMENT)
+    rejected_intent = nested(body_of(attempt.refusal), "payment_intent") if attempt.refusal else {}
     if rejected_intent and operation_of(rejected_intent) != operation:
-        return of_another(ANSWERED_ANOTHER)
+        return wrong_object(WRONG_PAYMENT)
     if request.needs_challenge and attempt.outcome.needs_cancel:  # the buyer is waiting on the page
         ended = query(lambda: _cancel(client, attempt.outcome.reference, operation))
         if ended.result is Result.DECLINED:
@@ -105,7 +105,7 @@ def _cancel(client: stripe.StripeClient, reference: str, operation_id: str) -> O
     # and it clears the decline reason.
     before, _ = read_intent(client, reference, expand=["latest_charge"])
     if operation_of(before) not in ("", operation_id):
-        return of_another(f"{reference} belongs to another payment.")
+        return wrong_object(f"{reference} belongs to another payment.")
     if not _is_unpaid(before):
         return charge_outcome(before)
     intent: dict[str, Any] = {}

@@ -12,7 +12,7 @@ import urllib3
 from django.conf import settings
 
 from orders.clock import Stopwatch
-from orders.handlers.connections import answer_within, punctual_pools
+from orders.handlers.connections import deadline_pools, response_deadline
 from orders.handlers.exchanges import begin_exchange
 from orders.handlers.transport import CONNECT_TIMEOUT, clock_at, is_not_connected, time_in
 
@@ -41,7 +41,7 @@ class _HttpClient(stripe.HTTPClient):
         exchange = begin_exchange(method, url, post_data)
         sent_at = Stopwatch.now()
         try:
-            with answer_within(self._timeout):
+            with response_deadline(self._timeout):
                 response = _pools(self._address).request(
                     method,
                     url,
@@ -99,4 +99,4 @@ def ask_time(address: str) -> None:
 
 @lru_cache(maxsize=16)
 def _pools(base_url: str) -> urllib3.PoolManager:
-    return punctual_pools(base_url, ca_bundle=stripe.ca_bundle_path)
+    return deadline_pools(base_url, ca_bundle=stripe.ca_bundle_path)

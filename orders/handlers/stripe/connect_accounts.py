@@ -17,8 +17,8 @@ from orders.handlers.stripe.documents import (
     id_of,
     is_made_by,
     is_made_for,
-    member,
-    of_another,
+    nested,
+    wrong_object,
 )
 from orders.handlers.stripe.errors import body_of, outcome_of_error, query, sending
 from orders.handlers.stripe.lists import Listing, readable
@@ -50,7 +50,7 @@ def create(client: stripe.StripeClient, request: RecipientRequest) -> Outcome:
         options: stripe.RequestOptions = {"idempotency_key": request.handler_key}
         account = client.v1.accounts.create(params=params, options=options).to_dict()
         is_own = is_made_by(account, request.metadata["sarvex_operation"])
-        other = of_another("Stripe's response is about a different account.")
+        other = wrong_object("Stripe's response is about a different account.")
         attempt.outcome = _created(account) if is_own else other
     return attempt.outcome
 
@@ -90,10 +90,10 @@ def read(client: stripe.StripeClient, account_id: str) -> Recipient:
         raise UnknownRecipient(account_id)
     if id_of(account) != account_id:
         raise ProviderUnreadable("Stripe's response is about a different account.")
-    capabilities = member(account, "capabilities")
+    capabilities = nested(account, "capabilities")
     if any(capabilities.get(name) == "active" for name in RECEIVING_CAPABILITIES):
         return Recipient(reference=account_id, can_receive=True)
-    reason = member(account, "requirements").get("disabled_reason") or "transfers_inactive"
+    reason = nested(account, "requirements").get("disabled_reason") or "transfers_inactive"
     return Recipient(reference=account_id, can_receive=False, reason=reason)
 
 
@@ -122,7 +122,7 @@ def _is_own(account: dict[str, Any], request: LookUpRequest) -> bool:
 def _if_own(account: dict[str, Any], request: LookUpRequest) -> Outcome:
     if _is_own(account, request):
         return _created(account)
-    return of_another(f"{request.reference} was not created by this operation.")
+    return wrong_object(f"{request.reference} was not created by this operation.")
 
 
 def _created(account: dict[str, Any]) -> Outcome:

@@ -21,10 +21,10 @@ from orders.handlers.stripe.documents import (
     error_message,
     id_of,
     is_made_by,
-    member,
-    of_another,
+    metadata_value,
+    nested,
     operation_of,
-    sent_with,
+    wrong_object,
 )
 from orders.handlers.stripe.errors import query, sending
 from orders.handlers.stripe.lists import Listing, readable
@@ -116,7 +116,7 @@ def reversed_in(client: stripe.StripeClient, begin: datetime, end: datetime) -> 
     with readable():
         try:
             for event in events:
-                yield id_of(member(event.get("data"), "object"))
+                yield id_of(nested(event.get("data"), "object"))
         except stripe.PermissionError:
             log.warning("stripe_events_forbidden")
 
@@ -136,7 +136,7 @@ def _outcome(transfer: dict[str, Any], operation_id: str, destination: str) -> O
     """A transfer has no status: one that exists was paid, even if it was reversed later."""
     payout = _payout(transfer)
     if (payout.operation_id, payout.destination) != (operation_id, destination):
-        return of_another(OTHER_TRANSFER)
+        return wrong_object(OTHER_TRANSFER)
     return Outcome(
         result=Result.SUCCEEDED,
         reference=payout.reference,
@@ -160,8 +160,8 @@ def _payout(transfer: dict[str, Any]) -> ProviderPayout:
         returned_amount=int(transfer["amount_reversed"]),
         destination=id_of(transfer.get("destination")),
         operation_id=operation_of(transfer) or (group if OPERATION_ID.fullmatch(group) else ""),
-        merchant_id=sent_with(transfer, "merchant"),
-        reference_digest=sent_with(transfer, "payout_reference"),
+        merchant_id=metadata_value(transfer, "merchant"),
+        reference_digest=metadata_value(transfer, "payout_reference"),
         note=str(transfer.get("description") or ""),
         created_at=datetime.fromtimestamp(int(transfer["created"]), UTC),
     )

@@ -29,7 +29,7 @@ from orders.handlers.stripe.challenges import (
 )
 
 CHARGE_IDS, REFUND_IDS = ("pi_",), ("re_", "pyr_")
-ANSWERED_ANOTHER = "Stripe's response is about a different payment."
+WRONG_PAYMENT = "Stripe's response is about a different payment."
 NOT_CHALLENGED = (
     "The bank reported no confirmation, so the payment was cancelled. The assistant's spending"
     " rules need it for this purchase. Try another card, or pay another way."
@@ -40,10 +40,10 @@ PAYABLE = UNCONFIRMED | {"requires_action"}
 PRIVATE_ID = re.compile(r"\b(cus_|acct_|spt_)\w+")
 MAX_TIMESTAMP = 2**33  # the year 2242
 # Expandable fields, which hold either an id or an object.
-NAMED = frozenset({"payment_intent", "latest_charge"})
-NAME_OF_OURS = re.compile(r"[0-9A-Za-z_-]{1,64}")
+EXPANDABLE_FIELDS = frozenset({"payment_intent", "latest_charge"})
+SARVEX_ID = re.compile(r"[0-9A-Za-z_-]{1,64}")
 # The fields that Sarvex stores. They exclude card data, cardholder data and free text.
-SHOWN = (
+STORED_FIELDS = (
     "id",
     "object",
     "status",
@@ -59,7 +59,7 @@ SHOWN = (
 )
 
 
-def member(value: Any, name: str) -> dict[str, Any]:
+def nested(value: Any, name: str) -> dict[str, Any]:
     """Return a nested object, or {} if it is missing or has another type."""
     inner = value.get(name) if isinstance(value, dict) else None
     return inner if isinstance(inner, dict) else {}
@@ -94,10 +94,10 @@ def operation_of(document: dict[str, Any]) -> str:
     return str(metadata.get("sarvex_operation") or "") if isinstance(metadata, dict) else ""
 
 
-def sent_with(document: dict[str, Any], name: str) -> str:
+def metadata_value(document: dict[str, Any], name: str) -> str:
     """Return the metadata value `sarvex_<name>`, or "" if it is not a well-formed Sarvex id."""
-    value = str(member(document, "metadata").get(f"sarvex_{name}") or "")
-    return value if NAME_OF_OURS.fullmatch(value) else ""
+    value = str(nested(document, "metadata").get(f"sarvex_{name}") or "")
+    return value if SARVEX_ID.fullmatch(value) else ""
 
 
 def request_digits_of(document: dict[str, Any]) -> str:
@@ -105,7 +105,7 @@ def request_digits_of(document: dict[str, Any]) -> str:
 
     Older charges lack `sarvex_request`, but their order id ends with the same digits.
     """
-    return sent_with(document, "request") or sent_with(document, "order")[-16:]
+    return metadata_value(document, "request") or metadata_value(document, "order")[-16:]
 
 
 def is_made_by(document: dict[str, Any], operation_id: str) -> bool:
@@ -118,7 +118,7 @@ def is_made_for(document: dict[str, Any], request_digits: str) -> bool:
     return is_known and request_digits_of(document) == request_digits
 
 
-def of_another(message: str) -> Outcome:
+def wrong_object(message: str) -> Outcome:
     """Return an unknown outcome for a response about the wrong object.
 
     The object's id is omitted, so that a later look-up searches by operation id.
@@ -134,14 +134,14 @@ def payment_method_of(details: dict[str, Any]) -> dict[str, Any]:
     kind = details.get("type")
     if not isinstance(kind, str):
         return {}
-    card = member(details, kind)
+    card = nested(details, kind)
     capture_before = optional_timestamp(card.get("capture_before"))
     return {
         "type": kind,
         "brand": optional_text(card.get("brand")),
         # Link presents a bank account as a card of its own brand, with made-up digits.
         "last4": None if card.get("brand") == "link" else optional_text(card.get("last4")),
-        "wallet": optional_text(member(card, "wallet").get("type")),
+        "wallet": optional_text(nested(card, "wallet").get("type")),
         # The authorisation's expiry, in Unix time.
         **({"capture_before": capture_before} if capture_before else {}),
     }
@@ -153,8 +153,8 @@ def charge_outcome(intent: dict[str, Any]) -> Outcome:
     The payment method is included only if `latest_charge` is expanded.
     """
     status = intent.get("status")
-    details = member(member(intent, "latest_charge"), "payment_method_details")
-    facts = {**facts_of(intent), "payment_method": payment_method_of(details)}
+    details = nested(nested(intent, "latest_charge"), "payment_method_details")
+    facts = {**outcome_fields(intent), "payment_method": payment_method_of(details)}
     if isinstance(intent.get("livemode"), bool):
         facts["livemode"] = intent["livemode"]
     facts["was_challenged"] = was_challenged(intent)
@@ -172,7 +172,7 @@ def charge_outcome(intent: dict[str, Any]) -> Outcome:
         return declined({"code": CHALLENGE_MISSING, "message": NOT_CHALLENGED}, facts)
     if status == "requires_capture":
         return Outcome(result=Result.SUCCEEDED, captured_amount=0, **facts)
-    error = member(intent, "last_payment_error")
+    error = nested(intent, "last_payment_error")
     if error and status in {"canceled", "requires_payment_method"}:
         return declined(error, facts)
     if status == "canceled":
@@ -192,7 +192,7 @@ def hand_off_outcome(intent: dict[str, Any]) -> Outcome:
         return replace(outcome, result=Result.UNKNOWN, needs_cancel=True)
     if intent.get("status") != "requires_action":
         return outcome
-    url = optional_text(member(intent.get("next_action"), "redirect_to_url").get("url")) or ""
+    url = optional_text(nested(intent.get("next_action"), "redirect_to_url").get("url")) or ""
     return replace(
         outcome,
         waiting_for=BUYER,
@@ -206,7 +206,7 @@ def capture_outcome(intent: dict[str, Any], amount: int | None = None) -> Outcom
     status = intent.get("status")
     captured = int(intent.get("amount_received") or 0)
     if status == "succeeded" and captured == (amount or intent.get("amount")):
-        facts = {**facts_of(intent), "amount": captured}
+        facts = {**outcome_fields(intent), "amount": captured}
         return Outcome(result=Result.SUCCEEDED, captured_amount=captured, **facts)
     if status == "succeeded":
         return _already_captured(intent, "A different amount has already been captured.")
@@ -218,7 +218,7 @@ def capture_outcome(intent: dict[str, Any], amount: int | None = None) -> Outcom
 def void_outcome(intent: dict[str, Any]) -> Outcome:
     status = intent.get("status")
     if status == "canceled":
-        return Outcome(result=Result.SUCCEEDED, captured_amount=0, **facts_of(intent))
+        return Outcome(result=Result.SUCCEEDED, captured_amount=0, **outcome_fields(intent))
     if status == "succeeded":
         return _already_captured(
             intent, "The payment has already been captured. Refund it instead."
@@ -234,7 +234,7 @@ def _already_captured(intent: dict[str, Any], message: str) -> Outcome:
         decline_code=ALREADY_CAPTURED,
         captured_amount=int(intent.get("amount_received") or 0),
         message=message,
-        **facts_of(intent),
+        **outcome_fields(intent),
     )
 
 
@@ -253,7 +253,7 @@ def refund_outcome(refund: dict[str, Any]) -> Outcome:
             result=Result.SUCCEEDED,
             captured_amount=0,
             trace_reference=trace_reference_of(refund),
-            **facts_of(refund),
+            **outcome_fields(refund),
         )
     if status in {"failed", "canceled"}:
         reason = str(refund.get("failure_reason") or f"refund_{status}")
@@ -262,7 +262,7 @@ def refund_outcome(refund: dict[str, Any]) -> Outcome:
             code=reason,
             decline_code=reason,
             message=f"The refund {'failed' if status == 'failed' else 'was canceled'} at Stripe.",
-            **facts_of(refund),
+            **outcome_fields(refund),
         )
     if status in {"pending", "requires_action"}:
         pending_reason = optional_text(refund.get("pending_reason")) or ""
@@ -274,9 +274,9 @@ def refund_outcome(refund: dict[str, Any]) -> Outcome:
             message="The refund is pending until the Stripe balance covers it."
             if pending_reason == INSUFFICIENT_FUNDS
             else "The refund is pending until the bank confirms it.",
-            **facts_of(refund),
+            **outcome_fields(refund),
         )
-    return Outcome(result=Result.UNKNOWN, code=f"refund_{status}", **facts_of(refund))
+    return Outcome(result=Result.UNKNOWN, code=f"refund_{status}", **outcome_fields(refund))
 
 
 def authorization_gone(intent: dict[str, Any], *, decline_code: str = "") -> Outcome:
@@ -287,7 +287,7 @@ def authorization_gone(intent: dict[str, Any], *, decline_code: str = "") -> Out
         code="authorization_gone",
         decline_code=reason,
         message="The authorisation expired or was released, so it cannot be captured.",
-        **facts_of(intent),
+        **outcome_fields(intent),
     )
 
 
@@ -298,7 +298,7 @@ def _canceled(intent: dict[str, Any]) -> Outcome:
         code="payment_canceled",
         decline_code=str(intent.get("cancellation_reason") or "payment_canceled"),
         message="The payment was canceled before it was captured.",
-        **facts_of(intent),
+        **outcome_fields(intent),
     )
 
 
@@ -309,7 +309,7 @@ def never_confirmed(intent: dict[str, Any]) -> Outcome:
         code=NOT_CONFIRMED,
         decline_code=NOT_CONFIRMED,
         message="Stripe created the payment but failed before attempting it. Nothing was charged.",
-        **facts_of(intent),
+        **outcome_fields(intent),
     )
 
 
@@ -330,7 +330,7 @@ def made_by_another(movement: str) -> Outcome:
 def declined(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
     """Build a decline from a Stripe error object."""
     code = str(error.get("code") or error.get("type") or "card_declined")
-    payment_method = payment_method_of(member(error, "payment_method"))
+    payment_method = payment_method_of(nested(error, "payment_method"))
     return Outcome(
         result=Result.DECLINED,
         code=code,
@@ -345,13 +345,15 @@ def declined(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
 def _undecided(intent: dict[str, Any]) -> Outcome:
     code = f"intent_{intent.get('status')}"
     waiting_for = PROVIDER if intent.get("status") == "processing" else ""
-    return Outcome(result=Result.UNKNOWN, code=code, waiting_for=waiting_for, **facts_of(intent))
+    return Outcome(
+        result=Result.UNKNOWN, code=code, waiting_for=waiting_for, **outcome_fields(intent)
+    )
 
 
-def facts_of(document: dict[str, Any]) -> dict[str, Any]:
+def outcome_fields(document: dict[str, Any]) -> dict[str, Any]:
     """Return an object's `Outcome` fields. `response` contains only allow-listed fields."""
-    response = {name: document[name] for name in SHOWN if document.get(name) is not None}
-    for name in NAMED & response.keys():
+    response = {name: document[name] for name in STORED_FIELDS if document.get(name) is not None}
+    for name in EXPANDABLE_FIELDS & response.keys():
         if isinstance(response[name], dict):
             response[name] = str(response[name].get("id") or "")
     return {

@@ -16,7 +16,7 @@ import stripe
 import structlog
 
 from orders.handlers.base import KEY_SPENT, KEY_TAKEN, Outcome, Result
-from orders.handlers.stripe.documents import declined, member
+from orders.handlers.stripe.documents import declined, nested
 from orders.handlers.stripe.rejections import misconfigured, modification_rejection
 from orders.handlers.transport import outcome_of_silence
 
@@ -75,10 +75,10 @@ def _unreadable(error: Exception) -> Outcome:
 
 def body_of(error: stripe.StripeError) -> dict[str, Any]:
     """Return the response's `error` object, or {} if it has none."""
-    return member(error.json_body, "error")
+    return nested(error.json_body, "error")
 
 
-def is_refusal(error: stripe.StripeError) -> bool:
+def is_rejection(error: stripe.StripeError) -> bool:
     """Whether Stripe definitively rejected the request."""
     kind = body_of(error).get("type")
     return error.http_status in {400, 402, 404} and kind in {"card_error", "invalid_request_error"}
@@ -112,8 +112,8 @@ def outcome_of_error(error: stripe.StripeError, classify: Classifier = declined)
             message="Stripe's rate limit was exceeded.",
             response=response,
         )
-    if is_refusal(error):
-        reference = str(member(error_body, "payment_intent").get("id") or "")
+    if is_rejection(error):
+        reference = str(nested(error_body, "payment_intent").get("id") or "")
         outcome = classify(error_body, {"reference": reference, "response": response})
         if outcome.misconfigured and is_replay:
             hint = (

@@ -12,11 +12,11 @@ import stripe
 from orders.handlers.base import ForgedEvent, ProviderEventData
 from orders.handlers.stripe.documents import (
     charge_outcome,
-    facts_of,
     id_of,
-    member,
+    metadata_value,
+    nested,
     operation_of,
-    sent_with,
+    outcome_fields,
 )
 
 # Type prefixes of refund and dispute events.
@@ -111,8 +111,8 @@ def _check_timestamp(signature: str, *, now: datetime) -> None:
 
 
 def _event_data(event: dict[str, Any], raw: bytes) -> ProviderEventData:
-    stripe_object = member(event.get("data"), "object")
-    metadata = member(stripe_object, "metadata")
+    stripe_object = nested(event.get("data"), "object")
+    metadata = nested(stripe_object, "metadata")
     is_charge = str(event.get("type", "")).startswith("payment_intent.")
     return ProviderEventData(
         # Fall back to the body's hash, so that events without an id stay distinct.
@@ -125,13 +125,13 @@ def _event_data(event: dict[str, Any], raw: bytes) -> ProviderEventData:
         outcome=charge_outcome(stripe_object) if is_charge else None,
         evidence={
             "created": event.get("created"),
-            "object": facts_of(stripe_object)["response"],
+            "object": outcome_fields(stripe_object)["response"],
             "metadata": {
                 name: value for name, value in metadata.items() if name.startswith("sarvex_")
             },
         },
         body_sha256=sha256(raw).hexdigest(),
-        merchant_id=sent_with(stripe_object, "merchant"),
+        merchant_id=metadata_value(stripe_object, "merchant"),
         fraud_signal=FRAUD_SIGNALS.get(str(event.get("type")), ""),
         resource=_resource(str(event.get("type"))),
         reversal_status=_reversal_status(stripe_object),

@@ -16,7 +16,7 @@ from orders.base.locales import active_locale
 from orders.handlers.form_locales import form_language
 from orders.handlers.payment_forms import CardFields, CardForm, TokenRejected, Visit, origin_of
 from orders.handlers.stripe import lazy
-from orders.handlers.stripe.documents import member
+from orders.handlers.stripe.documents import nested
 
 if TYPE_CHECKING:
     import stripe
@@ -87,15 +87,15 @@ class StripeForm(CardForm):
             method["type"] != "card"
             or method.get("customer")
             or method.get("customer_account")
-            or member(method, "metadata").get(VISIT_KEY) != visit.id
+            or nested(method, "metadata").get(VISIT_KEY) != visit.id
             # Each age is measured on one clock, so Stripe's and ours may differ.
             or age > timezone.now() - visit.opened_at + CLOCK_TOLERANCE
         ):
             raise TokenRejected(NOT_ENTERED)
-        wallet = member(method, "card").get("wallet")
+        wallet = nested(method, "card").get("wallet")
         if wallet and not visit.takes_wallets:
             raise TokenRejected(NO_WALLET)
         # An agent can turn an unused `tok_` into such a card, and then only the bank can stop it.
-        usage = member(member(method, "card"), "three_d_secure_usage")
+        usage = nested(nested(method, "card"), "three_d_secure_usage")
         if visit.wants_challenge and not usage.get("supported"):
             raise TokenRejected(NOT_SAVABLE if wallet and visit.saves_method else NO_CHALLENGE)

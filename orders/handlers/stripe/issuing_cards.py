@@ -28,9 +28,9 @@ from orders.handlers.stripe.documents import (
     declined,
     error_message,
     is_made_by,
-    of_another,
+    wrong_object,
 )
-from orders.handlers.stripe.errors import body_of, is_refusal, query, sending
+from orders.handlers.stripe.errors import body_of, is_rejection, query, sending
 from orders.handlers.stripe.issuing_documents import card_of
 from orders.handlers.stripe.lists import Listing, readable
 from orders.handlers.stripe.rejections import SETUP_CODES, SETUP_MESSAGE, misconfigured
@@ -56,7 +56,7 @@ def create(client: stripe.StripeClient, request: CardRequest) -> Outcome:
         options: stripe.RequestOptions = {"idempotency_key": request.handler_key}
         card = card_of(client.v1.issuing.cards.create(params, options).to_dict())
         is_ours = card.operation_id == request.metadata["sarvex_operation"]
-        attempt.outcome = _succeeded(card) if is_ours else of_another(ANOTHER_CARD)
+        attempt.outcome = _succeeded(card) if is_ours else wrong_object(ANOTHER_CARD)
     return attempt.outcome
 
 
@@ -69,7 +69,7 @@ def update(client: stripe.StripeClient, request: CardUpdate) -> Outcome:
         card = card_of(response.to_dict())
         is_ours = (card.reference, card.state) == (request.reference, request.state)
         is_replay = response.last_response.headers.get("Idempotent-Replayed") == "true"
-        attempt.outcome = _succeeded(card) if is_ours else of_another(ANOTHER_CARD)
+        attempt.outcome = _succeeded(card) if is_ours else wrong_object(ANOTHER_CARD)
         if is_ours and is_replay:
             # The stored response predates any later change.
             attempt.outcome = query(lambda: _succeeded(_retrieve(client, request.reference)[0]))
@@ -89,7 +89,7 @@ def find(client: stripe.StripeClient, request: LookUpRequest, cardholder: str) -
         if request.reference:
             card, _ = _retrieve(client, request.reference)
             is_ours = card.operation_id == request.operation_id
-            return _succeeded(card) if is_ours else of_another(ANOTHER_CARD)
+            return _succeeded(card) if is_ours else wrong_object(ANOTHER_CARD)
         listing = Listing(
             lambda params: client.v1.issuing.cards.list(params), cardholder=cardholder
         )
@@ -132,7 +132,7 @@ def ephemeral_key(client: stripe.StripeClient, reference: str, nonce: str) -> Ep
         try:
             key = client.v1.ephemeral_keys.create({"issuing_card": reference, "nonce": nonce})
         except stripe.StripeError as error:
-            if not is_refusal(error):
+            if not is_rejection(error):
                 raise
             message = error_message(body_of(error))
         else:

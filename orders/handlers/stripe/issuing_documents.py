@@ -15,7 +15,7 @@ from orders.handlers.issuing import (
     ProviderTransaction,
     UnreadableRequest,
 )
-from orders.handlers.stripe.documents import id_of, member, optional_text, sent_with
+from orders.handlers.stripe.documents import id_of, metadata_value, nested, optional_text
 
 Value = TypeVar("Value")
 
@@ -32,8 +32,8 @@ def card_of(card: dict[str, Any]) -> ProviderCard:
         last4=_required(card, "last4", str)[-4:],
         exp_month=_required(card, "exp_month", int),
         exp_year=_required(card, "exp_year", int),
-        operation_id=sent_with(card, "operation"),
-        merchant_id=sent_with(card, "merchant"),
+        operation_id=metadata_value(card, "operation"),
+        merchant_id=metadata_value(card, "merchant"),
     )
 
 
@@ -41,8 +41,8 @@ def request_of(event: dict[str, Any]) -> AuthorizationRequest:
     """Return the request in a verified event. Raises `UnreadableRequest`."""
     if event.get("type") != "issuing_authorization.request":
         raise UnreadableRequest("The event is not an authorisation request.")
-    authorization = member(event.get("data"), "object")
-    pending = member(authorization, "pending_request")
+    authorization = nested(event.get("data"), "object")
+    pending = nested(authorization, "pending_request")
     try:
         request = AuthorizationRequest(
             reference=_id(authorization),
@@ -120,5 +120,5 @@ def _id(value: Any) -> str:
 
 def _seller(document: dict[str, Any]) -> str:
     return text(
-        optional_text(member(document, "merchant_data").get("name")), most=MAX_SELLER_LENGTH
+        optional_text(nested(document, "merchant_data").get("name")), most=MAX_SELLER_LENGTH
     )

@@ -14,7 +14,7 @@ from typing import Any
 import stripe
 
 from orders.handlers.base import ProviderUnreadable
-from orders.handlers.stripe.documents import member
+from orders.handlers.stripe.documents import nested
 from orders.handlers.stripe.lists import readable
 
 INTERVALS = {
@@ -27,7 +27,7 @@ INTERVALS = {
 NAMES = {interval: name for name, interval in INTERVALS.items()}
 DEFAULT_LIMITS = {"day": 50_000}  # of a card that was created without any
 OWN_KEY, STRICTER_KEY = "sarvex_limits", "sarvex_stricter_limits"
-NOTED_LIMIT = re.compile(rf"({'|'.join(INTERVALS)})=([0-9]+)")
+METADATA_LIMIT = re.compile(rf"({'|'.join(INTERVALS)})=([0-9]+)")
 
 
 def spending_limits(limits: Mapping[str, int]) -> list[dict[str, Any]]:
@@ -114,5 +114,5 @@ def _format_limits(limits: Mapping[str, int]) -> str:
 
 
 def _limits_in_metadata(card: dict[str, Any], key: str) -> dict[str, int]:
-    note = member(card, "metadata").get(key, "")
-    return {name: int(amount) for name, amount in NOTED_LIMIT.findall(note)}
+    note = nested(card, "metadata").get(key, "")
+    return {name: int(amount) for name, amount in METADATA_LIMIT.findall(note)}

@@ -12,7 +12,7 @@ import stripe
 
 from orders.base.keywords import renamed
 from orders.handlers.base import NO_SUCH_ID, Outcome, Result
-from orders.handlers.look_up_request import CLOCK_SLACK, LATEST_ARRIVAL, LookUpRequest, Span
+from orders.handlers.look_up_request import CLOCK_SLACK, MAX_TRANSIT_TIME, LookUpRequest, Span
 from orders.handlers.stripe.challenges import is_provisional
 from orders.handlers.stripe.documents import (
     CHARGE_IDS,
@@ -27,17 +27,17 @@ from orders.handlers.stripe.documents import (
     is_made_for,
     made_by_another,
     never_confirmed,
-    of_another,
     operation_of,
     refund_outcome,
     void_outcome,
+    wrong_object,
 )
 from orders.handlers.stripe.errors import query
 from orders.handlers.stripe.lists import Listing
 from orders.handlers.transport import time_in
 
 # After this long, Stripe is no longer processing a request.
-LONGEST_WORK = timedelta(minutes=10)
+MAX_PROCESSING_TIME = timedelta(minutes=10)
 
 
 @renamed(sighting="request")
@@ -48,7 +48,7 @@ def look_up_charge(client: stripe.StripeClient, request: LookUpRequest) -> Outco
         if request.reference.startswith(CHARGE_IDS):
             intent, now = read_intent(client, request.reference, expand=["latest_charge"])
             if operation_of(intent) not in ("", request.operation_id):
-                return of_another(f"{request.reference} belongs to another payment.")
+                return wrong_object(f"{request.reference} belongs to another payment.")
             return _intent_outcome(intent, request, now=now)
         listed_intent, began_at = find_intent(client, request)
         if listed_intent is None:
@@ -84,7 +84,7 @@ def look_up_refund(client: stripe.StripeClient, request: LookUpRequest) -> Outco
             ids = (id_of(refund), id_of(refund.get("payment_intent")))
             is_ours = operation_of(refund) in ("", request.operation_id)
             if ids != (request.reference, request.payment) or not is_ours:
-                return of_another(f"{request.reference} belongs to another payment.")
+                return wrong_object(f"{request.reference} belongs to another payment.")
             return refund_outcome(refund)
         # Read the payment first: another account's key would also get an empty refund list.
         _, now = read_intent(client, request.payment)
@@ -152,7 +152,7 @@ def _spans_by_age(client: stripe.StripeClient, request: LookUpRequest) -> tuple[
     if now is None:
         raise ValueError("Stripe's response has no date.")
     begin = now - request.at.ago() - request.first_sent_ago - CLOCK_SLACK
-    return (Span(begin=begin, end=now - request.sent_ago + LATEST_ARRIVAL),)
+    return (Span(begin=begin, end=now - request.sent_ago + MAX_TRANSIT_TIME),)
 
 
 def _is_pending(intent: dict[str, Any]) -> bool:
@@ -229,4 +229,4 @@ def _is_stale(intent: dict[str, Any], request: LookUpRequest, now: datetime | No
         return False
     sent_at = request.sent_at or now - (request.sent_ago or timedelta(0))
     begun_at = max(sent_at.timestamp(), float(intent["created"]))
-    return now.timestamp() - begun_at > LONGEST_WORK.total_seconds()
+    return now.timestamp() - begun_at > MAX_PROCESSING_TIME.total_seconds()

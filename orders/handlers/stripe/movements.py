@@ -18,17 +18,17 @@ from orders.handlers.base import ModificationRequest, Outcome, Result
 from orders.handlers.connections import begun_within
 from orders.handlers.stripe.charges import charge  # noqa: F401 (a released import path)
 from orders.handlers.stripe.documents import (
-    ANSWERED_ANOTHER,
+    WRONG_PAYMENT,
     authorization_gone,
     capture_outcome,
     id_of,
     is_made_by,
-    member,
-    of_another,
+    metadata_value,
+    nested,
     operation_of,
     refund_outcome,
-    sent_with,
     void_outcome,
+    wrong_object,
 )
 from orders.handlers.stripe.errors import (
     Attempt,
@@ -40,9 +40,9 @@ from orders.handlers.stripe.look_ups import read_intent, refunds_of
 from orders.handlers.stripe.rejections import misconfigured
 
 # Terminal PaymentIntent statuses, which are reliable even in a replayed response.
-ENDED = frozenset({"succeeded", "canceled"})
+FINAL_STATUSES = frozenset({"succeeded", "canceled"})
 # Error codes for a state conflict.
-OF_STATE = frozenset(
+STATE_CONFLICT_CODES = frozenset(
     {"payment_intent_unexpected_state", "charge_already_captured", "capture_unauthorized_payment"}
 )
 EXPIRED = frozenset({"charge_expired_for_capture", "capture_charge_authorization_expired"})
@@ -92,7 +92,7 @@ def refund(client: stripe.StripeClient, request: ModificationRequest) -> Outcome
         is_same_payment = id_of(response.get("payment_intent")) == request.payment
         is_same_operation = operation_of(response) == request.metadata.get("sarvex_operation", "")
         is_ours = is_same_payment and is_same_operation
-        attempt.outcome = refund_outcome(response) if is_ours else of_another(ANSWERED_ANOTHER)
+        attempt.outcome = refund_outcome(response) if is_ours else wrong_object(WRONG_PAYMENT)
     return _check_refund(client, request, attempt.outcome) if attempt.refusal else attempt.outcome
 
 
@@ -102,7 +102,7 @@ def _intent_outcome(
     to_outcome: Callable[[dict[str, Any]], Outcome],
 ) -> Outcome:
     """Map the intent to an outcome, after checking that it is the requested payment."""
-    return to_outcome(intent) if id_of(intent) == request.payment else of_another(ANSWERED_ANOTHER)
+    return to_outcome(intent) if id_of(intent) == request.payment else wrong_object(WRONG_PAYMENT)
 
 
 def _check_refund(
@@ -120,7 +120,7 @@ def _check_refund(
         refunds = refunds_of(client, request.payment)
         matches = [refund for refund in refunds if is_made_by(refund, operation)]
         matches += [
-            refund for refund in refunds if digits and sent_with(refund, "request") == digits
+            refund for refund in refunds if digits and metadata_value(refund, "request") == digits
         ]
         return refund_outcome(matches[0]) if matches else decline
 
@@ -151,18 +151,18 @@ def _check_rejection(
     code = str(error_body.get("code") or "")
     if code == "resource_missing":
         return _unknown_payment(request)
-    intent = member(error_body, "payment_intent")
-    if intent.get("status") in ENDED and id_of(intent) == request.payment:
+    intent = nested(error_body, "payment_intent")
+    if intent.get("status") in FINAL_STATUSES and id_of(intent) == request.payment:
         return to_outcome(intent)
 
     def fetch_outcome() -> Outcome:
         current_intent, _ = read_intent(client, request.payment)
-        if current_intent.get("status") in ENDED:
+        if current_intent.get("status") in FINAL_STATUSES:
             return to_outcome(current_intent)
         if code in EXPIRED:
             # The authorisation has expired, but Stripe has not cancelled the intent yet.
             return authorization_gone(current_intent, decline_code=code)
-        if code in OF_STATE:
+        if code in STATE_CONFLICT_CODES:
             return Outcome(
                 result=Result.UNKNOWN,
                 reference=request.payment,

@@ -9,7 +9,7 @@ from typing import Any
 
 import stripe
 
-from orders.handlers.stripe.documents import id_of, member, operation_of
+from orders.handlers.stripe.documents import id_of, nested, operation_of
 from orders.handlers.stripe.lists import Listing
 from orders.handlers.stripe.look_ups import refunds_of
 
@@ -57,5 +57,5 @@ def _is_release(refund: dict[str, Any], intent: dict[str, Any]) -> bool:
     if not refund.get("balance_transaction"):
         # A completed refund always debits the balance.
         return refund.get("status") == "succeeded"
-    category = member(refund, "balance_transaction").get("reporting_category")
+    category = nested(refund, "balance_transaction").get("reporting_category")
     return category == "partial_capture_reversal"

@@ -14,12 +14,12 @@ from orders.handlers.base import ProviderPayment, Reversal
 from orders.handlers.stripe.challenges import is_provisional
 from orders.handlers.stripe.documents import (
     id_of,
-    member,
+    metadata_value,
+    nested,
     operation_of,
     optional_text,
     optional_timestamp,
     request_digits_of,
-    sent_with,
     trace_reference_of,
 )
 from orders.handlers.stripe.events import DISPUTE_STATUSES, REFUND_STATUSES, payment_of
@@ -88,7 +88,7 @@ def payments_made(
             created=created,
             expand=["data.latest_charge"],
         ):
-            has_refunds = member(intent, "latest_charge").get("amount_refunded")
+            has_refunds = nested(intent, "latest_charge").get("amount_refunded")
             is_ambiguous = has_refunds and released_amount(intent)
             yield _payment(intent, _refunds(client, intent) if is_ambiguous else [])
 
@@ -126,7 +126,7 @@ def _payments_in_events(
     events = Listing(lambda params: client.v1.events.list(params), types=types, created=created)
     try:
         for event in events:
-            yield payment_of(member(event.get("data"), "object"))
+            yield payment_of(nested(event.get("data"), "object"))
     except stripe.PermissionError:
         log.warning("stripe_events_forbidden")
 
@@ -139,7 +139,7 @@ def _refunded_amount(intent: dict[str, Any], refunds: list[Reversal]) -> int:
     """Stripe's `amount_refunded` can include a released authorisation, or part of one."""
     if released_amount(intent):
         return sum(refund.amount for refund in refunds if refund.status != "failed")
-    charge = member(intent, "latest_charge")
+    charge = nested(intent, "latest_charge")
     return int(charge.get("amount_refunded") or 0) if charge.get("captured") else 0
 
 
@@ -152,11 +152,11 @@ def _payment(intent: dict[str, Any], refunds: list[Reversal]) -> ProviderPayment
         currency=str(intent["currency"]),
         operation_id=operation_of(intent),
         made_at=datetime.fromtimestamp(int(intent["created"]), UTC),
-        merchant_id=str(member(intent, "metadata").get("sarvex_merchant") or ""),
-        checkout_id=sent_with(intent, "checkout"),
-        order_id=sent_with(intent, "order"),
+        merchant_id=str(nested(intent, "metadata").get("sarvex_merchant") or ""),
+        checkout_id=metadata_value(intent, "checkout"),
+        order_id=metadata_value(intent, "order"),
         request_digits=request_digits_of(intent),
-        shop_order_digits=sent_with(intent, "shop_order"),
+        shop_order_digits=metadata_value(intent, "shop_order"),
         is_undecided=intent.get("status") in UNDECIDED or is_provisional(intent),
         refunded_amount=_refunded_amount(intent, refunds),
         has_expired=intent.get("cancellation_reason") in EXPIRY_REASONS,
@@ -170,7 +170,7 @@ def _status(intent: dict[str, Any]) -> str:
         return "captured"
     if status == "requires_capture" and not is_provisional(intent):
         return "authorized"
-    was_authorized = member(intent, "latest_charge").get("paid") is True
+    was_authorized = nested(intent, "latest_charge").get("paid") is True
     return "voided" if status == "canceled" and was_authorized else "other"
 
 
@@ -186,7 +186,7 @@ def _refund(refund: dict[str, Any]) -> Reversal:
         # An unrecognised status is not treated as final.
         status=REFUND_STATUSES.get(str(refund.get("status")), "pending"),
         operation_id=operation_of(refund),
-        request_digits=sent_with(refund, "request"),
+        request_digits=metadata_value(refund, "request"),
         reason=str(refund.get("reason") or ""),
         trace_reference=trace_reference_of(refund),
         pending_reason=pending_reason or "",
@@ -212,7 +212,7 @@ def _dispute(dispute: dict[str, Any]) -> Reversal:
 
 def _evidence_due_at(dispute: dict[str, Any]) -> datetime | None:
     """Return the evidence deadline, or None if the dispute needs no response."""
-    due_by = optional_timestamp(member(dispute, "evidence_details").get("due_by"))
+    due_by = optional_timestamp(nested(dispute, "evidence_details").get("due_by"))
     needs_response = str(dispute.get("status")).endswith("needs_response")
     return datetime.fromtimestamp(due_by, UTC) if needs_response and due_by else None
 

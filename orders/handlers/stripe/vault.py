@@ -11,8 +11,8 @@ from uuid import uuid4
 
 import stripe
 
-from orders.handlers.stripe.documents import id_of, member, payment_method_of
-from orders.handlers.stripe.errors import is_refusal, outcome_of_error
+from orders.handlers.stripe.documents import id_of, nested, payment_method_of
+from orders.handlers.stripe.errors import is_rejection, outcome_of_error
 from orders.handlers.stripe.look_ups import read_intent
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
 
@@ -34,7 +34,7 @@ class StripeVault(Vault):
     def find(self, charge: SavingCharge) -> SavedMethod | None:
         with _as_unavailable():
             intent, _ = read_intent(self.client, charge.reference, expand=["payment_method"])
-        method = member(intent, "payment_method")
+        method = nested(intent, "payment_method")
         # During a hand-off, the client secret can pay with a card that was never checked.
         if (id_of(method), id_of(method.get("customer"))) != (charge.token, charge.customer):
             return None
@@ -49,7 +49,7 @@ class StripeVault(Vault):
             try:
                 document = self._post(f"{path}/detach")
             except stripe.StripeError as error:
-                if not is_refusal(error):
+                if not is_rejection(error):
                     raise
                 # The error for a method that is already detached has no code.
                 document = self.client.raw_request("get", path).data

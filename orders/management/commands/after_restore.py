@@ -18,10 +18,10 @@ from orders.handlers.registry import known_handlers
 from orders.management.restore_options import add_access_options, logs_at
 from orders.models import Merchant, UnreadPeriod
 from orders.reconciliation.after_restore import (
-    NotComparable,
+    ReconciliationIncomplete,
     close_merchants,
     closed_merchants,
-    compare_merchant,
+    reconcile_merchant,
     time_to_wait,
 )
 from orders.reconciliation.restored_mandates import ACTIVE, SUSPENDED
@@ -122,7 +122,7 @@ class Command(SarvexCommand):
         if options["since"]:
             count = close_merchants(_parse_time(options["since"]), actor=ACTOR, now=timezone.now())
             lines.append(f"payments are paused for {count} merchants until they are reconciled")
-            if not replay_cache.forget_all():
+            if not replay_cache.evict_all():
                 lines.append(
                     "Redis did not respond: flush it, or it may replay responses that the"
                     " database lost"
@@ -166,7 +166,7 @@ class Command(SarvexCommand):
     ) -> bool:
         """Reconcile one merchant, and return whether its payments can resume."""
         try:
-            for progress in compare_merchant(
+            for progress in reconcile_merchant(
                 merchant, actor=ACTOR, skip=skip, suspend_mandates=suspend_mandates
             ):
                 for finding in progress.findings:
@@ -174,7 +174,7 @@ class Command(SarvexCommand):
                     self.stdout.write(f"{merchant.id}: {finding.line()}")
                 until = progress.until.isoformat(timespec="minutes")
                 self.stdout.write(f"{merchant.id}: {progress.read} payments read, until {until}")
-        except NotComparable as error:
+        except ReconciliationIncomplete as error:
             self.stdout.write(f"{merchant.id}: stays closed: {error}")
             return False
         self.stdout.write(f"{merchant.id}: open")

@@ -9,9 +9,9 @@ import requests
 from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from orders.management.crashtest import Run, Stack, rehearse, steps
+from orders.management.crashtest import Run, Stack, run_scenarios, select_scenarios
 
-HEAD = f"{'scenario':45} {'retry':9} {'response':32} charges orders  "
+HEADER = f"{'scenario':45} {'retry':9} {'response':32} charges orders  "
 ROW = "{step:45} {follow_up:9} {answer:32} {charges:>7} {orders:>6}  {verdict}"
 
 
@@ -43,10 +43,10 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         stack = self._stack(options)
-        total = 3 * len(steps(stack))
-        self.stdout.write(HEAD + f"({total} test cases)")
+        total = 3 * len(select_scenarios(stack))
+        self.stdout.write(HEADER + f"({total} test cases)")
         failures = 0
-        for run in rehearse(stack):
+        for run in run_scenarios(stack):
             failures += not run.held
             self.stdout.write(_row(run))
         if failures:
@@ -70,7 +70,7 @@ class Command(BaseCommand):
             kill_web=shlex.split(options["kill_web"]),
             kill_worker=shlex.split(options["kill_worker"]),
             only=options["only"],
-            patience=options["patience"],
+            timeout=options["patience"],
         )
 
 

@@ -12,7 +12,7 @@ from django.utils import timezone
 
 from audit.management.base import SarvexCommand
 from orders.merchants.credential_change import key_problems
-from orders.merchants.merchants import AlreadyThere, create_merchant
+from orders.merchants.merchants import MerchantExists, create_merchant
 from orders.platforms.page_keys import set_page_key
 
 
@@ -89,8 +89,8 @@ class Command(SarvexCommand):
                 ),
             )
         except ValidationError as error:
-            raise CommandError(in_one_line(error)) from error
-        except AlreadyThere as error:
+            raise CommandError(format_errors(error)) from error
+        except MerchantExists as error:
             raise CommandError(str(error)) from error
         if options["as_json"]:
             output = {"merchant_id": options["merchant_id"], "api_keys": keys}
@@ -110,7 +110,7 @@ class Command(SarvexCommand):
                 self.stderr.write(f"warning: {problem}")
 
 
-def in_one_line(error: ValidationError) -> str:
+def format_errors(error: ValidationError) -> str:
     """Join a validation error's messages, each with its field name."""
     problems = [f"{name}: {' '.join(messages)}" for name, messages in error.message_dict.items()]
     return " ".join(text.removeprefix(f"{NON_FIELD_ERRORS}: ") for text in problems)

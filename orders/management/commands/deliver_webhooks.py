@@ -18,7 +18,7 @@ from django.utils.module_loading import import_string
 from audit.management.base import ENVIRONMENT, SarvexCommand
 from idempotency.stopping import set_on_signals
 from orders.due_work import SenderWatch
-from orders.mails.deliver import Postman
+from orders.mails.deliver import Mailer
 from orders.stores.sender import StoreSender, sync_due
 from orders.webhooks.send import Sender
 
@@ -57,7 +57,7 @@ class Command(SarvexCommand):
             watch.start()
             store_thread.start()
         sender = Sender(partial(watch.wait, "webhooks", note_heartbeat))
-        mailer = Postman(stop, once=once, wait_for_work=partial(watch.wait, "mail"))
+        mailer = Mailer(stop, once=once, wait_for_work=partial(watch.wait, "mail"))
         mailer.start()
         sent = sender.run(stop, once=once, each_round=None if once else note_heartbeat)
         mailer.finish()

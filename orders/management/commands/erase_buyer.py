@@ -11,7 +11,7 @@ from django.db import OperationalError
 from audit.management.base import SarvexCommand
 from audit.masking import error_line
 from orders.clock import database_now
-from orders.erasure.erase_buyer import CacheUnavailable, Erasure, ErasureRefused, erase_buyer
+from orders.erasure.erase_buyer import CacheUnavailable, Erasure, ErasureRejected, erase_buyer
 from orders.erasure.selection import Selection
 from orders.errors import NotFound
 
@@ -92,7 +92,7 @@ class Command(SarvexCommand):
                 "Redis does not respond, so its cached responses cannot be erased. Nothing was"
                 " changed"
             ) from error
-        except ErasureRefused as error:
+        except ErasureRejected as error:
             can_force = all(obstacle.can_force for obstacle in error.obstacles)
             advice = "; pass --force to erase the data anyway" if can_force else ""
             reasons = "".join(f"\n  {obstacle.message}" for obstacle in error.obstacles)

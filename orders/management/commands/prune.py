@@ -7,7 +7,7 @@ from typing import Any
 from django.core.management.base import CommandParser
 
 from audit.management.base import SarvexCommand
-from orders.tasks import prune_what_is_old
+from orders.tasks import prune_expired
 
 
 class Command(SarvexCommand):
@@ -27,7 +27,7 @@ class Command(SarvexCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         """Run the Celery task in this process, so that `/metrics` counts a successful prune."""
         arguments = {"legacy_guest_carts": options["legacy_guest_carts"]}
-        pruned = prune_what_is_old.apply(kwargs=arguments, throw=True).get()
+        pruned = prune_expired.apply(kwargs=arguments, throw=True).get()
         self.stdout.write(
             f"{pruned.lines} audit entries, {pruned.rest.arrivals} logged requests,"
             f" {pruned.rest.events} events, {pruned.merchant_events} merchants' events and"

@@ -10,10 +10,10 @@ from orders.cards.sync import sync_due
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.models import Operation
 from orders.payments import look_up
-from orders.reconciliation.receive_event import take_up_due_events
+from orders.reconciliation.receive_event import recover_due_events
 
 ACTOR = "system:reconcile"
-A_DAY = timedelta(days=1)
+DAY = timedelta(days=1)
 
 
 class Command(SarvexCommand):
@@ -26,14 +26,14 @@ class Command(SarvexCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         count = 0
-        for operation_id, status in look_up.look_up_what_is_due(actor=ACTOR, at_most=A_DAY):
+        for operation_id, status in look_up.look_up_due(actor=ACTOR, at_most=DAY):
             count += 1
             self.stdout.write(f"{count} {operation_id} {status}")
         unknown = Operation.objects.filter(IS_UNKNOWN).count()
         self.stdout.write(f"{count} looked up, {unknown} still of unknown outcome")
         if waiting := Operation.objects.filter(IS_WAITING).count():
             self.stdout.write(f"{waiting} waiting for the buyer or the provider")
-        if events := take_up_due_events(at_most=A_DAY):
+        if events := recover_due_events(at_most=DAY):
             self.stdout.write(f"{events} provider events applied")
-        if synced := sync_due(at_most=A_DAY):
+        if synced := sync_due(at_most=DAY):
             self.stdout.write(f"{synced} cards and card authorisations synced")

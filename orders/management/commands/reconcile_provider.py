@@ -13,8 +13,8 @@ from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
 from orders.models import ComparisonRun, Merchant
-from orders.reconciliation.compare_day import NotListedYet, compare_day, run_of
-from orders.reconciliation.discrepancies import Difference
+from orders.reconciliation.compare_day import NotListedYet, reconcile_day, run_of
+from orders.reconciliation.discrepancies import Discrepancy
 
 ACTOR = "system:reconcile-provider"
 
@@ -73,8 +73,8 @@ class Command(SarvexCommand):
     def _reconcile(self, run: ComparisonRun, prefix: str) -> None:
         if run.compared_until > run.begins_at:
             self.stderr.write(f"{prefix}resuming an interrupted run at {run.compared_until:%H:%M}")
-        for result in compare_day(run, actor=ACTOR):
-            if isinstance(result, Difference):
+        for result in reconcile_day(run, actor=ACTOR):
+            if isinstance(result, Discrepancy):
                 self.stdout.write(f"{prefix}{result.line()}")
             else:
                 until = f"{run.compared_until:%F %H:%M}"

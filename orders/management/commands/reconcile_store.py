@@ -13,7 +13,7 @@ from audit.management.base import SarvexCommand
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.models import Store
-from orders.reconciliation.compare_store import WINDOW, StoreCounts, compare_store
+from orders.reconciliation.compare_store import WINDOW, StoreCounts, reconcile_store
 from orders.stores.base import StoreError
 
 MAX_DAYS = 3650
@@ -62,7 +62,7 @@ class Command(SarvexCommand):
         name, counts = store.public_url, StoreCounts()
         self.stderr.write(f"{name}: listing the orders of the last {window.days} days")
         try:
-            for counts in compare_store(store, window=window):
+            for counts in reconcile_store(store, window=window):
                 self.stderr.write(f"{name}: {counts.listed:,} listed, {counts.compared:,} compared")
         except StoreError as error:
             return f"{name} was not fully reconciled, and no finding was ended: {error}"

@@ -13,13 +13,17 @@ from django.utils.dateparse import parse_datetime
 from audit.management.base import SarvexCommand
 from orders.errors import NotFound
 from orders.models import WebhookEndpoint
-from orders.webhooks.redeliver_event import parked_events, redeliver_events, redeliver_parked
+from orders.webhooks.redeliver_event import (
+    dead_lettered_events,
+    redeliver_dead_lettered,
+    redeliver_events,
+)
 from orders.webhooks.send_webhook import redeliver_since
 
 ACTOR = "system:command"
 
 
-def a_time(text: str) -> datetime:
+def parse_timestamp(text: str) -> datetime:
     """Parse a timestamp, which must have an offset. Raises `ValueError`."""
     timestamp = parse_datetime(text)
     if timestamp is None or timestamp.tzinfo is None:
@@ -29,7 +33,7 @@ def a_time(text: str) -> datetime:
 
 def _time_argument(text: str) -> datetime:
     try:
-        return a_time(text)
+        return parse_timestamp(text)
     except ValueError:
         raise ArgumentTypeError(
             f"{text!r} is not a time with a UTC offset, such as 2026-01-31T12:00:00Z"
@@ -89,7 +93,7 @@ class Command(SarvexCommand):
 
     def _list(self, topic: str) -> None:
         count = 0
-        for event in parked_events(topic).iterator():
+        for event in dead_lettered_events(topic).iterator():
             count += 1
             self.stdout.write(
                 f"{event.event_id} {event.topic} of {event.merchant}, parked"
@@ -105,9 +109,9 @@ class Command(SarvexCommand):
         self.stdout.write(f"{len(event_ids)} due again")
 
     def _redeliver_dead_letters(self, topic: str) -> None:
-        if topic and not parked_events(topic).exists():
+        if topic and not dead_lettered_events(topic).exists():
             raise CommandError(f"topic {topic} has no dead-lettered events")
-        count = sum(redeliver_parked(topic=topic, actor=ACTOR, now=timezone.now()))
+        count = sum(redeliver_dead_lettered(topic=topic, actor=ACTOR, now=timezone.now()))
         self.stdout.write(f"{count} due again")
 
     def _redeliver_since(self, endpoint_id: str, since: datetime) -> None:

@@ -8,7 +8,7 @@ from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
 from audit.management.base import SarvexCommand
-from orders.merchants.end_access import NoSuchPerson, end_access
+from orders.merchants.end_access import NoSuchUser, end_access
 
 
 class Command(SarvexCommand):
@@ -33,7 +33,7 @@ class Command(SarvexCommand):
                 actor="system:command",
                 now=timezone.now(),
             )
-        except NoSuchPerson as error:
+        except NoSuchUser as error:
             raise CommandError(str(error)) from error
         self.stdout.write(f"{options['username']} is signed out and cannot sign in any more")
         for description, prefixes in (

@@ -30,7 +30,7 @@ class Command(SarvexCommand):
             self.stdout.write(
                 f"UNREADABLE {name}: no configured key can decrypt it; restore the old key"
             )
-        if rotation.trail_needs_former_key:
+        if rotation.audit_log_needs_former_key:
             self.stdout.write(
                 "the audit log is not signed with SECRET_KEY yet; run this command again"
             )

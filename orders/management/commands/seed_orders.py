@@ -16,22 +16,22 @@ from django.utils import timezone
 
 from audit.management.base import SarvexCommand
 from orders.management.seed import balance, writing
-from orders.management.seed.purchases import FIRST_NUMBER, Inventor, Purchase
+from orders.management.seed.purchases import FIRST_NUMBER, Purchase, PurchaseGenerator
 from orders.merchants.merchants import create_merchant
 from orders.models import Merchant
 from orders.reports import attempt_rollups, rollups
 
-SEEDED = "seeded"
-AT_ONCE = 2_500  # purchases per transaction; a batch takes seconds and little memory
-MOST = 100_000_000
-WIDTH = 30
+DEFAULT_MERCHANT = "seeded"
+BATCH_SIZE = 2_500  # purchases per transaction; a batch takes seconds and little memory
+MAX_COUNT = 100_000_000
+BAR_WIDTH = 30
 
 
 def number(text: str) -> int:
     """Return a number of orders, which may be written 1_000_000 or 1,000,000."""
     digits = text.replace(",", "").replace("_", "")
-    if not digits.isdigit() or not 1 <= int(digits) <= MOST:
-        raise ArgumentTypeError(f"{text!r} is not a number of orders from 1 to {MOST:,}")
+    if not digits.isdigit() or not 1 <= int(digits) <= MAX_COUNT:
+        raise ArgumentTypeError(f"{text!r} is not a number of orders from 1 to {MAX_COUNT:,}")
     return int(digits)
 
 
@@ -45,8 +45,8 @@ class Command(SarvexCommand):
         parser.add_argument("count", metavar="N", type=number, help="number of purchases")
         parser.add_argument(
             "--merchant",
-            default=SEEDED,
-            help=(f"merchant id (default: {SEEDED}, created if missing)"),
+            default=DEFAULT_MERCHANT,
+            help=(f"merchant id (default: {DEFAULT_MERCHANT}, created if missing)"),
         )
         parser.add_argument(
             "--days", type=int, default=365, help=("number of past days to cover (default: 365)")
@@ -87,7 +87,7 @@ class Command(SarvexCommand):
         else:
             merchant = self._merchant(options["merchant"])
             target, first = merchant.id, FIRST_NUMBER + merchant.checkouts.count()
-            generator = Inventor(
+            generator = PurchaseGenerator(
                 merchant=merchant.id, currency=merchant.currency, run=run, first_number=first
             )
             self._write(generator.purchases(count, since=since, until=until), count, jobs)
@@ -99,7 +99,7 @@ class Command(SarvexCommand):
 
     def _write(self, purchases: Iterator[Purchase], count: int, jobs: int) -> None:
         started, written = time.monotonic(), 0
-        batches = iter(lambda: list(islice(purchases, AT_ONCE)), [])
+        batches = iter(lambda: list(islice(purchases, BATCH_SIZE)), [])
         for size in writing.write_all(batches, jobs=jobs):
             written += size
             self._show_progress(written, count, elapsed=time.monotonic() - started)
@@ -114,15 +114,15 @@ class Command(SarvexCommand):
 
     def _merchant(self, merchant_id: str) -> Merchant:
         merchant = Merchant.objects.filter(id=merchant_id).first()
-        if merchant is None and merchant_id == SEEDED:
+        if merchant is None and merchant_id == DEFAULT_MERCHANT:
             create_merchant(
-                merchant_id=SEEDED,
+                merchant_id=DEFAULT_MERCHANT,
                 name="Seeded",
                 currency="usd",
                 confirm="automatic",
                 idempotency="required",
             )
-            merchant = Merchant.objects.get(id=SEEDED)
+            merchant = Merchant.objects.get(id=DEFAULT_MERCHANT)
         if merchant is None:
             raise CommandError(
                 f"merchant {merchant_id} does not exist; create it with create_merchant"
@@ -132,15 +132,15 @@ class Command(SarvexCommand):
     def _show_progress(self, written: int, count: int, *, elapsed: float) -> None:
         """Show a progress bar: in place on a terminal, and otherwise at every tenth."""
         remaining = elapsed / written * (count - written)
-        filled = WIDTH * written // count
+        filled = BAR_WIDTH * written // count
         line = (
-            f"[{'#' * filled}{'.' * (WIDTH - filled)}] {written:,} of {count:,},"
+            f"[{'#' * filled}{'.' * (BAR_WIDTH - filled)}] {written:,} of {count:,},"
             f" {written / elapsed:,.0f}/s, {_format_duration(remaining)} left"
         )
         if self.stdout.isatty():
             self.stdout.write(f"\r{line:<79}", ending="" if written < count else "\n")
             self.stdout.flush()
-        elif written == count or 10 * written // count > 10 * (written - AT_ONCE) // count:
+        elif written == count or 10 * written // count > 10 * (written - BATCH_SIZE) // count:
             self.stdout.write(line)
 
 
@@ -157,7 +157,9 @@ def _spread(
 ) -> Iterator[Purchase]:
     per_merchant, remainder = divmod(count, len(merchants))
     for index, merchant in enumerate(merchants):
-        generator = Inventor(merchant=merchant.id, currency=merchant.currency, run=merchant.id)
+        generator = PurchaseGenerator(
+            merchant=merchant.id, currency=merchant.currency, run=merchant.id
+        )
         yield from generator.purchases(per_merchant + (index < remainder), since=since, until=until)
 
 

@@ -12,10 +12,10 @@ from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
 from audit.management.base import SarvexCommand
-from orders.currencies import AmountUnreadable, read_amount
+from orders.currencies import InvalidAmount, read_amount
 from orders.errors import Invalid
 from orders.handlers.base import CredentialsRefused
-from orders.management.commands.create_merchant import in_one_line
+from orders.management.commands.create_merchant import format_errors
 from orders.merchants.merchants import NoSuchMerchant
 from orders.merchants.set_merchant import (
     BUYER_UPDATES,
@@ -26,7 +26,7 @@ from orders.merchants.set_merchant import (
     SETTINGS,
     WEBHOOK_SECRET,
     Accounts,
-    KeyReplacedMeanwhile,
+    ConcurrentKeyChange,
     KeyUnusable,
     MayBeAnotherAccount,
     set_merchant,
@@ -161,8 +161,8 @@ class Command(SarvexCommand):
         try:
             accounts = self._set(merchant_id, changes, limits, confirmed=options["yes"])
         except ValidationError as error:
-            raise CommandError(in_one_line(error)) from error
-        except (NoSuchMerchant, CredentialsRefused, KeyReplacedMeanwhile, Invalid) as error:
+            raise CommandError(format_errors(error)) from error
+        except (NoSuchMerchant, CredentialsRefused, ConcurrentKeyChange, Invalid) as error:
             raise CommandError(f"{error}; nothing was changed") from error
         names = [*map(_label, changes), *(["refund limit"] if limits else [])]
         self.stdout.write(f"{merchant_id} has a new {', '.join(names)}")
@@ -214,7 +214,7 @@ def _limit(text: str) -> tuple[str, int]:
     currency, _, amount = text.partition("=")
     try:
         return currency, read_amount(amount, currency)
-    except AmountUnreadable as error:
+    except InvalidAmount as error:
         raise CommandError(f"--refund-limit {text}: {error}") from error
 
 

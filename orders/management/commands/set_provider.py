@@ -21,8 +21,8 @@ from orders.errors import NotFound
 from orders.handlers.base import CredentialsRefused
 from orders.handlers.credentials import CredentialField
 from orders.handlers.registry import label_of
-from orders.management.commands.create_merchant import in_one_line
-from orders.merchants.credential_change import KeyReplacedMeanwhile, NeedsConfirmation
+from orders.management.commands.create_merchant import format_errors
+from orders.merchants.credential_change import ConcurrentKeyChange, NeedsConfirmation
 from orders.merchants.credentials import schemas
 from orders.merchants.credentials_file import MAX_BYTES, UnreadableCredentials, parse_credentials
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
@@ -46,7 +46,7 @@ ACTOR = "system:command"
 ERRORS = (
     CannotRemove,
     CredentialsRefused,
-    KeyReplacedMeanwhile,
+    ConcurrentKeyChange,
     NoSuchMerchant,
     NotFound,
     UnreadableCredentials,
@@ -114,7 +114,7 @@ class Command(SarvexCommand):
             else:
                 self._set(options["merchant_id"], handler, options)
         except ValidationError as error:
-            raise CommandError(f"{in_one_line(error)} Nothing was changed.") from None
+            raise CommandError(f"{format_errors(error)} Nothing was changed.") from None
         except NeedsConfirmation as error:
             advice = "Nothing was changed; pass --yes to store the credentials anyway."
             raise CommandError(" ".join([*warnings_of(error, handler), advice])) from None

@@ -8,9 +8,9 @@ from typing import Any
 import orjson
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from audit.exported_digests import NoWitness, read_witness
+from audit.exported_digests import DigestFileError, read_digests
 from audit.proofs import problems
-from audit.signed_archives import NotSealed, open_sealed, own_keys
+from audit.signed_archives import InvalidArchive, open_signed_archive, own_public_keys
 
 
 class Command(BaseCommand):
@@ -32,10 +32,10 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         try:
-            signed = open_sealed(options["file"].read_bytes())
+            signed = open_signed_archive(options["file"].read_bytes())
         except OSError as error:
             raise CommandError(f"{options['file']} cannot be read: {error.strerror}") from error
-        except NotSealed as error:
+        except InvalidArchive as error:
             raise CommandError(
                 f"{options['file']} is not a valid evidence archive: {error}"
             ) from error
@@ -58,9 +58,9 @@ class Command(BaseCommand):
         """Raise `CommandError` unless every link matches its exported digest."""
         unmatched = {(link["number"], link["digest"]) for link in links}
         try:
-            for exported in read_witness(file):
+            for exported in read_digests(file):
                 unmatched.discard((exported.number, exported.digest))
-        except NoWitness as error:
+        except DigestFileError as error:
             raise CommandError(str(error)) from error
         if unmatched:
             numbers = ", ".join(str(number) for number, _ in sorted(unmatched))
@@ -70,6 +70,6 @@ class Command(BaseCommand):
         """Say whether the key is trusted. A forged archive can be validly signed by another."""
         if options["key"]:
             return ", which matches --key."
-        if key in own_keys():
+        if key in own_public_keys():
             return ", which is this installation's."
         return ". This installation has a different key, so confirm the key with the merchant."

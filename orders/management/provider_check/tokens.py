@@ -10,7 +10,7 @@ from orders.handlers.base import Handler
 from orders.handlers.registry import label_of, schema_of
 from orders.handlers.transport import api_base
 from orders.models import Merchant, ProviderCredential
-from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.sandbox.client import SandboxControl, SandboxError
 from orders.sandbox.provider_client import ProviderControl
 
 NEEDED = 2  # one to charge and refund, one to authorise and void
@@ -39,7 +39,7 @@ def sandbox_account(merchant: Merchant, handler: str) -> ProviderControl | None:
             credentials = account.credentials()
             if any(credentials.get(field) == stored[field] for field in secrets[:1]):
                 return account
-    except (SandboxRefused, requests.RequestException):
+    except (SandboxError, requests.RequestException):
         return None  # the URL belongs to something else, such as a proxy
     return None
 

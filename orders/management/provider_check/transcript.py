@@ -17,7 +17,7 @@ MAX_ITEMS = 10
 MIN_SECRET_LENGTH = 6
 WORD = r"[A-Za-z_.\[\]/-]{1,60}[0-9]?"
 # Field names, in lower case without underscores, and the values that they may show.
-KEPT = {
+ALLOWED_FIELDS = {
     r".*(status|type|typename|currency|currencycode)|object|intent|issue|param|field|kind|rel|op"
     r"|result|method|brand|channel|expand|usage|interval|errorclass|capturemethod|setupfutureusage"
     r"|authenticationflow|requestthreedsecure|shopperinteraction|recurringprocessingmodel": WORD,
@@ -89,7 +89,7 @@ class Redactor:
         text = str(value)
         is_listed = any(
             re.fullmatch(names, field) and re.fullmatch(values, text)
-            for names, values in KEPT.items()
+            for names, values in ALLOWED_FIELDS.items()
         )
         return value if is_listed and self.message(text) == text else self._placeholder(text)
 

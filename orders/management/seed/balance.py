@@ -9,7 +9,7 @@ from django.db import connection
 
 from orders.handlers.registry import configured_handlers
 from orders.management.seed.purchases import Purchase
-from orders.management.seed.tables import MOMENT, Row
+from orders.management.seed.tables import LATENCY, Row
 from orders.models import BalanceReading
 
 TRANSACTIONS = """merchant_id, handler, reference, kind, category, gross, fee, fee_tax, net,
@@ -58,5 +58,5 @@ def _row(purchase: Purchase, kind: str, source: str, gross: int, fee: int, at: d
     return (
         *(purchase.merchant, "stripe", f"txn_{source[3:]}", kind, kind),
         *(gross, fee, 0, gross - fee, purchase.currency),
-        *(source, purchase.payment, payout, at + MOMENT, available_at),
+        *(source, purchase.payment, payout, at + LATENCY, available_at),
     )

@@ -24,7 +24,7 @@ Weber Williams Wolf Yılmaz Young Zhang
 """
 FIRST, LAST = _FIRST.split(), _LAST.split()
 HOSTS = ["example.com", "example.org", "example.net", "mail.example.com", "post.example.org"]
-GOODS = [
+PRODUCTS = [
     ("TEE-S", "Black tee, small", 1500),
     ("TEE-M", "Black tee, medium", 1500),
     ("MUG-1", "Enamel mug", 1290),
@@ -40,7 +40,7 @@ STREETS = ["High Street", "Station Road", "Church Lane", "Mill Lane", "Park Aven
 CITIES = [("London", "N1"), ("Leeds", "LS6"), ("Bristol", "BS8"), ("Glasgow", "G12")]
 DECLINE_CODES = ["generic_decline", "insufficient_funds", "expired_card", "incorrect_cvc"]
 # The percentage of purchases with each outcome. None leaves work for a worker.
-FATES = [
+OUTCOMES = [
     ("shipped", 68),
     ("confirmed", 14),
     ("authorized", 3),
@@ -51,8 +51,11 @@ FATES = [
 ]
 FIRST_NUMBER = 1001
 DAY = timedelta(days=1)
-REPEATED, MISTAKEN = 0.12, 0.01  # the shares of purchases with retries, and with a key conflict
-BOUGHT_TWICE = 0.0005  # the share that an agent repeats under a new key
+RETRY_RATE, KEY_CONFLICT_RATE = (
+    0.12,
+    0.01,
+)  # the shares of purchases with retries, and with a key conflict
+DUPLICATE_RATE = 0.0005  # the share that an agent repeats under a new key
 WITHOUT_EMAIL, WITH_PHONE, IN_EUROS = 0.08, 0.6, 0.04
 
 
@@ -69,7 +72,7 @@ class Buyer:
 
 @dataclass(slots=True, kw_only=True)
 class Purchase:
-    """A synthetic purchase. `outcome` is one of `FATES`."""
+    """A synthetic purchase. `outcome` is one of `OUTCOMES`."""
 
     merchant: str
     currency: str
@@ -93,7 +96,7 @@ class Purchase:
     goods: tuple[str, str, int]
     quantity: int
     shipping: int
-    fate: str
+    outcome: str
     repeats: int
     is_mistaken: bool
 
@@ -115,14 +118,14 @@ class Purchase:
 
     @property
     def captured(self) -> int:
-        return 0 if self.fate in {"authorized", "voided", "declined"} else self.total
+        return 0 if self.outcome in {"authorized", "voided", "declined"} else self.total
 
     @property
     def refunded(self) -> int:
-        return {"refunded": self.total, "partly_refunded": self.goods[2]}.get(self.fate, 0)
+        return {"refunded": self.total, "partly_refunded": self.goods[2]}.get(self.outcome, 0)
 
 
-class Inventor:
+class PurchaseGenerator:
     """Generates one merchant's purchases in chronological order."""
 
     def __init__(
@@ -131,7 +134,7 @@ class Inventor:
         self.merchant, self.currency, self.run = merchant, currency, run
         self.first_number = first_number
         self.random = random.Random(run)  # noqa: S311 (nothing here is secret)
-        self.fates = [outcome for outcome, share in FATES for _ in range(share)]
+        self.outcomes = [outcome for outcome, share in OUTCOMES for _ in range(share)]
 
     def purchases(self, count: int, *, since: datetime, until: datetime) -> Iterator[Purchase]:
         """Yield purchases spread evenly over the period, oldest first."""
@@ -139,7 +142,7 @@ class Inventor:
         previous: Purchase | None = None
         for number in range(count):
             at = since + step * (number + self.random.random() * 0.999)
-            is_duplicate = previous is not None and self.random.random() < BOUGHT_TWICE
+            is_duplicate = previous is not None and self.random.random() < DUPLICATE_RATE
             previous = self._purchase(
                 number, at, until, original=previous if is_duplicate else None
             )
@@ -177,12 +180,12 @@ class Inventor:
             bank_reference=f"7{rand.randrange(10**22):022}",
             decline_code=rand.choice(DECLINE_CODES),
             buyer=original.buyer if original else self._buyer(),
-            goods=original.goods if original else rand.choice(GOODS),
+            goods=original.goods if original else rand.choice(PRODUCTS),
             quantity=original.quantity if original else rand.randint(2, 5),
             shipping=original.shipping if original else rand.choice([0, 390, 500]),
-            fate=rand.choice(self.fates),
-            repeats=rand.randint(1, 3) if rand.random() < REPEATED else 0,
-            is_mistaken=rand.random() < MISTAKEN,
+            outcome=rand.choice(self.outcomes),
+            repeats=rand.randint(1, 3) if rand.random() < RETRY_RATE else 0,
+            is_mistaken=rand.random() < KEY_CONFLICT_RATE,
         )
 
     def _buyer(self) -> Buyer:

@@ -13,11 +13,11 @@ from typing import Any
 import orjson
 
 from orders.management.seed.purchases import Purchase
-from orders.search.searchable_fields import total_mark
+from orders.search.searchable_fields import total_term
 from orders.search_words import vector
 
 Row = tuple[Any, ...]
-DAY, MOMENT = timedelta(days=1), timedelta(milliseconds=320)
+DAY, LATENCY = timedelta(days=1), timedelta(milliseconds=320)
 AGENT, MERCHANT = "agent:default", "merchant:default"
 
 CHECKOUTS = """id, merchant_id, status, currency, capture, line_items, amount_subtotal,
@@ -26,7 +26,7 @@ created_at, shipping_address"""
 RECORDS = """merchant, key, generation, fingerprint, actor, route, subject, request_id, traceparent,
 state, operation_id, result_id, first_seen_at, answered_at, expires_at, answer_status,
 answer_headers"""
-ARRIVALS = """merchant, key, route, subject, actor, request_id, traceparent, fingerprint, outcome,
+LOGGED_REQUESTS = """merchant, key, route, subject, actor, request_id, traceparent, fingerprint, outcome,
 arrived_at"""
 OPERATIONS = """id, merchant_id, type, status, amount, currency, handler, handler_key,
 handler_request, reference, checkout_id, order_id, planned_order_id, record_id, idempotency_key,
@@ -38,7 +38,7 @@ amount_refunded, amount_refund_pending, stock_available, idempotency_key, genera
 payment_handler, payment_status, payment_reference, line_items, buyer, metadata, carrier,
 tracking_number, search, event_sequence, created_at, updated_at, shipping_address,
 merchant_order_id"""
-TRAIL = """mutation_id, phase, mutation_type, merchant_id, checkout_session_id, order_id,
+AUDIT_ENTRIES = """mutation_id, phase, mutation_type, merchant_id, checkout_session_id, order_id,
 operation_id, idempotency_key, generation, actor, attempted_at, completed_at, local_status,
 from_status, to_status, preconditions, handler_response, error_message, retry_count, request_id,
 traceparent, recorded_at"""
@@ -73,20 +73,20 @@ def _search_vector(purchase: Purchase, *ids: str | None) -> str:
         merchant=purchase.merchant,
         texts=[buyer.name, buyer.email, *address, number, sku, name, "visa"],
         ids=[*ids, purchase.payment, purchase.key, number, buyer.phone],
-        marks=[buyer.last4, total_mark(purchase.total)],
+        marks=[buyer.last4, total_term(purchase.total)],
     )
 
 
 def checkout(purchase: Purchase) -> Row:
     """Return the checkout session, in the status `open`."""
-    manual = purchase.fate in {"authorized", "voided"}
+    manual = purchase.outcome in {"authorized", "voided"}
     opened = purchase.at - timedelta(minutes=2)
     return (
         *(purchase.checkout_id, purchase.merchant, "open"),
         *(purchase.currency, "manual" if manual else "automatic"),
         *(_items(purchase), purchase.subtotal, purchase.shipping, 0),
         *(0, purchase.total, _buyer(purchase), _metadata(purchase)),
-        _search_vector(purchase, purchase.checkout_id) if purchase.fate == "declined" else None,
+        _search_vector(purchase, purchase.checkout_id) if purchase.outcome == "declined" else None,
         *(opened + DAY, opened, _json(purchase.buyer.address)),
     )
 
@@ -94,13 +94,13 @@ def checkout(purchase: Purchase) -> Row:
 def records(purchase: Purchase) -> Iterator[Row]:
     """Yield the idempotency records of the charge and of any refund or void."""
     fingerprint = f"{purchase.order_id:0<64}"
-    declined = purchase.fate == "declined"
+    declined = purchase.outcome == "declined"
     yield (
         *(purchase.merchant, purchase.key, 0, fingerprint),
         *(AGENT, "complete_checkout", purchase.checkout_id),
         *(purchase.request_id, "", "answered"),
         *(purchase.operation_id, "" if declined else purchase.order_id),
-        *(purchase.at, purchase.at + MOMENT, purchase.at + MOMENT + DAY),
+        *(purchase.at, purchase.at + LATENCY, purchase.at + LATENCY + DAY),
         *(402 if declined else 200, "{}"),
     )
     if kind := follow_up(purchase):
@@ -110,18 +110,18 @@ def records(purchase: Purchase) -> Iterator[Row]:
             *(fingerprint, MERCHANT, f"{kind}_order"),
             *(purchase.order_id, purchase.request_id, ""),
             *("answered", purchase.follow_up_id, purchase.follow_up_id),
-            *(at, at + MOMENT, at + MOMENT + DAY, 200, "{}"),
+            *(at, at + LATENCY, at + LATENCY + DAY, 200, "{}"),
         )
 
 
 def follow_up(purchase: Purchase) -> str:
     """Return the type of the operation after the charge, or "" if there is none."""
     return {"refunded": "refund", "partly_refunded": "refund", "voided": "void"}.get(
-        purchase.fate, ""
+        purchase.outcome, ""
     )
 
 
-def arrivals(purchase: Purchase) -> Iterator[Row]:
+def logged_requests(purchase: Purchase) -> Iterator[Row]:
     """Yield the logged retries and key conflicts."""
     outcomes = ["replayed"] * purchase.repeats + ["mismatch"] * purchase.is_mistaken
     for number, outcome in enumerate(outcomes, 1):
@@ -182,7 +182,7 @@ def _operation(
 ) -> Row:
     actor = AGENT if kind == "charge" else MERCHANT
     mutation = purchase.mutation_ids[1 if kind == "charge" else 3]
-    declined = kind == "charge" and purchase.fate == "declined"
+    declined = kind == "charge" and purchase.outcome == "declined"
     error = ("card_declined", "Your card was declined.") if declined else ("", "")
     card = {"type": "card", "brand": "visa", "last4": purchase.buyer.last4, "wallet": None}
     return (
@@ -203,8 +203,8 @@ def order(purchase: Purchase) -> Row:
         "voided": "voided",
         "refunded": "refunded",
         "partly_refunded": "partially_refunded",
-    }.get(purchase.fate, "captured")
-    shipped = purchase.fate in {"shipped", "partly_refunded"}
+    }.get(purchase.outcome, "captured")
+    shipped = purchase.outcome in {"shipped", "partly_refunded"}
     carrier = ("DHL", f"JD{purchase.order_id[8:20].upper()}") if shipped else (None, None)
     return (
         *(purchase.order_id, purchase.merchant, purchase.checkout_id),
@@ -213,17 +213,17 @@ def order(purchase: Purchase) -> Row:
         *(purchase.refunded, 0, True, purchase.key, 0, AGENT, "stripe", payment, purchase.payment),
         *(_items(purchase), _buyer(purchase), _metadata(purchase), *carrier),
         _search_vector(purchase, purchase.checkout_id, purchase.order_id, carrier[1]),
-        *(1, purchase.at + MOMENT, purchase.at + MOMENT),
+        *(1, purchase.at + LATENCY, purchase.at + LATENCY),
         *(_json(purchase.buyer.address), purchase.order_number),
     )
 
 
-def trail(purchase: Purchase) -> Iterator[Row]:
+def audit_entries(purchase: Purchase) -> Iterator[Row]:
     """Yield the audit entries of the charge, the confirmation and any refund or void."""
     response = _json({"id": purchase.payment, "object": "payment_intent", "amount": purchase.total})
-    declined = purchase.fate == "declined"
+    declined = purchase.outcome == "declined"
     status, to_status = ("failed", "") if declined else ("succeeded", "created")
-    ended = purchase.at + MOMENT
+    ended = purchase.at + LATENCY
     attempt = (purchase.mutation_ids[1], purchase.operation_id, purchase.key, AGENT, purchase.at)
     yield _entry(purchase, "attempted", "create", attempt, None, "submitting", "", "", "{}")
     yield _entry(purchase, "completed", "create", attempt, ended, status, "", to_status, response)
@@ -251,7 +251,7 @@ def trail(purchase: Purchase) -> Iterator[Row]:
         )
         yield _entry(purchase, "attempted", kind, attempt, None, "submitting", "", "", "{}")
         yield _entry(
-            purchase, "completed", kind, attempt, at + MOMENT, "succeeded", "", "", response
+            purchase, "completed", kind, attempt, at + LATENCY, "succeeded", "", "", response
         )
 
 

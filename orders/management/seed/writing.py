@@ -13,7 +13,7 @@ from idempotency.statements import fetch_all
 from orders.management.seed import balance, tables
 from orders.management.seed.purchases import Purchase
 from orders.management.seed.tables import Row
-from orders.search.similar_names import note_names
+from orders.search.similar_names import queue_names
 
 TABLES = [
     "orders_checkoutsession",
@@ -30,7 +30,7 @@ TABLES = [
 RECORD_IDS = """SELECT key, id FROM idempotency_idempotencyrecord
 JOIN unnest(%s::text[], %s::text[]) AS wanted (merchant, key) USING (merchant, key)
 WHERE generation = 0"""
-ENDED = "UPDATE orders_operation SET status = %s, settled_at = submitted_at + %s"
+SETTLE_SQL = "UPDATE orders_operation SET status = %s, settled_at = submitted_at + %s"
 
 
 def write_all(batches: Iterable[Sequence[Purchase]], *, jobs: int) -> Iterator[int]:
@@ -55,7 +55,7 @@ def _write_in_thread(purchases: Sequence[Purchase]) -> int:
 @transaction.atomic(durable=True)
 def write(purchases: Sequence[Purchase]) -> None:
     """Write purchases and their related rows in one transaction."""
-    charged = [purchase for purchase in purchases if purchase.fate != "declined"]
+    charged = [purchase for purchase in purchases if purchase.outcome != "declined"]
     with_follow_up = [purchase for purchase in charged if tables.follow_up(purchase)]
     keys = [
         (purchase.merchant, key)
@@ -86,11 +86,11 @@ def write(purchases: Sequence[Purchase]) -> None:
         ),
     )
     _set_final_statuses(purchases)
-    note_names(purchase.buyer.name for purchase in purchases)
+    queue_names(purchase.buyer.name for purchase in purchases)
     _copy(
         "idempotency_arrival",
-        tables.ARRIVALS,
-        (row for purchase in purchases for row in tables.arrivals(purchase)),
+        tables.LOGGED_REQUESTS,
+        (row for purchase in purchases for row in tables.logged_requests(purchase)),
     )
     _copy(
         "orders_balancetransaction",
@@ -100,8 +100,8 @@ def write(purchases: Sequence[Purchase]) -> None:
     _copy("idempotency_outboxevent", tables.EVENTS, map(tables.event, charged))
     _copy(
         "audit_mutationattempt",
-        tables.TRAIL,
-        (row for purchase in purchases for row in tables.trail(purchase)),
+        tables.AUDIT_ENTRIES,
+        (row for purchase in purchases for row in tables.audit_entries(purchase)),
     )
 
 
@@ -117,7 +117,7 @@ def refresh_statistics() -> None:
 
 def _set_final_statuses(purchases: Sequence[Purchase]) -> None:
     """Update each row from its initial status to its final one."""
-    charged = [purchase for purchase in purchases if purchase.fate != "declined"]
+    charged = [purchase for purchase in purchases if purchase.outcome != "declined"]
     sold = [purchase.checkout_id for purchase in charged]
     checkouts = "UPDATE orders_checkoutsession SET status = %s WHERE id = ANY(%s)"
     _execute(checkouts, "completing", [purchase.checkout_id for purchase in purchases])
@@ -125,30 +125,30 @@ def _set_final_statuses(purchases: Sequence[Purchase]) -> None:
     _execute(
         checkouts,
         "open",
-        [purchase.checkout_id for purchase in purchases if purchase.fate == "declined"],
+        [purchase.checkout_id for purchase in purchases if purchase.outcome == "declined"],
     )
     _execute(
-        f"{ENDED}, order_id = planned_order_id WHERE id = ANY(%s)",
+        f"{SETTLE_SQL}, order_id = planned_order_id WHERE id = ANY(%s)",
         "succeeded",
-        tables.MOMENT,
+        tables.LATENCY,
         [purchase.operation_id for purchase in charged],
     )
     _execute(
-        f"{ENDED} WHERE id = ANY(%s)",
+        f"{SETTLE_SQL} WHERE id = ANY(%s)",
         "succeeded",
-        tables.MOMENT,
+        tables.LATENCY,
         [purchase.follow_up_id for purchase in charged if tables.follow_up(purchase)],
     )
     _execute(
-        f"{ENDED} WHERE id = ANY(%s)",
+        f"{SETTLE_SQL} WHERE id = ANY(%s)",
         "failed",
-        tables.MOMENT,
-        [purchase.operation_id for purchase in purchases if purchase.fate == "declined"],
+        tables.LATENCY,
+        [purchase.operation_id for purchase in purchases if purchase.outcome == "declined"],
     )
     _execute(
         "UPDATE orders_operation SET released_at = settled_at + %s WHERE id = ANY(%s)",
-        tables.MOMENT,
-        [purchase.operation_id for purchase in charged if purchase.fate == "voided"],
+        tables.LATENCY,
+        [purchase.operation_id for purchase in charged if purchase.outcome == "voided"],
     )
     orders = "UPDATE orders_order SET status = %s, updated_at = updated_at + %s"
     final_statuses = {
@@ -157,8 +157,8 @@ def _set_final_statuses(purchases: Sequence[Purchase]) -> None:
         "cancelled": {"voided"},
     }
     for status, outcomes in final_statuses.items():
-        ids = [purchase.order_id for purchase in charged if purchase.fate in outcomes]
-        _execute(f"{orders} WHERE order_id = ANY(%s)", status, tables.MOMENT, ids)
+        ids = [purchase.order_id for purchase in charged if purchase.outcome in outcomes]
+        _execute(f"{orders} WHERE order_id = ANY(%s)", status, tables.LATENCY, ids)
 
 
 def _execute(statement: str, *values: Any) -> None:

@@ -12,7 +12,7 @@ from django.utils import timezone
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import Invalid, NotFound, first_or_404
 from orders.handlers.registry import label_of
 from orders.merchants.lookup import find_merchant
@@ -34,7 +34,7 @@ from orders.ui.forms.claims import earlier_request, is_intent
 from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import Viewer
 
-APPLIES = "The change applies within 5 seconds."
+DELAY_NOTICE = "The change applies within 5 seconds."
 
 
 class AgentsAction(Action[Merchant]):
@@ -42,7 +42,7 @@ class AgentsAction(Action[Merchant]):
 
     section, about, submit_label = "settings", "Agent protocols", "Save"
     back_name = "agents"
-    success_message = f"Saved. {APPLIES}"
+    success_message = f"Saved. {DELAY_NOTICE}"
 
     def __init__(self, viewer: Viewer) -> None:
         super().__init__(viewer, own_merchant(viewer))
@@ -57,7 +57,7 @@ class AgentsAction(Action[Merchant]):
         def change(key: ClaimedKey | None) -> Change:
             values = {name: value for name, value in form_data.items() if name != "intent"}
             self.write(values, merchant_id=self.row.id, actor=claim.actor, now=now)
-            return Change(answer=done({}))
+            return Change(answer=success_response({}))
 
         return respond_once(claim, change, now=now)
 
@@ -191,7 +191,7 @@ class RemovePlatform(AgentsAction):
         remove_platform(name=self.platform.name, **context)
 
     def done(self, form_data: dict[str, Any]) -> str:
-        return f"The platform is removed. {APPLIES}"
+        return f"The platform is removed. {DELAY_NOTICE}"
 
 
 def access(request: HttpRequest, viewer: Viewer) -> HttpResponse:

@@ -19,7 +19,7 @@ from orders.platforms.payment_settings import payment_forms_of
 
 LOCAL_SUFFIXES = (".localhost", ".local", ".internal")
 # Sarvex cannot see these account settings, so a page can only name them.
-SAVING_NEEDS = {
+SAVING_REQUIREMENTS = {
     "stripe": "Needs the publishable key. A restricted key must be allowed to write Customers and"
     " Payment Methods.",
     "adyen": "Needs the client key, and the Merchant Recurring role for your API credential.",
@@ -67,9 +67,9 @@ def saving_providers(merchant: Merchant, assistants: Assistants) -> list[dict[st
             "label": label_of(name),
             "is_connected": name in configured,
             "is_offered": name in assistants.saving_handlers,
-            "needs": SAVING_NEEDS.get(name, ""),
+            "needs": SAVING_REQUIREMENTS.get(name, ""),
         }
-        for name in dict.fromkeys([*SAVING_NEEDS, *configured])
+        for name in dict.fromkeys([*SAVING_REQUIREMENTS, *configured])
         if name in settings.PAYMENT_HANDLERS
     ]
 

@@ -9,7 +9,7 @@ from django.utils import timezone
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.handlers.modes import offered_handlers
 from orders.handlers.registry import label_of
 from orders.merchants.set_provider import set_provider_disabled
@@ -54,7 +54,7 @@ class SwitchProvider(Action[ProviderCredential]):
                 actor=claim.actor,
                 now=now,
             )
-            return Change(answer=done({}))
+            return Change(answer=success_response({}))
 
         return respond_once(claim, change, now=now)
 

@@ -89,7 +89,7 @@ class ConnectWooCommerce(ConnectStore):
             self.request.session.pop(LAST_STATE, None)
             return message
         # Following a connected store to another URL would leave its orders behind.
-        url = _located(url, follow=moved or url not in known)
+        url = _resolve_shop_url(url, follow=moved or url not in known)
         try:
             self.state = key_requests.create(
                 merchant_id=self.row.id, actor=claim.actor, url=known.get(url, url), moved=moved
@@ -110,7 +110,7 @@ class ConnectWooCommerce(ConnectStore):
         return {site_url(store.url): store.url for store in stores if store}
 
 
-def _located(url: str, *, follow: bool) -> str:
+def _resolve_shop_url(url: str, *, follow: bool) -> str:
     """Find the shop first, so that a wrong URL fails on this form and not on a stranger's page."""
     if not (problem := error_in("url", url)):
         try:

@@ -14,7 +14,7 @@ from django.utils.http import urlencode
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.errors import NotFound
 from orders.models import Merchant, Product
 from orders.pages.store.forms import EntryForm
@@ -104,7 +104,9 @@ class EntryAction(Action[Merchant]):
         def change(key: ClaimedKey | None) -> Change:
             values = {name: value for name, value in form_data.items() if name != "intent"}
             entry = self.write(values, claim)
-            return Change(answer=done({"sku": entry.sku if isinstance(entry, Product) else None}))
+            return Change(
+                answer=success_response({"sku": entry.sku if isinstance(entry, Product) else None})
+            )
 
         return respond_once(claim, change, now=timezone.now())
 

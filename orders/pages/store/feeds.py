@@ -21,7 +21,7 @@ from orders.stores.feeds.rows import Feed
 from orders.stores.feeds.seller import seller_of
 from orders.stores.transport import time_limit
 from orders.ui.spending.actions import own_merchant
-from orders.ui.viewer import NO_COPY, Viewer
+from orders.ui.viewer import NO_STORE, Viewer
 
 PLATFORMS = {"openai": "OpenAI", "google": "Google Merchant Center"}
 TIMEOUT = 50  # seconds, for all requests to a connected store; many proxies wait for 60
@@ -105,4 +105,6 @@ def _write(merchant: Merchant, feed: Feed, file: IO[bytes]) -> FeedReport:
 
 def _download(file: IO[bytes], name: str) -> FileResponse:
     file.seek(0)
-    return FileResponse(file, as_attachment=True, filename=name, headers={"Cache-Control": NO_COPY})
+    return FileResponse(
+        file, as_attachment=True, filename=name, headers={"Cache-Control": NO_STORE}
+    )

@@ -12,7 +12,7 @@ from django import forms
 from django.template.defaultfilters import pluralize
 from django.utils import timezone
 
-from orders.currencies import decimal_text, format_amount, row_of
+from orders.currencies import decimal_text, format_amount, get_currency
 from orders.models import Product
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.entries import Entry
@@ -126,7 +126,7 @@ class EntryForm(ActionForm):
     def ambiguous_amounts(self) -> list[str]:
         """Return the parsed values of ambiguous amounts, such as `1.000` in USD."""
         currency = self.step.row.currency
-        if row_of(currency).decimals == 0 or not self.is_valid():
+        if get_currency(currency).decimals == 0 or not self.is_valid():
             return []
         return [
             format_amount(amount, currency)

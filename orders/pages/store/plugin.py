@@ -14,7 +14,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
 from orders.errors import Invalid
-from orders.pages.api_keys import SHOWN_AGAIN_FOR
+from orders.pages.api_keys import REPLAY_WINDOW
 from orders.pages.store.tabs import SECTION
 from orders.stores.plugin_keys import has_plugin, plugin_keys, replace_plugin_key
 from orders.stores.woocommerce.plugin_archive import plugin_archive
@@ -59,7 +59,7 @@ def _download(request: HttpRequest, viewer: Viewer, intent: str) -> HttpResponse
     full_key, key = replace_plugin_key(
         merchant_id=merchant_id, intent=intent, actor=viewer.actor, now=now
     )
-    if key.revoked_at or now - key.created_at > SHOWN_AGAIN_FOR:
+    if key.revoked_at or now - key.created_at > REPLAY_WINDOW:
         raise Invalid("This form was already used. Download again to get a new key.")
     # WordPress keeps an upload in a public folder until it is installed, under the same name.
     disposition = f'attachment; filename="sarvex-{secrets.token_hex(12)}.zip"'

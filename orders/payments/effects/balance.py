@@ -23,7 +23,7 @@ from orders.core import audit_entries, mail_events
 from orders.core.audit_entries import Origin
 from orders.core.events import order_updated
 from orders.core.rules.item_rules import ItemChoice, released_by
-from orders.core.rules.transitions import ends_refunded, preconditions, step
+from orders.core.rules.transitions import apply_transition, ends_refunded, preconditions
 from orders.models import (
     CheckoutSession,
     DailyRollup,
@@ -32,7 +32,7 @@ from orders.models import (
     Order,
     OrphanCharge,
 )
-from orders.models.orders import all_money_is_back, is_in_stock
+from orders.models.orders import is_in_stock, is_refunded_in_full
 from orders.payments.effects import refunded_items, stock
 from orders.payments.effects.code_uses import return_code_uses
 from orders.payments.effects.reservations import follow_order
@@ -58,14 +58,16 @@ def captured(
             refunded_items.without_refund(order, replace(released, covers=covers))
     entries: Rows = []
     confirm = confirm and not order.is_excluded
-    if confirm and is_in_stock(order) and not all_money_is_back(order):
-        entries.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=origin))
+    if confirm and is_in_stock(order) and not is_refunded_in_full(order):
+        entries.append(
+            apply_transition(order, order.confirm, Order.Status.CONFIRMED, origin=origin)
+        )
     receipt = mail_events.payment_captured(order, traceparent=origin.traceparent)
     notice = mail_events.items_removed(order, traceparent=origin.traceparent) if items else []
     return [*entries, *_update_statuses(order, origin=origin), *receipt, *notice]
 
 
-def may_take_over(order: Order, amount: int) -> bool:
+def can_sync_captured(order: Order, amount: int) -> bool:
     """Whether the provider's captured amount may replace the order's: it must cover our refunds."""
     refunded_by_us = (
         order.amount_refunded - order.amount_refunded_externally + order.amount_refund_pending
@@ -90,7 +92,7 @@ def confirm(order: Order, *, origin: Origin) -> Rows:
     )
 
 
-def tell_stock(order: Order, available: bool, *, origin: Origin) -> Rows:
+def set_stock_available(order: Order, available: bool, *, origin: Origin) -> Rows:
     """Record whether the merchant has the goods in stock. Applies only to a `created` order."""
     if order.status != Order.Status.CREATED or order.stock_available == available:
         return []
@@ -149,7 +151,7 @@ def ship(
 def complete_shipping(order: Order, *, origin: Origin) -> Rows:
     """Mark the order as shipped if the units that are in no parcel have been refunded."""
     if order.status == Order.Status.CONFIRMED and is_fully_shipped(order):
-        return [step(order, _shipping(order), Order.Status.SHIPPED, origin=origin)]
+        return [apply_transition(order, _shipping(order), Order.Status.SHIPPED, origin=origin)]
     return []
 
 
@@ -178,7 +180,7 @@ def voided(order: Order, *, has_expired: bool = False, origin: Origin) -> Rows:
     if order.payment_status == Order.Payment.VOIDED:
         return []
     order.payment_status = Order.Payment.VOIDED
-    entry = step(order, order.cancel, Order.Status.CANCELLED, origin=origin)
+    entry = apply_transition(order, order.cancel, Order.Status.CANCELLED, origin=origin)
     charge = Operation.objects.get(
         order=order, type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED
     )
@@ -245,7 +247,7 @@ def _is_held(checkout: CheckoutSession, ended_charge: Operation | None = None) -
     charges = checkout.operations.filter(type=Operation.Type.CHARGE, released_at=None)
     return (
         charges.exclude(unsuccessful).exists()
-        or Operation.stray_charges().filter(checkout=checkout).exists()
+        or Operation.late_charges().filter(checkout=checkout).exists()
         or OrphanCharge.holds(checkout)
     )
 
@@ -305,7 +307,7 @@ def _update_statuses(order: Order, *, origin: Origin) -> Rows:
     order.update_payment_status()
     entries: Rows = []
     if ends_refunded(order):
-        entries.append(step(order, order.refund, Order.Status.REFUNDED, origin=origin))
+        entries.append(apply_transition(order, order.refund, Order.Status.REFUNDED, origin=origin))
     entries += complete_shipping(order, origin=origin)
     if order.mandate_id:
         follow_order(order)

@@ -13,7 +13,7 @@ from django.db import transaction
 from django.utils.module_loading import import_string
 
 from idempotency.models import OutboxEvent, new_event_id
-from idempotency.rows import Rows, later
+from idempotency.rows import Rows, write_time
 from orders.base.decline_codes import FINAL_CODES
 from orders.base.dispute_reasons import claims_fraud
 from orders.handlers.base import PAYMENT_METHOD_UNKNOWN, Outcome, Result
@@ -52,7 +52,7 @@ def _event(topic: str, charge: Operation, details: dict[str, Any]) -> Rows:
         subject=event_id,
         sequence=1,
         payload={"consent_id": charge.handler_request["consent"], **details},
-        due_at=later(),
+        due_at=write_time(),
     )
 
     def deliver() -> None:

@@ -12,7 +12,7 @@ from django.db import IntegrityError, transaction
 from django.db.models import Q
 
 from idempotency.rows import Rows, write
-from orders.base.constraints import violated_rule
+from orders.base.constraints import violated_constraint
 from orders.core import locks
 from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, Order
 
@@ -34,7 +34,7 @@ def paid_by_another(checkout: CheckoutSession) -> CheckoutSession | None:
     merchant_order_id = checkout.exclusive_order_id
     if merchant_order_id is None:
         return None
-    being_paid = CheckoutSession.being_paid_for(merchant.id, merchant_order_id).exclude(
+    being_paid = CheckoutSession.completing_for(merchant.id, merchant_order_id).exclude(
         id=checkout.id
     )
     in_progress = list(being_paid)
@@ -78,7 +78,7 @@ def _hold(checkout: CheckoutSession, merchant_order_id: str) -> None:
         with transaction.atomic():  # a savepoint, so that the transaction survives a violation
             write([checkout])
     except IntegrityError as error:
-        if violated_rule(error) != ONE_PAYMENT:
+        if violated_constraint(error) != ONE_PAYMENT:
             raise
         checkout.pays_merchant_order = None
 

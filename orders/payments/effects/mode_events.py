@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from idempotency.models import OutboxEvent, new_event_id
-from idempotency.rows import later
+from idempotency.rows import write_time
 from orders.models import Operation
 
 
@@ -16,5 +16,5 @@ def wrong_mode(charge: Operation) -> OutboxEvent:
         subject=event_id,
         sequence=1,
         payload={"operation_id": charge.id},
-        due_at=later(),
+        due_at=write_time(),
     )

@@ -12,7 +12,7 @@ from idempotency.rows import Rows
 from orders.core import events, mail_events
 from orders.core.audit_entries import Origin
 from orders.core.order_serials import next_serial
-from orders.core.rules.transitions import step
+from orders.core.rules.transitions import apply_transition
 from orders.models import CheckoutSession, Operation, Order, StoreOrder
 from orders.models.orders import is_captured
 from orders.payments.effects import stock
@@ -61,9 +61,9 @@ def create_order(
     if store_id is not None:
         since = _may_have_had_order_since(charge, now=origin.now) if charge else None
         rows.append(StoreOrder(order=order, store_id=store_id, may_exist_since=since))
-    if is_paid and order.stock_available and order.merchant.confirms_at_once and not is_excluded:
+    if is_paid and order.stock_available and order.merchant.auto_confirms and not is_excluded:
         system = replace(origin, actor="system:auto-confirm")
-        rows.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=system))
+        rows.append(apply_transition(order, order.confirm, Order.Status.CONFIRMED, origin=system))
     rows.append(events.order_event(events.ORDER_CREATED, order, traceparent=origin.traceparent))
     rows += mail_events.order_placed(order, charge, traceparent=origin.traceparent)
     return order, rows

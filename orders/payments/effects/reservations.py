@@ -11,12 +11,12 @@ from typing import Any
 
 from django.db.models.functions import Now
 
-from idempotency.rows import Rows, later, track_changes
+from idempotency.rows import Rows, track_changes, write_time
 from orders.accounting.order_units import is_cancelled_unshipped
 from orders.core.rules.mandate_rules import (
     Spend,
-    refuse_out_of_scope,
-    refuse_over_limit,
+    check_mandate_limits,
+    check_mandate_scope,
     room_after,
     usable_mandate,
 )
@@ -42,7 +42,7 @@ def reserve(
     is_unapproved = spend.is_unapproved or bool(operation.reference)
     if not is_unapproved:
         mandate = usable_mandate(operation.mandate, actor=operation.actor, now=now)
-        refuse_out_of_scope(mandate, spend, currency=operation.currency, handler=operation.handler)
+        check_mandate_scope(mandate, spend, currency=operation.currency, handler=operation.handler)
         _check_limits(mandate, spend, amount=operation.amount, now=now)
     reservation = Reservation(
         operation_id=operation.id,
@@ -67,7 +67,7 @@ def _check_limits(mandate: Mandate, spend: Spend, *, amount: int, now: datetime)
     room = room_after(mandate, Usage(at=now), spend, amount=amount)
     fits_alone = all(left >= 0 for left in room.values())
     if not (fits_alone and usage_within(mandate, room, now=now).defer()):
-        refuse_over_limit(mandate, read_usage(mandate.id, now=now), spend, amount=amount)
+        check_mandate_limits(mandate, read_usage(mandate.id, now=now), spend, amount=amount)
 
 
 def count(operation: Operation, *, held: int = 0, spent: int = 0) -> Rows:
@@ -91,7 +91,7 @@ def follow_late_payment(charge: Operation, payment: ProviderPayment) -> Rows:
         return []
     attempts = Operation.objects.filter(root_id=charge.root_id).exclude(id=charge.id)
     is_recovered = attempts.filter(reference=charge.contradicted_by).exists()
-    is_restored = payment.is_all_back and (
+    is_restored = payment.is_fully_reversed and (
         charge.mandate.refunds_restore or charge.mandate.owner_id or payment.status == "voided"
     )
     return count_late(charge, 0 if is_recovered or is_restored else payment.amount)
@@ -131,5 +131,5 @@ def _change(operation: Operation, **amounts: int) -> Rows:
         )
         row._state.adding = False
         track_changes(row)
-    vars(row).update(amounts, updated_at=later())
+    vars(row).update(amounts, updated_at=write_time())
     return [row]

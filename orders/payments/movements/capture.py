@@ -65,7 +65,7 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
 def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Rows:
     """Update the order if the payment was already captured or released. A capture has no hold."""
     if outcome is None or outcome.code != AUTHORIZATION_GONE:
-        confirm = operation.merchant.confirms_at_once
+        confirm = operation.merchant.auto_confirms
         return captured_by_others(operation, outcome, confirm=confirm, now=now)
     order = locked_order(operation)
     has_expired = outcome.decline_code == "automatic" or "expired" in outcome.decline_code.lower()

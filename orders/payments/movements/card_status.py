@@ -10,7 +10,7 @@ from collections.abc import Collection
 from datetime import datetime, timedelta
 
 from idempotency.backoff import delay_by_age
-from idempotency.rows import Rows, as_saved, later, track_changes
+from idempotency.rows import Rows, as_saved, track_changes, write_time
 from orders.core import events, mail_events
 from orders.core.api_objects.card_documents import IN_FLIGHT, card_document
 from orders.handlers.issuing import CardState, ProviderCard
@@ -77,7 +77,7 @@ def freeze(card: Card, reason: Card.FrozenReason, *, is_new: bool = True) -> Non
         return
     card.target = Target.FROZEN
     if is_new:
-        card.frozen_at = later()
+        card.frozen_at = write_time()
     if not (reason == Reason.MANDATE and card.frozen_reason):
         card.frozen_reason = reason
 
@@ -163,10 +163,12 @@ def limits_wait(card: Card, *, now: datetime) -> timedelta:
 def schedule(card: Card, *, is_busy: bool, now: datetime) -> None:
     """Set when `orders.cards.sync` next visits the card."""
     if is_busy:
-        card.next_sync_at = later(MAX_RETRY)
+        card.next_sync_at = write_time(MAX_RETRY)
     elif needed_write(card):
         backoff = min(FIRST_RETRY * 2 ** min(card.failures, 10), MAX_RETRY)
-        card.next_sync_at = later(backoff if card.failures < MAX_QUICK_RETRIES else READ_INTERVAL)
+        card.next_sync_at = write_time(
+            backoff if card.failures < MAX_QUICK_RETRIES else READ_INTERVAL
+        )
     elif card.status in (Status.CLOSED, Status.EXPIRED, Status.FAILED):
         card.next_sync_at = None
     else:
@@ -174,6 +176,6 @@ def schedule(card: Card, *, is_busy: bool, now: datetime) -> None:
             card.expires_at,
             card.mandate.expires_at if card.target == Target.ACTIVE else None,
         ]
-        card.next_sync_at = later(
+        card.next_sync_at = write_time(
             min([limits_wait(card, now=now), *(expiry - now for expiry in expiries if expiry)])
         )

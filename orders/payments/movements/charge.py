@@ -108,7 +108,7 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
         )
     approve_paid_address(operation)
     # A late charge may have been refunded before its order existed. No further webhook will come.
-    is_late = operation.was_found_late or operation.was_made_before
+    is_late = operation.was_found_late or operation.is_recovery
     if operation.action_expires_at and not order.amount_captured:
         # A cancellation that is still in flight would release this authorisation.
         rows.append(events.payment_check(operation, due_in=settings.SARVEX_STALE_AFTER))
@@ -124,10 +124,10 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
 
 def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Rows:
     """Reopen the checkout, unless a payment under another key holds it."""
-    if operation.takes_up_a_lost_one:
+    if operation.recovers_lost_operation:
         balance.give_up_lost_charges(operation.purchase)
     balance.reopen_unless_held(operation.purchase, ended_charge=operation)
-    keep_findable(operation)
+    reindex_checkout(operation)
     count_decline(operation, outcome, now=now)
     return [
         operation.purchase,
@@ -136,12 +136,12 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
     ]
 
 
-def keep_findable(operation: Operation) -> None:
+def reindex_checkout(operation: Operation) -> None:
     """Reindex a checkout without an order, so that search finds it by its charge's details."""
     operation.purchase.queue_for_indexing()
 
 
-def hold_stray(operation: Operation) -> None:
+def hold_late_charge(operation: Operation) -> None:
     """Hold the checkout of a late charge, so that no other request can charge for it."""
     checkout = operation.purchase
     if checkout.status == CheckoutSession.Status.OPEN:
@@ -149,7 +149,7 @@ def hold_stray(operation: Operation) -> None:
     write([checkout, *follow_money(checkout)])
 
 
-def close_again(checkout: CheckoutSession) -> None:
+def complete_reopened(checkout: CheckoutSession) -> None:
     """Complete a reopened checkout whose released charge turns out to have a second payment."""
     if checkout.status == CheckoutSession.Status.OPEN:
         for transition in (checkout.begin, checkout.complete):

@@ -10,8 +10,8 @@ from orders.accounting.owed_units import keep_owed
 from orders.core import audit_entries, events, mail_events
 from orders.core.api_objects.operation_documents import operation_and_order_document
 from orders.core.audit_entries import Origin
-from orders.core.noted_holds import note_failed_refund
-from orders.handlers.base import AMOUNT_NOT_ALLOWED, BY_HAND, Handler, Outcome, Result
+from orders.core.noted_holds import hold_for_failed_refund
+from orders.handlers.base import AMOUNT_NOT_ALLOWED, SETTLED_MANUALLY, Handler, Outcome, Result
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import ExternalMovement, Operation, Order
 from orders.payments.effects import balance, refunded_items
@@ -45,14 +45,14 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
     """Move the refund's amount from pending to refunded."""
     order, origin = locked_order(operation), origin_of(operation, now=now)
     from_status = order.status
-    external_rows = no_longer_external(operation, operation.reference, order, origin=origin)
+    external_rows = link_external_refund(operation, operation.reference, order, origin=origin)
     refunded_items.succeeded(operation, order)
     balance_rows = balance.refunded(order, operation.amount, origin=origin)
     return Effect(
         rows=[
             *external_rows,
             *balance_rows,
-            tell(operation, order),
+            result_event(operation, order),
             *follow_money(order.checkout, order),
             *mail_events.refund_succeeded(operation, order),
         ],
@@ -76,17 +76,19 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
     refunded_items.failed(operation, order)
     rows = balance.refund_failed(order, operation.amount, origin=origin)
     needs_sync = outcome is not None and (
-        (outcome.result is Result.DECLINED and outcome.code != BY_HAND)
+        (outcome.result is Result.DECLINED and outcome.code != SETTLED_MANUALLY)
         or outcome.absent_at is not None
     )
     sync_events = [events.payment_check(operation)] if needs_sync else []
     if is_owed:
-        rows += note_failed_refund(order, operation.amount, origin=origin)
+        rows += hold_for_failed_refund(order, operation.amount, origin=origin)
         rows += mail_events.refund_failed(operation, order)
-    return [*rows, tell(operation, order), *sync_events]
+    return [*rows, result_event(operation, order), *sync_events]
 
 
-def turn_back(operation: Operation, order: Order, *, reason: str = "", origin: Origin) -> Rows:
+def record_reversal(
+    operation: Operation, order: Order, *, reason: str = "", origin: Origin
+) -> Rows:
     """Record that the bank reversed a successful refund, and restore the balance. Idempotent."""
     if operation.reversed_at is not None:
         return []
@@ -94,20 +96,20 @@ def turn_back(operation: Operation, order: Order, *, reason: str = "", origin: O
     operation.save(update_fields=["reversed_at", "reversal_reason"])
     refunded_items.bounced(operation, order)
     balance_rows = balance.refund_reversed(order, operation.amount, origin=origin)
-    balance_rows += note_failed_refund(order, operation.amount, origin=origin)
+    balance_rows += hold_for_failed_refund(order, operation.amount, origin=origin)
     entry = audit_entries.reversed_refund(operation, now=origin.now)
     notice = mail_events.refund_failed(operation, order)
     notice += mail_events.refund_reversed(operation, order, traceparent=origin.traceparent)
-    return [entry, *balance_rows, tell(operation, order), *notice]
+    return [entry, *balance_rows, result_event(operation, order), *notice]
 
 
-def tell(operation: Operation, order: Order) -> OutboxEvent:
+def result_event(operation: Operation, order: Order) -> OutboxEvent:
     """Return the event for a refund's result, with the order's next sequence number."""
     order.event_sequence += 1
     return events.refund_event(operation, order)
 
 
-def no_longer_external(
+def link_external_refund(
     operation: Operation, reference: str, order: Order, *, origin: Origin
 ) -> Rows:
     """Link a refund that was recorded as external to its operation, so that it counts only once."""

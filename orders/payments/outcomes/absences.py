@@ -15,7 +15,7 @@ from django.db.models import Min, QuerySet
 
 from orders.handlers.base import NOT_CONFIRMED, Handler, Outcome, Result
 from orders.handlers.defaults import implements
-from orders.handlers.look_up_request import CLOCK_SLACK, LATEST_ARRIVAL, Span, joined
+from orders.handlers.look_up_request import CLOCK_SLACK, MAX_TRANSIT_TIME, Span, merge_spans
 from orders.models import Operation, ProviderEvent
 from orders.payments.movements import SUBJECT_MOVEMENTS
 from orders.payments.outcomes import untimed
@@ -28,7 +28,7 @@ KEY_CONFLICT = "key_conflict"
 NO_PROOF = "absence_not_proof"
 OTHER_ACCOUNTS = ("account_unknown", "other_account")
 # Reasons why an empty look-up is inconclusive, by error code.
-DOUBTS = {
+INCONCLUSIVE_REASONS = {
     NOT_SEEN_YET: "the request may still arrive",
     PROVIDER_ERROR: "it reported an internal error and may still complete the request",
     TIME_UNKNOWN: "the send time by the provider's clock is unknown",
@@ -61,7 +61,7 @@ def proven(outcome: Outcome, operation: Operation, *, handler: Handler, age: tim
     reason = _inconclusive_reason(outcome.absent_at, operation, handler=handler, age=age)
     if not reason:
         return outcome
-    message = f"The provider has no record of this operation, but {DOUBTS[reason]}."
+    message = f"The provider has no record of this operation, but {INCONCLUSIVE_REASONS[reason]}."
     return replace(
         outcome,
         result=Result.UNKNOWN,
@@ -81,7 +81,7 @@ def _is_key_expired(operation: Operation, handler: Handler, *, age: timedelta) -
 def _inconclusive_reason(
     absent_at: datetime | None, operation: Operation, *, handler: Handler, age: timedelta
 ) -> str:
-    """Return the `DOUBTS` code for an empty look-up, or an empty string if it is conclusive."""
+    """Return the `INCONCLUSIVE_REASONS` code for an empty look-up, or an empty string if it is conclusive."""
     is_untimed = operation.provider_sent_at is None
     movement = SUBJECT_MOVEMENTS.get(operation.type)
     if not (
@@ -97,7 +97,7 @@ def _inconclusive_reason(
         return KEY_CONFLICT
     # A capture, void or refund is looked up through its payment, which confirms the account.
     needs_account = movement or operation.type == Operation.Type.CHARGE
-    if needs_account and (reason := doubt_of_account(operation, handler)):
+    if needs_account and (reason := account_mismatch_code(operation, handler)):
         return reason
     if _events_about(operation).exists():
         return "event_seen"
@@ -134,8 +134,8 @@ def _events_about(operation: Operation) -> QuerySet[ProviderEvent]:
     return events.filter(operation_id__in=operation_ids)
 
 
-def doubt_of_account(operation: Operation, handler: Handler) -> str:
-    """Return a `DOUBTS` code if the handler's account may not be the operation's; else empty."""
+def account_mismatch_code(operation: Operation, handler: Handler) -> str:
+    """Return a `INCONCLUSIVE_REASONS` code if the handler's account may not be the operation's; else empty."""
     current_account = account_of(handler)
     is_same_key = operation.credentials == handler.credentials or untimed.used_current_key(
         operation
@@ -157,7 +157,7 @@ def spans_of(operation: Operation, *, with_itself: bool = True) -> tuple[Span, .
     if operation.retry_count:
         earlier = _attempts(operation).filter(retry_count__lt=operation.retry_count)
         attempts += filter(_may_have_arrived, earlier)
-    spans = joined(_span(attempt, is_earlier=attempt is not operation) for attempt in attempts)
+    spans = merge_spans(_span(attempt, is_earlier=attempt is not operation) for attempt in attempts)
     if any(map(untimed.may_complete_late, attempts)):
         # The provider can create the payment at any later time.
         return (Span(begin=spans[-1].begin),)
@@ -195,7 +195,7 @@ def _span(operation: Operation, *, is_earlier: bool) -> Span:
     is_untimed = is_earlier and operation.provider_sent_at is None
     margin = untimed.MAX_CLOCK_ERROR if is_untimed else timedelta(0)
     missed_at = operation.provider_missed_at or operation.settled_at
-    end = missed_at + LATEST_ARRIVAL + margin if missed_at else None
+    end = missed_at + MAX_TRANSIT_TIME + margin if missed_at else None
     return Span(begin=_sent_at(operation) - CLOCK_SLACK - margin, end=end)
 
 

@@ -14,12 +14,12 @@ def account_of(handler: Handler) -> str:
     Calls the provider unless the id is already stored, so no transaction may be open.
     """
     try:
-        return ask_account(handler)
+        return fetch_account(handler)
     except CredentialsRefused:
         return ""
 
 
-def ask_account(handler: Handler) -> str:
+def fetch_account(handler: Handler) -> str:
     """Like `account_of`, but raise `CredentialsRefused` if the provider rejects the credentials.
 
     If the provider returns no id (a restricted key may lack the permission), nothing is stored and

@@ -22,7 +22,9 @@ from orders.models import Operation
 def send_once(charge: Operation, found: Outcome) -> bool:
     """Capture the authorisation that a look-up `found`, and return whether that was attempted."""
     unsent = _unresolved(charge).filter(continued_at=None, cancel_requested_at=None)
-    if not (charge.is_of(found.amount, found.currency) and unsent.update(continued_at=Now())):
+    if not (
+        charge.matches_amount(found.amount, found.currency) and unsent.update(continued_at=Now())
+    ):
         return False
     handler = handler_for(charge.handler, charge.merchant)
     request = ModificationRequest(

@@ -31,6 +31,6 @@ def _has_second_payment(order: Order) -> bool:
         return True
     if order.status == Order.Status.CANCELLED:
         return False  # Another operation's payment is then the checkout's only one.
-    late_charges = Operation.stray_charges().filter(checkout=order.checkout)
+    late_charges = Operation.late_charges().filter(checkout=order.checkout)
     has_late_charge = late_charges.exclude(contradicted_by__in=own_payment).exists()
     return has_late_charge or OrphanCharge.holds(order.checkout)

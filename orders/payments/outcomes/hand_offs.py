@@ -43,7 +43,7 @@ def find_charge(link: str) -> Operation | None:
     checkout_id = link.partition("_secret_")[0]
     for charge in Operation.objects.filter(checkout_id=checkout_id, type=Operation.Type.CHARGE):
         if constant_time_compare(charge.hand_off_url.rpartition("/")[2], link):
-            return charge.newest_try()
+            return charge.latest_attempt()
     return None
 
 
@@ -104,8 +104,10 @@ def cancel(operation: Operation, request: LookUpRequest, found: Outcome) -> Outc
     """Cancel the payment that a look-up `found`; the outcome is a success if the buyer paid."""
     handler = handler_for(operation.handler, operation.merchant)
     # Without the provider's id, a cancellation in another account would seem to end the charge.
-    if not found.reference and (reason := absences.doubt_of_account(operation, handler)):
-        message = f"The charge cannot be cancelled, because {absences.DOUBTS[reason]}."
+    if not found.reference and (reason := absences.account_mismatch_code(operation, handler)):
+        message = (
+            f"The charge cannot be cancelled, because {absences.INCONCLUSIVE_REASONS[reason]}."
+        )
         return Outcome(result=Result.UNKNOWN, code=reason, message=message)
     if not _record_cancel_request(operation):
         return found

@@ -10,13 +10,13 @@ import structlog
 from idempotency.responses import ActionResponse
 from idempotency.rows import Rows, track_changes, write
 from orders.core import audit_entries, events
-from orders.core.responses import answer_of
-from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
+from orders.core.responses import current_response
+from orders.handlers.base import SETTLED_MANUALLY, Outcome, ProviderPayment, Result
 from orders.models import CheckoutSession, Operation
 from orders.payments.effects import reservations
 from orders.payments.movements import SUBJECT_MOVEMENTS
 from orders.payments.movements.base import provider_origin
-from orders.payments.movements.charge import close_again, hold_stray
+from orders.payments.movements.charge import complete_reopened, hold_late_charge
 from orders.payments.outcomes import mismatches
 from orders.payments.outcomes.double_charges import update_charged_twice
 
@@ -51,7 +51,7 @@ def can_have_order(operation: Operation, amount: int | None, currency: str) -> b
     closed = (CheckoutSession.Status.COMPLETED, CheckoutSession.Status.CANCELED)
     return (
         operation.status != Operation.Status.SUCCEEDED
-        and operation.is_of(amount, currency)
+        and operation.matches_amount(amount, currency)
         and operation.purchase.status not in closed
     )
 
@@ -66,7 +66,7 @@ def record_late_outcome(
     attempt in progress adopts the provider's reference, and one that ended differently is marked as
     contradicted.
     """
-    newest = track_changes(operation.newest_try())
+    newest = track_changes(operation.latest_attempt())
     setattr(newest, operation.subject_field, getattr(operation, operation.subject_field))
     if newest.is_final:
         if _contradicts(newest, outcome):
@@ -74,7 +74,7 @@ def record_late_outcome(
     elif _exists_at_provider(outcome) and not newest.reference:
         newest.reference = outcome.reference
         write([newest])
-    return answer_of(newest)
+    return current_response(newest)
 
 
 def _exists_at_provider(outcome: Outcome) -> bool:
@@ -89,16 +89,16 @@ def _contradicts(operation: Operation, outcome: Outcome) -> bool:
     is contradicted by a success, or by a pending object if the operation was recorded as not sent.
     """
     if operation.status == Operation.Status.SUCCEEDED:
-        has_other_reference = operation.names_itself and outcome.reference not in (
+        has_other_reference = operation.has_own_reference and outcome.reference not in (
             "",
             operation.reference,
         )
         return has_other_reference and outcome.result is Result.SUCCEEDED
     if outcome.result is Result.UNKNOWN:
         was_not_sent = operation.error_code == Result.NOT_SENT
-        if operation.error_code == BY_HAND and not operation.checkout_id:
+        if operation.error_code == SETTLED_MANUALLY and not operation.checkout_id:
             was_not_sent = True  # a payout can stay pending for weeks
-        return operation.names_itself and was_not_sent and bool(outcome.reference)
+        return operation.has_own_reference and was_not_sent and bool(outcome.reference)
     return outcome.result is Result.SUCCEEDED and not _is_failed_refund(operation, outcome)
 
 
@@ -107,7 +107,7 @@ def _is_failed_refund(operation: Operation, outcome: Outcome) -> bool:
     return (
         operation.type == Operation.Type.REFUND
         and operation.reference == outcome.reference
-        and operation.error_code not in (Result.NOT_SENT, BY_HAND)
+        and operation.error_code not in (Result.NOT_SENT, SETTLED_MANUALLY)
     )
 
 
@@ -162,8 +162,8 @@ def _record_contradiction(
         entry,
         *reservations.count_late(operation, _amount(operation, outcome)),
     ]
-    if not operation.is_of(outcome.amount, outcome.currency):
-        rows += mismatches.note_outcome(operation, outcome, now=now)
+    if not operation.matches_amount(outcome.amount, outcome.currency):
+        rows += mismatches.apply_outcome(operation, outcome, now=now)
     if movement := SUBJECT_MOVEMENTS.get(operation.type):
         rows += movement.contradicted(operation, outcome, now=now)
     if is_charge or movement or not had_succeeded:
@@ -174,7 +174,7 @@ def _record_contradiction(
     if not is_charge:
         return
     if had_succeeded:
-        close_again(operation.purchase)
+        complete_reopened(operation.purchase)
     else:
-        hold_stray(operation)
+        hold_late_charge(operation)
     update_charged_twice(operation.subject_id, origin=provider_origin(operation, now=now))

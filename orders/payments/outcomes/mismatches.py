@@ -7,7 +7,7 @@ from datetime import datetime
 
 from django.db import connection, transaction
 
-from audit.record import line_at_once
+from audit.record import single_phase_entry
 from idempotency.rows import Rows, write
 from orders.clock import database_now
 from orders.core import locks
@@ -19,19 +19,19 @@ from orders.core.error_charges import (
     error_charge_of,
     is_owed_to_buyer,
 )
-from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
+from orders.handlers.base import SETTLED_MANUALLY, Outcome, ProviderPayment, Result
 from orders.handlers.registry import handler_for
 from orders.models import Operation
 
 CHARGED_IN_ERROR = "charged_in_error"  # the audit entry
 
 
-def note_outcome(operation: Operation, outcome: Outcome, *, now: datetime) -> Rows:
+def apply_outcome(operation: Operation, outcome: Outcome, *, now: datetime) -> Rows:
     """Update a locked charge from an outcome that it cannot accept; return the audit entries.
 
     An outcome does not report refunds, so the known ones stay.
     """
-    if operation.type != Operation.Type.CHARGE or outcome.response.get(BY_HAND):
+    if operation.type != Operation.Type.CHARGE or outcome.response.get(SETTLED_MANUALLY):
         return []
     amount, currency = operation.mismatch_amount, operation.mismatch_currency
     if outcome.result is Result.SUCCEEDED:
@@ -56,7 +56,7 @@ def _ends_payment(operation: Operation, decline: Outcome) -> bool:
     return operation.mismatch_status == AUTHORISED
 
 
-def note_payment(operation: Operation, payment: ProviderPayment, *, now: datetime) -> Rows:
+def apply_payment(operation: Operation, payment: ProviderPayment, *, now: datetime) -> Rows:
     """Update a locked charge from the payment made in error; return the audit entries."""
     if payment.status not in (AUTHORISED, CAPTURED, VOIDED):
         return []
@@ -92,7 +92,7 @@ def record_payment(
     if operation.status != Operation.Status.SUCCEEDED and not _has_other_error_charge(
         operation, payment
     ):
-        write([operation, *note_payment(operation, payment, now=now or database_now())])
+        write([operation, *apply_payment(operation, payment, now=now or database_now())])
     return error_charge_of(operation)
 
 
@@ -109,7 +109,7 @@ def _update_error_charge(operation: Operation, charge: ErrorCharge, *, now: date
         return []
     operation.mismatch_amount, operation.mismatch_currency = charge.amount, charge.currency
     operation.mismatch_status, operation.mismatch_refunded = charge.status, charge.refunded
-    entry = line_at_once(
+    entry = single_phase_entry(
         CHARGED_IN_ERROR,
         now=now,
         merchant_id=operation.merchant_id,

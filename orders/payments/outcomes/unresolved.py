@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import datetime
 
-from idempotency.claims import unresolved
+from idempotency.claims import mark_unresolved
 from idempotency.responses import ActionResponse
 from idempotency.rows import Rows, write
 from orders.core import audit_entries, events, mail_events
-from orders.core.responses import under_way
+from orders.core.responses import pending_response
 from orders.handlers.base import (
     AMOUNT_MISMATCH,
     BUYER,
@@ -22,13 +22,13 @@ from orders.handlers.base import (
 )
 from orders.models import Operation
 from orders.payments.movements import SUBJECT_MOVEMENTS
-from orders.payments.movements.charge import keep_findable
+from orders.payments.movements.charge import reindex_checkout
 from orders.payments.outcomes import hand_offs
 from orders.payments.outcomes.absences import KEY_CONFLICT, NO_PROOF, OTHER_ACCOUNTS
 
 REFERENCE_TAKEN = "reference_taken"
 # Further look-ups will not resolve these.
-NEEDS_PERSON = (
+NEEDS_REVIEW = (
     AMOUNT_MISMATCH,
     KEY_CONFLICT,
     NO_PROOF,
@@ -56,14 +56,14 @@ def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) 
         operation.error_code = operation.error_message = ""
     rows: Rows = [operation]
     if is_first:
-        operation.lose_sight()
+        operation.mark_indeterminate()
         pending = {"waiting_for": outcome.waiting_for} if outcome.waiting_for else {}
         if outcome.pending_reason:
             pending["pending_reason"] = outcome.pending_reason
         entry = audit_entries.unresolved(operation, response=outcome.response | pending)
-        rows += [unresolved(operation.record), entry]
+        rows += [mark_unresolved(operation.record), entry]
         if is_charge:
-            keep_findable(operation)
+            reindex_checkout(operation)
             rows.append(operation.purchase)
     if movement := SUBJECT_MOVEMENTS.get(operation.type):
         rows += movement.unresolved(operation, outcome, now=now)
@@ -71,7 +71,7 @@ def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) 
         event = events.operation_updated if operation.is_waiting else events.operation_indeterminate
         rows += [event(operation), *mail_events.outcome_unknown(operation)]
     write(rows)
-    return under_way(operation, order=operation.order)
+    return pending_response(operation, order=operation.order)
 
 
 def _is_still_pending(operation: Operation, outcome: Outcome, *, now: datetime) -> bool:

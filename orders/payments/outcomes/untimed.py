@@ -16,7 +16,7 @@ from django.utils.module_loading import import_string
 
 from audit.models import MutationAttempt
 from orders.handlers.defaults import implements
-from orders.handlers.look_up_request import LATEST_ARRIVAL, LookUpRequest, Span
+from orders.handlers.look_up_request import MAX_TRANSIT_TIME, LookUpRequest, Span
 from orders.models import Operation
 from orders.models.secrets import encrypted_at
 
@@ -36,7 +36,7 @@ def latest_sent_at(operation: Operation) -> datetime:
 
 def widen(request: LookUpRequest, operation: Operation) -> LookUpRequest:
     """Return a look-up that finds the operation even if the database's clock was wrong."""
-    end = None if may_complete_late(operation) else latest_sent_at(operation) + LATEST_ARRIVAL
+    end = None if may_complete_late(operation) else latest_sent_at(operation) + MAX_TRANSIT_TIME
     return replace(request, spans=(Span(begin=request.spans[-1].begin - MAX_CLOCK_ERROR, end=end),))
 
 

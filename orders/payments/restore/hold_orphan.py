@@ -7,7 +7,7 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.models import MutationAttempt
-from audit.record import line_at_once, record
+from audit.record import record, single_phase_entry
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import locks
@@ -54,7 +54,7 @@ def hold_orphan(
         orphan.released_at = None
         orphan.save(update_fields=["released_at"])
     if (is_new or has_returned) and orphan.is_held:
-        record([line_of(orphan, "held", actor=actor, now=now)])
+        record([orphan_audit_entry(orphan, "held", actor=actor, now=now)])
         amount = payment.captured_amount or payment.amount
         count_lost(orphan, amount=amount, returned=payment.refunded_amount, made_at=orphan.made_at)
     if orphan.is_held and checkout and checkout.status == CheckoutSession.Status.OPEN:
@@ -70,11 +70,11 @@ def checkout_of(merchant: Merchant, checkout_id: str) -> CheckoutSession | None:
     return locks.checkout(merchant_id=merchant.id, checkout_id=checkout_id)
 
 
-def line_of(
+def orphan_audit_entry(
     orphan: OrphanCharge, status: str, *, actor: str, now: datetime, claim: Claim | None = None
 ) -> MutationAttempt:
     """Return the audit entry for an orphan's new status."""
-    return line_at_once(
+    return single_phase_entry(
         "orphan_charge",
         now=now,
         merchant_id=orphan.merchant_id,

@@ -28,7 +28,7 @@ def may_have_lost_refunds(claim: Claim) -> bool:
         status=Operation.Status.SUCCEEDED,
     )
     charge = charges.exclude(root_id=F("id")).first()
-    return charge is not None and charge.takes_up_a_lost_one
+    return charge is not None and charge.recovers_lost_operation
 
 
 def lost_refund(turn: AttemptContext, order: Order) -> Operation | None:

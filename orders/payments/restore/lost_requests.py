@@ -23,8 +23,8 @@ from orders.core import locks
 from orders.core.spending.lost_spends import hand_over
 from orders.handlers.base import (
     KEY_TAKEN,
+    KEY_TAKEN_CODES,
     KEY_TAKEN_ELSEWHERE,
-    KEYS_TAKEN,
     Handler,
     Outcome,
     ProviderPayment,
@@ -42,11 +42,11 @@ ACTOR = "system:lost-requests"
 # The provider may retain keys for longer than documented, and its clock may differ from ours.
 WINDOWS_BACK = 2
 MIN_WINDOW = timedelta(days=1)  # some accounts have no keys, and so no key window
-AHEAD = timedelta(days=1)
+LOOKAHEAD = timedelta(days=1)
 # The search is capped because a client is waiting. Payments sent just before the loss come first in
 # the provider's list.
-MOST_READ = 2_000
-NOT_HERE = Outcome(
+MAX_READ = 2_000
+ABSENT = Outcome(
     result=Result.NOT_SENT,
     code="absent",
     message="The provider has no payment for this request's idempotency key.",
@@ -83,7 +83,7 @@ def recognise(
     except ProviderUnreadable as error:
         return Outcome(result=Result.UNKNOWN, code=KEY_TAKEN, message=str(error))
     if lost_request is None:
-        return NOT_HERE
+        return ABSENT
     log.warning(
         "lost_request_recognised", operation=operation.id, name=lost_request.operation_id,
         reference=lost_request.reference,
@@ -103,7 +103,7 @@ def held_for_another(operation: Operation, outcome: Outcome) -> Outcome:
     """
     is_known = operation.reference or outcome.reference
     is_ended = outcome.result in (Result.SUCCEEDED, Result.DECLINED)
-    if operation.error_code not in KEYS_TAKEN or is_known or is_ended:
+    if operation.error_code not in KEY_TAKEN_CODES or is_known or is_ended:
         return outcome
     was_searched = outcome.result is Result.NOT_SENT or operation.error_code == KEY_TAKEN_ELSEWHERE
     return replace(
@@ -142,7 +142,7 @@ def _orphans(operation: Operation) -> QuerySet[OrphanCharge]:
 def _lost_charge(operation: Operation, handler: Handler, *, now: datetime) -> LostRequest | None:
     request_digest = digits_of(operation)
     for number, payment in enumerate(_candidates(operation, handler, now=now)):
-        if number == MOST_READ:
+        if number == MAX_READ:
             raise ProviderUnreadable("The provider has too many payments to search in one look-up.")
         is_own = payment.request_digits == request_digest
         is_paid_by_another = payment.checkout_id == operation.checkout_id
@@ -179,7 +179,7 @@ def _candidates(
             yield payment
     now = handler.clock.now() or now  # the provider has just responded
     window = max(handler.key_window, MIN_WINDOW)
-    yield from handler.payments_made(now - WINDOWS_BACK * window, now + AHEAD)
+    yield from handler.payments_made(now - WINDOWS_BACK * window, now + LOOKAHEAD)
 
 
 def _is_lost(operation: Operation, payment: ProviderPayment) -> bool:
@@ -199,7 +199,9 @@ def _lost_refund(operation: Operation, handler: Handler) -> LostRequest | None:
         for reversal in payment.reversals
         if reversal.operation_id
         and (reversal.request_digits or request_digest) == request_digest
-        and (reversal.request_digits or operation.is_of(reversal.amount, reversal.currency))
+        and (
+            reversal.request_digits or operation.matches_amount(reversal.amount, reversal.currency)
+        )
         and not _is_known_operation(operation, reversal.operation_id)
     ]
     if len(lost_refunds) != 1:

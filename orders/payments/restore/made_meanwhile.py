@@ -23,7 +23,7 @@ REFUNDED = Outcome(
 )
 
 
-def made_meanwhile(operation: Operation) -> Outcome | None:
+def duplicate_outcome(operation: Operation) -> Outcome | None:
     """Return a "not sent" outcome if sending a queued operation could create a duplicate.
 
     The cases are another request's orphan charge, a refund made in the provider's dashboard, and a

@@ -16,23 +16,23 @@ from idempotency.in_flight import Flight
 from idempotency.responses import ActionResponse, Claim
 from idempotency.waiting import wait_for_owner
 from orders.clock import database_now
-from orders.core.responses import answer_of, under_way
+from orders.core.responses import current_response, pending_response
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
 from orders.models import Operation
 from orders.payments import look_up
 from orders.payments.retries import keys
-from orders.payments.retries.replays import repeated_answer
+from orders.payments.retries.replays import replay_response
 
 log = structlog.get_logger(__name__)
 
 # After this long a duplicate polls instead, because a webhook may settle a call that hangs.
-MAX_FOLLOW = timedelta(seconds=1)
+MAX_ORIGINAL_WAIT = timedelta(seconds=1)
 
 
-def follow(claim: Claim, first: Flight, *, now: datetime) -> ActionResponse | None:
+def wait_for_original(claim: Claim, first: Flight, *, now: datetime) -> ActionResponse | None:
     """Wait briefly for the original request in this process; return its response, or None."""
     connection.close()  # the original request may need this connection
-    first.ended.wait(min(MAX_FOLLOW, settings.SARVEX_DUPLICATE_WAIT).total_seconds())
+    first.ended.wait(min(MAX_ORIGINAL_WAIT, settings.SARVEX_DUPLICATE_WAIT).total_seconds())
     if first.answer is None:
         return None
     if first.answer.final:
@@ -47,7 +47,7 @@ def follow(claim: Claim, first: Flight, *, now: datetime) -> ActionResponse | No
         return first.answer if first.answer.status == HTTPStatus.ACCEPTED else None
 
 
-def answer_equal_request(
+def respond_to_duplicate(
     claim: Claim,
     key: ClaimedKey,
     *,
@@ -60,9 +60,9 @@ def answer_equal_request(
     With `patient=False`, return the current state without waiting. `waited` is the time already
     spent waiting, and counts towards the timeout.
     """
-    replay = repeated_answer(key, actor=claim.actor, now=now)
+    replay = replay_response(key, actor=claim.actor, now=now)
     if replay is not None:
-        request_log.remember(claim, "replayed", now=now)
+        request_log.log_request(claim, "replayed", now=now)
         return replay
     if key.state == State.RELEASED:
         return None
@@ -74,7 +74,7 @@ def answer_equal_request(
         # An operation exists for this key even if it cannot be read now. After a failover, the new
         # primary may not have its row.
         log.warning("standing_unreadable", operation=operation.id, error=type(error).__name__)
-        return under_way(operation)
+        return pending_response(operation)
 
 
 def _wait_or_look_up(
@@ -87,17 +87,17 @@ def _wait_or_look_up(
 ) -> ActionResponse | None:
     needs_review = operation.error_code == KEY_TAKEN_ELSEWHERE and not operation.is_final
     if operation.status == Operation.Status.ACCEPTED or needs_review or timeout is None:
-        request_log.remember(claim, "in_progress", now=now)
-        return answer_of(operation)
-    if key.state == State.UNRESOLVED or look_up.sender_is_gone(operation, now=database_now()):
+        request_log.log_request(claim, "in_progress", now=now)
+        return current_response(operation)
+    if key.state == State.UNRESOLVED or look_up.is_submission_stale(operation, now=database_now()):
         return _look_up(claim, key, now=now)
     if owner_result := wait_for_owner(claim, at_most=timeout):
         return _response_after_wait(claim, owner_result, now=now)
     response = look_up.look_up(key.operation_id, actor=claim.actor, now=database_now())
     if response.final:
-        request_log.remember(claim, "waited", now=now)
+        request_log.log_request(claim, "waited", now=now)
         return response
-    request_log.remember(claim, "in_progress", now=now)
+    request_log.log_request(claim, "in_progress", now=now)
     raise keys.RequestInProgress(keys.STILL_IN_PROGRESS)
 
 
@@ -107,14 +107,14 @@ def _response_after_wait(
     """Return the response to a duplicate that waited for the original request to finish."""
     response = owner_result if isinstance(owner_result, ActionResponse) else owner_result.answer
     if response is not None:
-        request_log.remember(claim, "waited", now=now)
+        request_log.log_request(claim, "waited", now=now)
         return response
     assert isinstance(owner_result, ClaimedKey)
     # The original has no final response. Report its state, so that the waiting duplicates do not
     # all call the provider.
     operation = Operation.objects.select_related("record").get(id=owner_result.operation_id)
-    request_log.remember(claim, _log_outcome(operation), now=now)
-    return answer_of(operation)
+    request_log.log_request(claim, _log_outcome(operation), now=now)
+    return current_response(operation)
 
 
 def _look_up(claim: Claim, key: ClaimedKey, *, now: datetime) -> ActionResponse | None:
@@ -125,7 +125,7 @@ def _look_up(claim: Claim, key: ClaimedKey, *, now: datetime) -> ActionResponse 
         # Nothing was sent: the key is free, or another retry has already claimed it.
         return None
     outcome = "replayed" if response.final else _log_outcome(operation)
-    request_log.remember(claim, outcome, now=now)
+    request_log.log_request(claim, outcome, now=now)
     return response
 
 

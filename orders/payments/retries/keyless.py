@@ -15,21 +15,21 @@ from idempotency import request_log
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import ActionResponse, Claim
 from orders.clock import database_now
-from orders.core.responses import answer_of
+from orders.core.responses import current_response
 from orders.models import Operation, OrphanCharge
 from orders.models.orders import request_digits
 from orders.payments import look_up
 from orders.payments.retries import keys
-from orders.payments.retries.replays import FIRST_REFUSAL
+from orders.payments.retries.replays import MIN_ERROR_STATUS
 
 State = IdempotencyRecord.State
 
 # How long a decline is replayed, so that a retry after a lost response is not a second attempt.
-SAME_TRY = timedelta(seconds=60)
+DECLINE_REPLAY_WINDOW = timedelta(seconds=60)
 # Another round is needed only if a concurrent request from the client has just started or ended.
-MOST_ROUNDS = 5
+MAX_ROUNDS = 5
 # The search for an orphan charge's key allows for this many lost attempts that moved no money.
-MOST_LOST = 20
+MAX_LOST_ATTEMPTS = 20
 
 
 def complete_without_key(
@@ -45,7 +45,7 @@ def complete_without_key(
         Any error from `complete`, except `KeyReused`.
     """
     rejected_keys: set[str] = set()
-    for _ in range(MOST_ROUNDS):
+    for _ in range(MAX_ROUNDS):
         attempts = _attempts(claim)
         usable = (record for record in attempts if record.key not in rejected_keys)
         retried = next((record for record in usable if _is_retried(record, claim)), None)
@@ -55,8 +55,8 @@ def complete_without_key(
             operation = _refreshed_operation(in_progress, actor=claim.actor)
             if operation.is_final:
                 continue  # this request is now a new attempt, or the checkout is already paid
-            request_log.remember(replace(claim, key=in_progress.key), "in_progress", now=now)
-            return answer_of(operation)
+            request_log.log_request(replace(claim, key=in_progress.key), "in_progress", now=now)
+            return current_response(operation)
         key = retried.key if retried else _next_key(attempts, claim)
         try:
             response = complete(replace(claim, key=key))
@@ -65,7 +65,7 @@ def complete_without_key(
             # that a user has since released.
             rejected_keys.add(key)
             continue
-        if response.status < FIRST_REFUSAL or not _is_lost_attempt(key, claim):
+        if response.status < MIN_ERROR_STATUS or not _is_lost_attempt(key, claim):
             return response
     raise keys.RequestInProgress(
         "Other requests to complete this checkout are in progress. Retry the request."
@@ -85,7 +85,7 @@ def _is_retried(record: IdempotencyRecord, claim: Claim) -> bool:
 
     An identical request is a retry if the attempt is unresolved, its payment is still valid, or the
     merchant voided it or cancelled it before submission. After a decline, it is a retry only within
-    `SAME_TRY`.
+    `DECLINE_REPLAY_WINDOW`.
     """
     if record.fingerprint != claim.fingerprint:
         return False
@@ -96,8 +96,8 @@ def _is_retried(record: IdempotencyRecord, claim: Claim) -> bool:
     if charge.status == Operation.Status.CANCELLED and not charge.error_code:
         return True
     if charge.status != Operation.Status.SUCCEEDED:
-        is_recent = record.answered_at + SAME_TRY > database_now()
-        return is_recent and not charge.takes_up_a_lost_one
+        is_recent = record.answered_at + DECLINE_REPLAY_WINDOW > database_now()
+        return is_recent and not charge.recovers_lost_operation
     return charge.released_at is None or _was_voided(charge)
 
 
@@ -108,7 +108,7 @@ def _is_lost_attempt(key: str, claim: Claim) -> bool:
     """
     charges = Operation.objects.filter(merchant_id=claim.merchant, idempotency_key=key)
     charge = charges.order_by("-id").first()
-    return charge is not None and charge.takes_up_a_lost_one
+    return charge is not None and charge.recovers_lost_operation
 
 
 def _was_voided(charge: Operation) -> bool:
@@ -130,7 +130,7 @@ def _refreshed_operation(record: IdempotencyRecord, *, actor: str) -> Operation:
     """Return an attempt's operation, after a look-up if no process is still sending it."""
     operations = Operation.objects.select_related("record")
     operation, now = operations.get(id=record.operation_id), database_now()
-    if record.state == State.UNRESOLVED or look_up.sender_is_gone(operation, now=now):
+    if record.state == State.UNRESOLVED or look_up.is_submission_stale(operation, now=now):
         look_up.look_up(operation.id, actor=actor, now=now)
         operation = operations.get(id=record.operation_id)
     return operation
@@ -155,7 +155,9 @@ def _next_key(attempts: list[IdempotencyRecord], claim: Claim) -> str:
     }
     if not orphans:
         return f"{prefix}{first_number}"
-    unused = [f"{prefix}{first_number + offset}" for offset in range(len(orphans) + MOST_LOST)]
+    unused = [
+        f"{prefix}{first_number + offset}" for offset in range(len(orphans) + MAX_LOST_ATTEMPTS)
+    ]
     charges = {key: orphans.get(_request_digest(key, claim)) for key in unused}
     held_keys = [key for key, charge in charges.items() if charge is not None and charge.is_held]
     return next(iter(held_keys), None) or next(key for key in unused if charges[key] is None)

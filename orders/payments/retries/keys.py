@@ -12,18 +12,18 @@ from django.db import connection, transaction
 from audit.models import MutationAttempt
 from audit.record import record
 from idempotency import replay_cache, request_log
-from idempotency.claims import ClaimedKey, answered, claim_key, key_to_answer
+from idempotency.claims import ClaimedKey, claim_key, claimed_record, set_response
 from idempotency.in_flight import flight_of
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows, write
 from orders.core import audit_entries, locks
 from orders.core.audit_entries import Origin
-from orders.core.rules.checkout_rules import BROKEN_BY
+from orders.core.rules.checkout_rules import PRECONDITION_BY_ERROR
 from orders.core.rules.mandate_rules import MandateError
 from orders.errors import ServiceError
-from orders.payments.plans import AskFirst
-from orders.payments.retries.replays import repeated_answer
+from orders.payments.plans import NeedsPrerequisite
+from orders.payments.retries.replays import replay_response
 
 STILL_IN_PROGRESS = (
     "The original request is still in progress. Retry with the same Idempotency-Key."
@@ -42,7 +42,7 @@ class RequestInProgress(ServiceError):
     code = "idempotency_request_in_progress"
 
 
-def cached_answer(claim: Claim, *, now: datetime) -> ActionResponse | None:
+def get_cached_response(claim: Claim, *, now: datetime) -> ActionResponse | None:
     """Return the cached response for a retry, if any, and log the replay."""
     if flight_of(claim) is not None:
         return None  # the running original missed the cache, and will share its response
@@ -50,13 +50,13 @@ def cached_answer(claim: Claim, *, now: datetime) -> ActionResponse | None:
         merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint, now=now
     )
     if response is not None:
-        request_log.remember(claim, "replayed", now=now)
+        request_log.log_request(claim, "replayed", now=now)
     return response
 
 
-def cache_answer(claim: Claim, answer: ActionResponse, *, now: datetime) -> ActionResponse:
+def cache_response(claim: Claim, answer: ActionResponse, *, now: datetime) -> ActionResponse:
     """Cache the response for retries if it is final, and return it."""
-    replay_cache.keep(
+    replay_cache.put(
         merchant=claim.merchant,
         key=claim.key,
         fingerprint=claim.fingerprint,
@@ -66,7 +66,7 @@ def cache_answer(claim: Claim, answer: ActionResponse, *, now: datetime) -> Acti
     return answer
 
 
-def refuse_other_meaning(claim: Claim, key: ClaimedKey) -> None:
+def reject_reused_key(claim: Claim, key: ClaimedKey) -> None:
     """Raise `KeyReused` if the key was used for a different request.
 
     For a merchant, the message names the original request and its actor. Agents get no details.
@@ -106,7 +106,7 @@ class Change:
     answer: ActionResponse
     result_id: str = ""
     rows: Rows = field(default_factory=list)
-    is_nothing: bool = False
+    is_noop: bool = False
 
 
 def change_once(
@@ -119,7 +119,7 @@ def change_once(
     """Apply a change at most once per key, and store its response in the same transaction.
 
     `change` receives the claimed key, or None if the request has no key. It locks, decides and
-    returns the rows to write, and is called again after it raises `AskFirst`. If it locks a
+    returns the rows to write, and is called again after it raises `NeedsPrerequisite`. If it locks a
     mandate, pass `mandate_id`, because a mandate must be locked before the key.
 
     Raises:
@@ -129,7 +129,7 @@ def change_once(
     while True:
         try:
             return _change_once(claim, change, mandate_id=mandate_id, now=now)
-        except AskFirst as prerequisite:
+        except NeedsPrerequisite as prerequisite:
             connection.close()
             prerequisite.ask()
 
@@ -141,19 +141,19 @@ def _change_once(
         locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
         key = claim_key(claim, operation_id="") if claim.key else None
         if key is not None:
-            refuse_other_meaning(claim, key)
-            response = repeated_answer(key, actor=claim.actor, now=now)
+            reject_reused_key(claim, key)
+            response = replay_response(key, actor=claim.actor, now=now)
             if response is not None:
                 return response
         result = change(key)
-        if result.is_nothing:
+        if result.is_noop:
             transaction.set_rollback(True)
             return result.answer
         if key is None:
             write(result.rows)
             return result.answer
-        row = key_to_answer(key.record_id, min_window=claim.min_window)
-        answered(row, result.answer, result.result_id, settings.SARVEX_REPLAY_WINDOW)
+        row = claimed_record(key.record_id, min_window=claim.min_window)
+        set_response(row, result.answer, result.result_id, settings.SARVEX_REPLAY_WINDOW)
         write([*result.rows, row])
         return replace(result.answer, final=True, expires_at=row.expires_at)
 
@@ -169,7 +169,7 @@ def respond_once(
     try:
         response = change_once(claim, change, mandate_id=mandate_id, now=now)
     except ServiceError as error:
-        note_refusal(claim, error, None, now=now)
+        record_rejection(claim, error, None, now=now)
         raise
     return finish(claim, response, now=now)
 
@@ -179,11 +179,11 @@ def finish(claim: Claim, answer: ActionResponse, *, now: datetime) -> ActionResp
     if not claim.key:
         return answer
     if answer.replayed:
-        request_log.remember(claim, "replayed", now=now)
-    return cache_answer(claim, answer, now=now)
+        request_log.log_request(claim, "replayed", now=now)
+    return cache_response(claim, answer, now=now)
 
 
-def note_refusal(
+def record_rejection(
     claim: Claim,
     refusal: ServiceError,
     line: MutationAttempt | None,
@@ -196,7 +196,7 @@ def note_refusal(
     `also_write` runs in the entry's transaction, and saves changes that must survive the error.
     """
     outcome = "mismatch" if isinstance(refusal, KeyReused) else f"refused:{refusal.code}"
-    request_log.remember(claim, outcome, now=now)
+    request_log.log_request(claim, outcome, now=now)
     if line is not None:
         with transaction.atomic(durable=True):
             if also_write is not None:
@@ -204,7 +204,7 @@ def note_refusal(
             record([line])
 
 
-def note_checkout_refusal(
+def record_checkout_rejection(
     claim: Claim, refusal: ServiceError, *, mutation_type: str, order_id: str = "", now: datetime
 ) -> None:
     """Log a rejected checkout request, with an audit entry for a state conflict or mandate error.
@@ -216,14 +216,14 @@ def note_checkout_refusal(
         entry = audit_entries.denied_by_mandate(
             claim, refusal, mutation_type=mutation_type, now=now
         )
-    elif refusal.code in BROKEN_BY:
-        entry = audit_entries.refused(
+    elif refusal.code in PRECONDITION_BY_ERROR:
+        entry = audit_entries.rejected(
             claim,
             mutation_type=mutation_type,
             code=refusal.code,
             reason=refusal.detail,
-            preconditions=[{"name": BROKEN_BY[refusal.code], "passed": False}],
+            preconditions=[{"name": PRECONDITION_BY_ERROR[refusal.code], "passed": False}],
             order_id=order_id,
             now=now,
         )
-    note_refusal(claim, refusal, entry, now=now)
+    record_rejection(claim, refusal, entry, now=now)

@@ -17,16 +17,16 @@ from orders.core.api_objects.operation_documents import (
 )
 from orders.core.api_objects.order_documents import order_document
 from orders.core.api_objects.payout_documents import beneficiary_document
-from orders.core.checkouts import checkout_as_it_stands
+from orders.core.checkouts import current_checkout_document
 from orders.core.spending.mandate_usage import read_usage
 from orders.errors import problem
 from orders.models import Beneficiary, CheckoutSession, Mandate, Operation, Order
 from orders.payments.movements import SUBJECT_MOVEMENTS
 
-FIRST_REFUSAL = 400  # the lowest HTTP error status
+MIN_ERROR_STATUS = 400  # the lowest HTTP error status
 
 
-def repeated_answer(key: ClaimedKey, *, actor: str, now: datetime) -> ActionResponse | None:
+def replay_response(key: ClaimedKey, *, actor: str, now: datetime) -> ActionResponse | None:
     """Return the replay for a retry by `actor`, or None if the key has no final response.
 
     Within the replay window, the response is repeated byte for byte. Afterwards the status is the
@@ -44,15 +44,15 @@ def _current_body(
 ) -> bytes | None:
     """Rebuild the response body from the current state; None to keep the stored body."""
     operation = Operation.objects.select_related("order").filter(id=key.operation_id).first()
-    if operation is not None and response.status >= FIRST_REFUSAL:
+    if operation is not None and response.status >= MIN_ERROR_STATUS:
         return _current_error(response, operation)
     if operation is not None:
         return orjson.dumps(_current_success(operation))
     checkout = CheckoutSession.objects.filter(id=key.result_id).first()
     if checkout is not None:
-        return orjson.dumps(checkout_as_it_stands(checkout, actor=actor, now=now))
+        return orjson.dumps(current_checkout_document(checkout, actor=actor, now=now))
     if mandate := Mandate.objects.filter(id=key.result_id).first():
-        return orjson.dumps(mandate_document(mandate, read_usage(mandate.id, now=key.told_at)))
+        return orjson.dumps(mandate_document(mandate, read_usage(mandate.id, now=key.snapshot_at)))
     if beneficiary := Beneficiary.objects.filter(id=key.result_id).first():
         return orjson.dumps(beneficiary_document(beneficiary))
     order = Order.objects.filter(id=key.result_id).first()

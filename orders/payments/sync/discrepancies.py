@@ -16,7 +16,7 @@ from orders.models.orders import CAPTURE_FAILED
 log = structlog.get_logger(__name__)
 
 # Payment statuses that are final at the provider.
-ENDS = ("captured", "voided")
+FINAL_STATUSES = ("captured", "voided")
 
 
 def _settled_well_before(
@@ -55,7 +55,7 @@ def discrepancy(order: Order, payment: ProviderPayment, *, asked_at: datetime) -
     if payment.currency == order.currency:
         is_authorised = order.payment_status == Order.Payment.AUTHORIZED
         is_plausible = payment.status != "captured" or payment.captured_amount > 0
-        is_conclusive = payment.status in ENDS or _is_still_authorised(
+        is_conclusive = payment.status in FINAL_STATUSES or _is_still_authorised(
             order, payment, read_at=asked_at
         )
         if not is_conclusive or (is_authorised and is_plausible):
@@ -63,7 +63,7 @@ def discrepancy(order: Order, payment: ProviderPayment, *, asked_at: datetime) -
         our_status = "captured" if order.amount_captured else str(order.payment_status)
         if (our_status, order.amount_captured) == (payment.status, payment.captured_amount):
             return _missing_refund(order, payment, read_at=asked_at)
-        if our_status == "voided" and payment.is_all_back:
+        if our_status == "voided" and payment.is_fully_reversed:
             return ""
     log.error("payment_differs", order=order.id, payment=(payment.status, payment.captured_amount))
     return f"{payment.status}, {captured}"

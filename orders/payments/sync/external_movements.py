@@ -12,9 +12,9 @@ from idempotency.rows import Rows
 from orders.base.id_formats import OPERATION_ID
 from orders.core import audit_entries, events, mail_events
 from orders.core.audit_entries import Origin
-from orders.core.noted_holds import note_failed_refund
+from orders.core.noted_holds import hold_for_failed_refund
 from orders.core.rules.item_rules import ItemChoice
-from orders.core.rules.order_rules import UNDER_WAY
+from orders.core.rules.order_rules import UNRESOLVED_STATUSES
 from orders.handlers.base import Reversal
 from orders.models import ExternalMovement, Operation, Order, ProviderEvent
 from orders.payments.effects import balance, budget_events, refunded_items
@@ -65,7 +65,7 @@ def apply_external(
     counted_before = bool(from_status) and movement.counts
     if has_stale_link:
         movement.operation = None
-    _note_withdrawal(movement, from_status, reversal.status, now=origin.now)
+    _record_withdrawal(movement, from_status, reversal.status, now=origin.now)
     movement.amount, movement.currency = reversal.amount, reversal.currency
     movement.status, movement.updated_at = reversal.status, origin.now
     if is_first_seen_failed:
@@ -100,7 +100,7 @@ def apply_external(
 def _follow_failure(movement: ExternalMovement, order: Order, origin: Origin) -> Rows:
     if movement.status != ExternalMovement.Status.FAILED:
         return []
-    rows = note_failed_refund(order, movement.amount, origin=origin)
+    rows = hold_for_failed_refund(order, movement.amount, origin=origin)
     return rows + mail_events.refund_reversed(movement, order, traceparent=origin.traceparent)
 
 
@@ -125,7 +125,9 @@ def _replaced_items(movement: ExternalMovement, order: Order) -> ItemChoice | No
     return refunded_items.replaced_by(movement.amount, order) if is_refund else None
 
 
-def _note_withdrawal(movement: ExternalMovement, before: str, after: str, *, now: datetime) -> None:
+def _record_withdrawal(
+    movement: ExternalMovement, before: str, after: str, *, now: datetime
+) -> None:
     if movement.withdrawn_at is not None:
         return
     if before in WITHDRAWN:  # written by the previous release
@@ -157,7 +159,7 @@ def _details(reversal: Reversal) -> dict[str, Any]:
 def _has_stale_link(movement: ExternalMovement) -> bool:
     """Whether the record is linked to a refund operation that then failed or was cancelled."""
     operation = movement.operation
-    return operation is not None and operation.newest_try().status in MOVED_NOTHING
+    return operation is not None and operation.latest_attempt().status in MOVED_NOTHING
 
 
 def _is_unchanged(movement: ExternalMovement, reversal: Reversal) -> bool:
@@ -176,7 +178,9 @@ def _overlaps(order: Order, movement: ExternalMovement) -> bool:
     if not movement.counts_in(order.currency):
         return True
     returned = order.amount_refunded + order.amount_refund_pending + order.amount_disputed
-    open_refunds = order.operations.filter(type=Operation.Type.REFUND, status__in=UNDER_WAY)
+    open_refunds = order.operations.filter(
+        type=Operation.Type.REFUND, status__in=UNRESOLVED_STATUSES
+    )
     overlaps = returned + movement.amount > order.amount_captured or open_refunds.exists()
     if overlaps:
         log.error("external_movement_overlaps", order=order.id, reference=movement.reference)

@@ -17,7 +17,7 @@ from idempotency.rows import Rows, write
 from orders.clock import database_now
 from orders.core import audit_entries, events, locks
 from orders.core.audit_entries import Origin
-from orders.core.rules.order_rules import settling
+from orders.core.rules.order_rules import pending_capture_or_void
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import (
     PROVIDER,
@@ -33,8 +33,8 @@ from orders.payments import look_up
 from orders.payments.effects import balance, reservations
 from orders.payments.effects.merchant_orders import follow_money
 from orders.payments.movements.base import provider_origin
-from orders.payments.movements.charge import hold_stray
-from orders.payments.movements.refund import turn_back
+from orders.payments.movements.charge import hold_late_charge
+from orders.payments.movements.refund import record_reversal
 from orders.payments.outcomes import mismatches
 from orders.payments.outcomes.double_charges import update_charged_twice
 from orders.payments.settle import settle
@@ -52,15 +52,15 @@ log = structlog.get_logger(__name__)
 NOTHING_NEW = "nothing new"
 
 
-class ProviderSilent(ServiceUnavailable):
+class PaymentUnreadable(ServiceUnavailable):
     """The payment cannot be read from the provider right now. Retry later."""
 
 
 def read_payment(merchant: Merchant, handler: str, reference: str) -> ProviderPayment:
-    """Return a payment's current state. Raises `ProviderSilent`."""
+    """Return a payment's current state. Raises `PaymentUnreadable`."""
     payment = handler_for(handler, merchant).read_payment(reference)
     if payment is None:
-        raise ProviderSilent("The payment cannot be read from the provider right now.")
+        raise PaymentUnreadable("The payment cannot be read from the provider right now.")
     return payment
 
 
@@ -70,7 +70,7 @@ def sync_payment(order_id: str, *, actor: str, request_id: str) -> str:
     Safe to repeat. Of two concurrent calls, the one that read the payment later wins.
 
     Raises:
-        ProviderSilent
+        PaymentUnreadable
     """
     order = Order.objects.select_related("merchant").get(id=order_id)
     if order.is_free:
@@ -101,19 +101,19 @@ def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: da
     operation = locks.operation(operation_id)
     if payment.reference != operation.contradicted_by:
         return NOTHING_NEW
-    if operation.mismatch_amount or payment.is_all_back or payment.refunded_amount:
-        write([operation, *mismatches.note_payment(operation, payment, now=now)])
-    if payment.is_all_back != (operation.contradiction_ended_at is not None):
-        operation.contradiction_ended_at = now if payment.is_all_back else None
+    if operation.mismatch_amount or payment.is_fully_reversed or payment.refunded_amount:
+        write([operation, *mismatches.apply_payment(operation, payment, now=now)])
+    if payment.is_fully_reversed != (operation.contradiction_ended_at is not None):
+        operation.contradiction_ended_at = now if payment.is_fully_reversed else None
         entry = audit_entries.contradiction_followed(operation, now=now)
         write([operation, entry, *reservations.follow_late_payment(operation, payment)])
-        if operation.status in MOVED_NOTHING and not payment.is_all_back:
-            hold_stray(operation)
+        if operation.status in MOVED_NOTHING and not payment.is_fully_reversed:
+            hold_late_charge(operation)
         else:
             balance.reopen_unless_held(operation.purchase)
             write([operation.purchase, *follow_money(operation.purchase)])
         update_charged_twice(operation.subject_id, origin=provider_origin(operation, now=now))
-    state = "all of it is back" if payment.is_all_back else "some of it is not back"
+    state = "all of it is back" if payment.is_fully_reversed else "some of it is not back"
     return f"contradicts the operation, and {state}"
 
 
@@ -151,7 +151,7 @@ def _apply(
     rows = _apply_status(order, payment, origin=origin)
     # Reversed refunds restore the balance first, to make room for later external refunds.
     for refund, reversal in _reversed_refunds(matches):
-        rows += turn_back(refund, order, reason=reversal.failure_reason, origin=origin)
+        rows += record_reversal(refund, order, reason=reversal.failure_reason, origin=origin)
     for operation, reversal in matches:
         if operation is not None:
             _save_trace_reference(operation, reversal)
@@ -180,9 +180,12 @@ def _record_sync(order: Order, payment: ProviderPayment, *, read_at: datetime) -
 def _apply_status(order: Order, payment: ProviderPayment, *, origin: Origin) -> Rows:
     """Apply an external capture or void. Those that Sarvex sent are settled as operations."""
     captured = payment.captured_amount if payment.status == "captured" else 0
-    if order.amount_captured not in (0, captured) and balance.may_take_over(order, captured):
+    if order.amount_captured not in (0, captured) and balance.can_sync_captured(order, captured):
         return _apply_capture(order, captured, origin=origin)
-    if order.payment_status != Order.Payment.AUTHORIZED or settling(order) is not None:
+    if (
+        order.payment_status != Order.Payment.AUTHORIZED
+        or pending_capture_or_void(order) is not None
+    ):
         return []
     if captured > 0:
         return _apply_capture(order, captured, origin=origin)
@@ -203,7 +206,7 @@ def _apply_capture(order: Order, amount: int, *, origin: Origin) -> Rows:
     if previous_amount:
         rows = balance.captured_amount_corrected(order, amount, origin=origin)
     else:
-        confirm = order.merchant.confirms_at_once and not _voided_by_us(order)
+        confirm = order.merchant.auto_confirms and not _voided_by_us(order)
         rows = balance.captured(order, amount, confirm=confirm, origin=origin)
     entry = audit_entries.captured_externally(order, known_before=previous_amount, origin=origin)
     return [entry, *rows]

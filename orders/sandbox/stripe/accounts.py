@@ -45,20 +45,20 @@ if TYPE_CHECKING:
 
 API_VERSION = "2026-10-28.endive"
 # Older events are evicted, to bound memory use during benchmarks.
-EVENTS_KEPT = 10_000
+MAX_EVENTS = 10_000
 
 
-class Named(Protocol):
+class Identifiable(Protocol):
     """A record with an id and a creation time."""
 
     id: str
     created: int
 
 
-T = TypeVar("T", bound=Named)
+T = TypeVar("T", bound=Identifiable)
 
 
-class Shelf(Generic[T]):
+class Table(Generic[T]):
     """Records in creation order, indexed by id and time."""
 
     def __init__(self) -> None:
@@ -102,7 +102,7 @@ class Shelf(Generic[T]):
         first = bisect_left(self.items, earliest, key=lambda record: record.created)
         return range(first, bisect_right(self.items, latest, key=lambda record: record.created))
 
-    def forget_oldest(self, keep: int) -> None:
+    def evict_oldest(self, keep: int) -> None:
         """Keep only the newest `keep` records."""
         self.items = self.items[-keep:]
         self._positions = {record.id: position for position, record in enumerate(self.items)}
@@ -125,43 +125,43 @@ class Account:
         self.clock = clock
         self.has_samples = key.startswith(SAMPLE_ACCOUNT)
         self.keys = Keys()
-        self.shelves: dict[type[Record], Shelf[Any]] = {
-            record_type: Shelf() for record_type in TYPES_BY_PREFIX.values()
+        self.tables: dict[type[Record], Table[Any]] = {
+            record_type: Table() for record_type in TYPES_BY_PREFIX.values()
         }
-        self.intents: Shelf[PaymentIntent] = self.shelves[PaymentIntent]
-        self.charges: Shelf[Charge] = self.shelves[Charge]
-        self.refunds: Shelf[Refund] = self.shelves[Refund]
-        self.disputes: Shelf[Dispute] = self.shelves[Dispute]
-        self.balance_transactions: Shelf[BalanceTransaction] = self.shelves[BalanceTransaction]
-        self.payouts: Shelf[Payout] = self.shelves[Payout]
-        self.customers: Shelf[Customer] = self.shelves[Customer]
-        self.payment_methods: Shelf[PaymentMethod] = self.shelves[PaymentMethod]
-        self.tokens: Shelf[Token] = self.shelves[Token]
-        self.shared_tokens: Shelf[SharedToken] = self.shelves[SharedToken]
-        self.reviews: Shelf[Review] = self.shelves[Review]
-        self.fraud_warnings: Shelf[FraudWarning] = self.shelves[FraudWarning]
-        self.restricted_keys: Shelf[RestrictedKey] = self.shelves[RestrictedKey]
-        self.deferred: Shelf[DeferredRequest] = self.shelves[DeferredRequest]
-        self.connected: Shelf[ConnectedAccount] = self.shelves[ConnectedAccount]
-        self.transfers: Shelf[Transfer] = self.shelves[Transfer]
-        self.cardholders: Shelf[Cardholder] = self.shelves[Cardholder]
-        self.cards: Shelf[IssuedCard] = self.shelves[IssuedCard]
-        self.authorizations: Shelf[Authorization] = self.shelves[Authorization]
-        self.card_transactions: Shelf[CardTransaction] = self.shelves[CardTransaction]
+        self.intents: Table[PaymentIntent] = self.tables[PaymentIntent]
+        self.charges: Table[Charge] = self.tables[Charge]
+        self.refunds: Table[Refund] = self.tables[Refund]
+        self.disputes: Table[Dispute] = self.tables[Dispute]
+        self.balance_transactions: Table[BalanceTransaction] = self.tables[BalanceTransaction]
+        self.payouts: Table[Payout] = self.tables[Payout]
+        self.customers: Table[Customer] = self.tables[Customer]
+        self.payment_methods: Table[PaymentMethod] = self.tables[PaymentMethod]
+        self.tokens: Table[Token] = self.tables[Token]
+        self.shared_tokens: Table[SharedToken] = self.tables[SharedToken]
+        self.reviews: Table[Review] = self.tables[Review]
+        self.fraud_warnings: Table[FraudWarning] = self.tables[FraudWarning]
+        self.restricted_keys: Table[RestrictedKey] = self.tables[RestrictedKey]
+        self.deferred: Table[DeferredRequest] = self.tables[DeferredRequest]
+        self.connected: Table[ConnectedAccount] = self.tables[ConnectedAccount]
+        self.transfers: Table[Transfer] = self.tables[Transfer]
+        self.cardholders: Table[Cardholder] = self.tables[Cardholder]
+        self.cards: Table[IssuedCard] = self.tables[IssuedCard]
+        self.authorizations: Table[Authorization] = self.tables[Authorization]
+        self.card_transactions: Table[CardTransaction] = self.tables[CardTransaction]
         self._card_activity: dict[str, dict[str, Authorization | CardTransaction]] = {}
-        self.events: Shelf[Event] = Shelf()
+        self.events: Table[Event] = Table()
         self.refunds_of: dict[str, list[str]] = {}
         self.requests = self.replays = self.conflicts = 0
         self.changed: dict[str, Record] = {}
-        self.happened: list[Event] = []
+        self.new_events: list[Event] = []
 
     @property
     def options(self) -> AccountOptions:
-        return self.shelves[AccountOptions].get(self.id) or AccountOptions(self.id)
+        return self.tables[AccountOptions].get(self.id) or AccountOptions(self.id)
 
     @property
     def issuing(self) -> IssuingSettings:
-        return next(iter(self.shelves[IssuingSettings]), None) or IssuingSettings()
+        return next(iter(self.tables[IssuingSettings]), None) or IssuingSettings()
 
     def activity_of(self, card_id: str) -> Iterable[Authorization | CardTransaction]:
         return self._card_activity.get(card_id, {}).values()
@@ -177,7 +177,7 @@ class Account:
                 render(self.card_transactions[object_id]) for object_id in record.transactions
             ]
         elif isinstance(record, Transfer):
-            reversals, newest = self.shelves[TransferReversal], record.reversal_ids[:-11:-1]
+            reversals, newest = self.tables[TransferReversal], record.reversal_ids[:-11:-1]
             document["reversals"] = {
                 "object": "list",
                 "data": [render(reversals[object_id]) for object_id in newest],
@@ -187,7 +187,7 @@ class Account:
         return document
 
     def journal_entry(self) -> dict[str, Any]:
-        return entry_of(self, self.changed.values(), self.keys.changed, self.happened)
+        return entry_of(self, self.changed.values(), self.keys.changed, self.new_events)
 
     def save(self, record: Record) -> None:
         """Store a new or changed record, and mark it for the journal."""
@@ -196,7 +196,7 @@ class Account:
 
     def put(self, record: Record) -> None:
         """Store a record without journalling it, as during replay."""
-        records = self.shelves[type(record)]
+        records = self.tables[type(record)]
         if isinstance(record, Refund) and records.get(record.id) is None:
             self.refunds_of.setdefault(record.charge, []).append(record.id)
         elif isinstance(record, Authorization | CardTransaction):
@@ -217,14 +217,14 @@ class Account:
         if isinstance(record, ConnectedAccount):
             event["account"] = record.id
         event["request"].update(id=request_id, idempotency_key=idempotency_key)
-        self.happened.append(Event(event["id"], now, event_type, encoded(event)))
-        self.put_event(self.happened[-1])
+        self.new_events.append(Event(event["id"], now, event_type, encoded(event)))
+        self.put_event(self.new_events[-1])
 
     def put_event(self, event: Event) -> None:
         """Store an event, evicting the oldest ones above the limit."""
         self.events.put(event)
-        if len(self.events) > EVENTS_KEPT + EVENTS_KEPT // 10:
-            self.events.forget_oldest(EVENTS_KEPT)
+        if len(self.events) > MAX_EVENTS + MAX_EVENTS // 10:
+            self.events.evict_oldest(MAX_EVENTS)
 
     def intent(self, object_id: str, *, param: str = "intent") -> PaymentIntent:
         """Return a payment intent. Raises `Refused` (404) if the account does not have it."""

@@ -77,10 +77,10 @@ async def _exchange(
     if world.faults.set:
         metadata = _metadata(account, logged, object_id)
         card = _card_name(account, logged, object_id)
-        exchange.faults = world.faults.meeting(logged, metadata, card)
+        exchange.faults = world.faults.match_request(logged, metadata, card)
     if logged.kind == "charge" and logged.idempotency_key not in account.keys.kept:
         # A test payment method triggers its fault only until the key has a stored result.
-        exchange.faults += rehearsed(_card_name(account, logged, object_id))
+        exchange.faults += card_faults(_card_name(account, logged, object_id))
     return exchange
 
 
@@ -151,7 +151,7 @@ def payment_token(arrival: Arrival) -> str | None:
     return token if isinstance(token, str) else None
 
 
-def rehearsed(payment_method: str) -> list[Fault]:
+def card_faults(payment_method: str) -> list[Fault]:
     """Return the fault that a `pm_sandbox_…` payment method triggers when charged."""
     settings = rehearsal(payment_method)
     return [fault_from({**settings, "id": payment_method})] if settings else []

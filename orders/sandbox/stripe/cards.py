@@ -103,7 +103,7 @@ OFF_SESSION_DECLINE = Decline(
     "Your card was declined because the payment requires authentication.",
     advice=None,
 )
-_TO_BE_AUTHENTICATED = ("authenticationRequired", "threeDSecureRequired", "threeDSecure2Required")
+_NEEDS_3DS = ("authenticationRequired", "threeDSecureRequired", "threeDSecure2Required")
 # Brand and last four digits, as on https://docs.stripe.com/testing.
 _ORDINARY = {
     "amex_threeDSecureNotSupported": ("amex", "0005"),
@@ -124,7 +124,7 @@ _LAST4_OF_DECLINES = {
 }  # fmt: skip
 
 # The sandbox's own payment methods, and the fault that each triggers.
-REHEARSALS: dict[str, dict[str, object]] = {
+FAULT_CARDS: dict[str, dict[str, object]] = {
     "pm_sandbox_timeout": {"action": "hang", "when": "after"},
     "pm_sandbox_drop_before": {"action": "drop_before"},
     "pm_sandbox_drop_after": {"action": "drop_after"},
@@ -148,10 +148,7 @@ _CARDS = [
         for wallet in ("apple_pay", "google_pay", "link")
     ),
     Card("pm_sandbox_link_bank", brand="link", last4="0000", wallet="link"),
-    *(
-        Card(f"pm_card_{name}", last4="3184", needs_authentication=True)
-        for name in _TO_BE_AUTHENTICATED
-    ),
+    *(Card(f"pm_card_{name}", last4="3184", needs_authentication=True) for name in _NEEDS_3DS),
     *(
         Card(f"pm_card_{prefix}{name}", decline, last4=_LAST4_OF_DECLINES[name])
         for name, decline in _DECLINES.items()
@@ -195,7 +192,7 @@ _CARDS = [
     Card("pm_card_createDispute", dispute="fraudulent", last4="0259"),
     Card("pm_card_createDisputeProductNotReceived", dispute="product_not_received", last4="2685"),
     Card("pm_card_createDisputeInquiry", dispute="inquiry", last4="1976"),
-    *(Card(name) for name in REHEARSALS),
+    *(Card(name) for name in FAULT_CARDS),
 ]
 _BY_NAME = {card.name: card for card in _CARDS}
 NUMBERS = {
@@ -221,10 +218,10 @@ def stored_card(name: str) -> Card:
     return _BY_NAME.get(name) or Card(name)
 
 
-def rehearsal(name: str) -> dict[str, object] | None:
+def card_fault(name: str) -> dict[str, object] | None:
     """Return the fault that this payment method triggers, or None."""
     delay = _SLOW.match(name)
     if delay:
         ms = int(delay[1]) * (1000 if delay[2] == "s" else 1)
         return {"action": "delay", "when": "before", "ms": ms}
-    return REHEARSALS.get(name)
+    return FAULT_CARDS.get(name)

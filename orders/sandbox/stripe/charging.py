@@ -15,7 +15,7 @@ from .records import Charge, PaymentIntent, PaymentMethod
 from .rendering import render
 
 # An authorisation's validity period (https://docs.stripe.com/payments/place-a-hold-on-a-payment-method).
-AUTHORISATION_LASTS = 7 * 86400
+AUTHORIZATION_LIFETIME = 7 * 86400
 CHALLENGE_PATH = "/test/3d_secure/"
 
 
@@ -128,7 +128,7 @@ def charge_card(
     if intent.capture_method == "manual":
         intent.status = "requires_capture"
         intent.amount_capturable = intent.amount
-        charge.capture_before = call.now + AUTHORISATION_LASTS
+        charge.capture_before = call.now + AUTHORIZATION_LIFETIME
     else:
         intent.status = "succeeded"
         intent.amount_received = intent.amount

@@ -20,14 +20,14 @@ THREE_DECIMALS = frozenset({"bhd", "jod", "kwd", "omr", "tnd"})
 WHOLE_UNITS = frozenset({"isk", "ugx"})
 # Minimum charge amounts. For other currencies, Stripe converts the settlement currency's minimum,
 # which the sandbox does not simulate.
-SMALLEST = {
+MIN_BY_CURRENCY = {
     "usd": 50, "aed": 200, "ars": 50, "aud": 50, "brl": 50, "cad": 50, "chf": 50, "cop": 50,
     "czk": 1500, "dkk": 250, "eur": 50, "gbp": 30, "hkd": 400, "huf": 17500, "idr": 50, "ils": 50,
     "inr": 50, "jpy": 50, "krw": 50, "mxn": 1000, "myr": 200, "nok": 300, "nzd": 50, "php": 50,
     "pln": 200, "ron": 200, "rub": 50, "sek": 300, "sgd": 50, "thb": 1000, "zar": 50,
 }  # fmt: skip
 # The limits that hold for every payment method; most card networks allow twelve digits.
-LARGEST = 99_999_999
+MAX_AMOUNT = 99_999_999
 MAX_BY_CURRENCY = {"idr": 999_999_999_999, "cop": 9_999_999_999, "inr": 999_999_999}
 
 
@@ -41,14 +41,14 @@ def check_currency(currency: str) -> str:
 
 def check_amount(amount: int, currency: str, *, param: str = "amount") -> int:
     """Validate a charge amount and return it. Raises `Refused`."""
-    minimum = SMALLEST.get(currency, 1)
+    minimum = MIN_BY_CURRENCY.get(currency, 1)
     if amount < minimum:
         raise invalid(
             f"Amount must be at least {minimum} in the minor unit of {currency}",
             param=param,
             code="amount_too_small",
         )
-    maximum = MAX_BY_CURRENCY.get(currency, LARGEST)
+    maximum = MAX_BY_CURRENCY.get(currency, MAX_AMOUNT)
     if amount > maximum:
         raise invalid(
             f"Amount must be no more than {maximum} in the minor unit of {currency}",

@@ -15,7 +15,7 @@ WITHDRAWN = (*CONTESTED, "lost")
 CLOSED = ("won", "lost", "warning_closed", "prevented")
 STATUSES = (*CONTESTED, "warning_needs_response", "warning_under_review", *CLOSED)
 # The evidence deadline in seconds. Card networks allow 7 to 21 days.
-ANSWER_WITHIN = 14 * 86400
+EVIDENCE_PERIOD = 14 * 86400
 
 
 def open_dispute(
@@ -37,7 +37,7 @@ def open_dispute(
         payment_intent=charge.payment_intent,
         reason="general" if inquiry else reason,
         status="warning_needs_response" if inquiry else "needs_response",
-        due_by=account.clock.now() + ANSWER_WITHIN,
+        due_by=account.clock.now() + EVIDENCE_PERIOD,
         is_partial=amount is not None and amount < charge.amount_captured,
         refundable_override=is_charge_refundable,
     )

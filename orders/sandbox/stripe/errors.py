@@ -13,7 +13,7 @@ from ..messages import HttpError
 INVALID = "invalid_request_error"
 
 
-class Refused(HttpError):
+class ApiError(HttpError):
     """An API error response.
 
     `began` is true if the endpoint had started executing. Stripe stores only those results under
@@ -42,30 +42,32 @@ class Refused(HttpError):
         self.error.update({name: value for name, value in fields.items() if value is not None})
 
 
-def invalid(message: str, *, param: str | None = None, code: str | None = None) -> Refused:
+def invalid(message: str, *, param: str | None = None, code: str | None = None) -> ApiError:
     """Return a validation error, which is not stored under the idempotency key."""
-    return Refused(400, message, param=param, code=code)
+    return ApiError(400, message, param=param, code=code)
 
 
-def cannot(message: str, *, code: str | None = None, param: str | None = None) -> Refused:
+def state_error(message: str, *, code: str | None = None, param: str | None = None) -> ApiError:
     """Return a state conflict error, which is stored under the idempotency key."""
-    return Refused(400, message, code=code, param=param, began=True)
+    return ApiError(400, message, code=code, param=param, began=True)
 
 
-def no_such(kind: str, object_id: str, *, param: str, status: int = 404) -> Refused:
+def no_such(kind: str, object_id: str, *, param: str, status: int = 404) -> ApiError:
     """Return `resource_missing` for an id that is unknown or belongs to another account."""
-    return Refused(
+    return ApiError(
         status, f"No such {kind}: '{object_id}'", code="resource_missing", param=param, began=True
     )
 
 
-def server_error() -> Refused:
+def server_error() -> ApiError:
     """Return an internal error, which is stored under the idempotency key."""
-    return Refused(500, "Something went wrong on the sandbox's side.", kind="api_error", began=True)
+    return ApiError(
+        500, "Something went wrong on the sandbox's side.", kind="api_error", began=True
+    )
 
 
-def key_in_use(key: str | None) -> Refused:
-    return Refused(
+def key_in_use(key: str | None) -> ApiError:
+    return ApiError(
         409,
         f"Another request with the idempotency key {key!r} is still in progress; try later.",
         kind="idempotency_error",
@@ -73,14 +75,14 @@ def key_in_use(key: str | None) -> Refused:
     )
 
 
-def key_reused(key: str) -> Refused:
-    return Refused(
+def key_reused(key: str) -> ApiError:
+    return ApiError(
         400,
         f"The idempotency key {key!r} was first used with other parameters or another endpoint.",
         kind="idempotency_error",
     )
 
 
-def rate_limited() -> Refused:
+def rate_limited() -> ApiError:
     """Return a 429. As at Stripe, it precedes execution and is not stored."""
-    return Refused(429, "Too many requests for this key; slow down.", code="rate_limit")
+    return ApiError(429, "Too many requests for this key; slow down.", code="rate_limit")

@@ -94,7 +94,7 @@ class Exchange(Pipeline):
             raise key_in_use(self.arrival.idempotency_key)
         if fault.action == "rate_limited":
             raise rate_limited()
-        return spoiled(fault)
+        return fault_reply(fault)
 
     def _defer(self) -> None:
         logged = self.arrival
@@ -129,26 +129,26 @@ class Exchange(Pipeline):
     def execute(self) -> Reply:
         logged = self.arrival
         if self._prepare_error is not None:
-            return refusal(self._prepare_error)
+            return error_reply(self._prepare_error)
         try:
             return Reply(200, encoded(self.endpoint(self._call)))
         except Refused as api_error:
-            return refusal(api_error)
+            return error_reply(api_error)
         except Exception:
             log.exception("the Stripe simulator failed on %s %s", logged.method, logged.path)
-            return refusal(server_error())
+            return error_reply(server_error())
         finally:
             logged.acted = bool(self.account.changed)
 
 
-def spoiled(fault: Fault, reply: Reply | None = None) -> Reply:
+def fault_reply(fault: Fault, reply: Reply | None = None) -> Reply:
     """Return the error that a fault describes, in place of `reply`."""
-    error = refusal(Refused(fault.status, fault.message, kind=fault.type, code=fault.code))
+    error = error_reply(Refused(fault.status, fault.message, kind=fault.type, code=fault.code))
     error.original = reply.original if reply else None
     return error
 
 
-def refusal(refused: Refused) -> Reply:
+def error_reply(refused: Refused) -> Reply:
     """Return the error envelope."""
     body: dict[str, Any] = {"error": refused.error}
     return Reply(refused.status, encoded(body), began=refused.began)

@@ -84,7 +84,7 @@ def _object(account: Account, object_id: str) -> Document:
         return render(payment_methods.find(account, object_id))
     if prefix == "acct":
         return render(account.connected[object_id])
-    return account.render(account.shelves[TYPES_BY_PREFIX[prefix]][object_id])
+    return account.render(account.tables[TYPES_BY_PREFIX[prefix]][object_id])
 
 
 def _reveal(account: Account, card_id: str, name: str) -> str:

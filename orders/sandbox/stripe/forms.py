@@ -97,7 +97,7 @@ def string(form: Form, name: str, *, max_length: int = MAX_LENGTH) -> str | None
     return value
 
 
-def filled(form: Form, name: str, *, max_length: int = MAX_LENGTH) -> str | None:
+def non_empty(form: Form, name: str, *, max_length: int = MAX_LENGTH) -> str | None:
     """Return an optional string that cannot be unset: empty is 400 `parameter_invalid_empty`."""
     if form.get(name) == "":
         raise invalid(
@@ -110,7 +110,7 @@ def filled(form: Form, name: str, *, max_length: int = MAX_LENGTH) -> str | None
 
 def required(form: Form, name: str) -> str:
     """Return a required string, or raise 400 `parameter_missing`."""
-    value = filled(form, name)
+    value = non_empty(form, name)
     if value is None:
         raise missing(name)
     return value

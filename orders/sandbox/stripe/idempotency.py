@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from .errors import invalid, key_in_use, key_reused
 from .records import Kept
 
-LONGEST = 255
+MAX_KEY_LENGTH = 255
 DAY = 24 * 3600
 
 
@@ -35,8 +35,8 @@ class Keys:
 
         Raises: ApiError 400 if a different request used the key, or 409 if the key is in use.
         """
-        if len(key) > LONGEST:
-            raise invalid(f"Idempotency keys have {LONGEST} characters at most")
+        if len(key) > MAX_KEY_LENGTH:
+            raise invalid(f"Idempotency keys have {MAX_KEY_LENGTH} characters at most")
         if not (key.isascii() and key.isprintable()):
             raise invalid("Idempotency keys are made of visible ASCII characters")
         self.seen.add(key)

@@ -13,7 +13,7 @@ from .records import TYPES_BY_PREFIX, Event, Kept
 
 
 def snapshot(account: Account) -> Iterator[dict[str, Any]]:
-    for records in account.shelves.values():
+    for records in account.tables.values():
         for record in records:
             yield entry_of(account, [record], [], [])
     for result in account.keys.newer_than(account.clock.now() - DAY):

@@ -20,7 +20,7 @@ def retriever(record_type: type[Record]) -> Callable[[Call], Document]:
 
     def retrieve(call: Call) -> Document:
         only(call.form, ())
-        records = call.account.shelves[record_type]
+        records = call.account.tables[record_type]
         return call.account.render(records.require(record_type.object, call.id))
 
     return retrieve

@@ -289,7 +289,7 @@ class Event(StripeObject):
 
 
 @dataclass(slots=True)
-class Kept:
+class StoredResponse:
     """The stored response for an idempotency key."""
 
     key: str

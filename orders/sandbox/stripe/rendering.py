@@ -92,7 +92,7 @@ _CONSTANT: dict[type[Record], Document] = {
     Review: nulls("billing_zip ip_address ip_address_location session", livemode=False),
     FraudWarning: {"livemode": False},
 }
-_SHOWN = {
+_PUBLIC_FIELDS = {
     record_type: [
         "object",
         *(field.name for field in fields(record_type) if "internal" not in field.metadata),
@@ -100,8 +100,8 @@ _SHOWN = {
     for record_type in TYPES_BY_PREFIX.values()
 }
 # Fields that are internal in every API object that has them. Public in version 0.2.0.
-OURS = {field.name for record_type in _CONSTANT for field in fields(record_type)} - {
-    name for record_type in _CONSTANT for name in _SHOWN[record_type]
+INTERNAL_FIELDS = {field.name for record_type in _CONSTANT for field in fields(record_type)} - {
+    name for record_type in _CONSTANT for name in _PUBLIC_FIELDS[record_type]
 }
 _CONSTANT.update({**connect.CONSTANT, **issuing.CONSTANT})
 
@@ -109,7 +109,7 @@ _CONSTANT.update({**connect.CONSTANT, **issuing.CONSTANT})
 def render(record: Record) -> Document:
     """Return the API object. Nested values are shared: replace them, never change them."""
     record_type = type(record)
-    document = {name: getattr(record, name) for name in _SHOWN[record_type]}
+    document = {name: getattr(record, name) for name in _PUBLIC_FIELDS[record_type]}
     document.update(_CONSTANT[record_type])
     if record_type in _COMPUTED:
         _COMPUTED[record_type](record, document)

@@ -17,12 +17,12 @@ def backdated(account: Account, at: int | None) -> Iterator[None]:
     if at is None:
         yield
         return
-    clock, events, new_events = account.clock, account.events, account.happened
-    account.clock, account.events, account.happened = _StoppedClock(at), Shelf(), []
+    clock, events, new_events = account.clock, account.events, account.new_events
+    account.clock, account.events, account.new_events = _StoppedClock(at), Shelf(), []
     try:
         yield
     finally:
-        account.clock, account.events, account.happened = clock, events, new_events
+        account.clock, account.events, account.new_events = clock, events, new_events
 
 
 class _StoppedClock(Clock):

@@ -83,11 +83,11 @@ class StripeSimulator(Provider[Account]):
             del self.accounts.by_key[account.key]
 
     def commit(self, account: Account) -> bool:
-        records, events = account.changed, account.happened
+        records, events = account.changed, account.new_events
         if not (records or events or account.keys.changed):
             return False
         self.world.journal.write(account)
-        account.changed, account.happened, account.keys.changed = {}, [], []
+        account.changed, account.new_events, account.keys.changed = {}, [], []
         for event in events:
             if event.type != REQUEST_EVENT:  # which has an endpoint of its own
                 self.world.webhooks.offer(account, event)

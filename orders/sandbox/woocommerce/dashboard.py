@@ -11,7 +11,7 @@ from . import lifecycle
 from .order_rendering import render_order
 from .shop import Record, Shop
 
-SHOWN = 100
+MAX_SHOWN = 100
 ORDER = "<h2>Order {number}</h2><p>{total} {currency}, <b>{status}</b>{refunds}<br>{items}</p>"
 FORM = """<form method="post"><input type="hidden" name="order" value="{id}">
 <button value="complete">Complete order {number}</button></form>"""
@@ -25,7 +25,7 @@ def serve(shop: Shop, request: Request) -> Response:
             return _page("<p>This order does not exist.</p>", 404)
         lifecycle.set_status(shop, order, "completed")
         return Response(303, headers={"Location": f"{shop.url}/wp-admin/"})
-    newest = reversed(shop.all("orders")[-SHOWN:])
+    newest = reversed(shop.all("orders")[-MAX_SHOWN:])
     return _page("".join(_section(shop, order) for order in newest) or "<p>No orders yet.</p>", 200)
 
 

@@ -12,7 +12,7 @@ from django.db import IntegrityError, transaction
 
 from audit.record import record
 from idempotency.responses import Claim
-from orders.base.constraints import violated_rule
+from orders.base.constraints import violated_constraint
 from orders.base.json_documents import time_text
 from orders.core import audit_entries
 from orders.errors import Invalid, NotFound
@@ -178,7 +178,7 @@ def _constraints_as_errors() -> Iterator[None]:
     try:
         yield
     except IntegrityError as error:
-        if (constraint := violated_rule(error)) not in _VIOLATIONS:
+        if (constraint := violated_constraint(error)) not in _VIOLATIONS:
             raise
         name, message = _VIOLATIONS[constraint]
         raise _invalid({name: message}) from error
@@ -203,7 +203,7 @@ def _audit(
         record([audit_entries.decided(claim, mutation_type, facts=facts, now=now)])
     else:
         merchant_id = entry.merchant_id
-        audit_entry = audit_entries.noted
+        audit_entry = audit_entries.change_entry
         record(
             [audit_entry(mutation_type, actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
         )

@@ -61,7 +61,7 @@ def known_state(country: str, text: str) -> str:
 
 
 def _amount(amount: int, currency: str) -> int:
-    step = currencies.row_of(currency).step
+    step = currencies.get_currency(currency).step
     if amount < 0:
         raise ValueError("Must not be negative.")
     if amount > currencies.MAX_AMOUNT:

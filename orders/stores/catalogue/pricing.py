@@ -60,7 +60,7 @@ class _Region:
 
 def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
     """Return the quote. Its subtotals, discounts and shipping exclude tax, even if prices don't."""
-    step = currencies.row_of(prices.currency).step
+    step = currencies.get_currency(prices.currency).step
     products = [prices.products[item.sku] for item in cart.items]
     is_shipped = any(product.requires_shipping for product in products)
     region = _region(cart, prices, products)

@@ -23,7 +23,7 @@ from django.db.models.lookups import GreaterThanOrEqual, LessThanOrEqual
 from django.utils import timezone
 
 from orders import search_words
-from orders.base.inline import planned_for_a_page, sql_of
+from orders.base.inline import page_query_plan, sql_of
 from orders.core import paging
 from orders.models import Merchant, Product
 from orders.search.text_matches import HasWords
@@ -62,7 +62,7 @@ def search_products(merchant: Merchant, query: str = "") -> QuerySet[Product]:
     if not (parsed := Query.of(query)).terms:
         return products.none()
     # PostgreSQL overestimates prefix matches, and would walk the whole catalogue for a rare word.
-    with planned_for_a_page():
+    with page_query_plan():
         exact = _rank_queries(merchant, parsed).exact()
         # Staff also type the start of a number or SKU.
         words = any_of([exact[Rank.IDENTIFIER], exact[max(exact)], search_words.query(parsed.text)])
@@ -81,7 +81,7 @@ def find_products(
     filters: ProductFilter = NO_FILTER,
 ) -> ProductPage:
     """Return active products: the best matches first or, without a query, in the order of SKUs."""
-    after = paging.read_cursor("product", cursor) if cursor else []
+    after = paging.decode_cursor("product", cursor) if cursor else []
     now = timezone.now()
     wanted, near = _condition(filters, now), False
     # Release 0.3.0 sorted matches by SKU, and its cursors have only that.
@@ -102,7 +102,7 @@ def find_products(
         )
     return ProductPage(
         products=tuple(_listed(product, merchant.currency, now) for product in products),
-        next_cursor=paging.spell_cursor("product", last) if last else None,
+        next_cursor=paging.encode_cursor("product", last) if last else None,
         near=near,
     )
 
@@ -173,7 +173,7 @@ def _best_matches(
     if not query.terms:
         return {}
     products = _Selection(merchant, wanted)
-    with planned_for_a_page():
+    with page_query_plan():
         queries = _rank_queries(merchant, query)
         if start[0] < Rank.NEAR:
             exact = queries.exact()
@@ -209,7 +209,7 @@ def _ranked(
 
 
 def _position(after: list[str]) -> Position:
-    with paging.own_cursors_only():
+    with paging.translate_cursor_errors():
         rank, spaces, sku, part = [*after, str(WHOLE)] if len(after) == 3 else after  # 3 in 0.4.0
         if not re.fullmatch("[0-9]{1,3} [0-9]{1,2}", f"{spaces} {part}") or "\0" in sku:
             raise ValueError("Not a position among matches.")

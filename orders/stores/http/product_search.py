@@ -26,8 +26,8 @@ def search(read_batch: ReadBatch, query: Query, *, cursor: str, limit: int) -> P
     """Return matches, ranked within each batch of the store's list."""
     matches = _Matches(read_batch, query, limit)
     if cursor:
-        with paging.own_cursors_only():
-            place = paging.read_cursor("matches", cursor.removeprefix(CURSOR_PREFIX))
+        with paging.translate_cursor_errors():
+            place = paging.decode_cursor("matches", cursor.removeprefix(CURSOR_PREFIX))
             word, position, skip, *near = place
             first = abs(int(skip))
         return matches.page(word, position, first, near=bool(near))
@@ -72,7 +72,7 @@ class _Matches:
             if len(products) == self._limit:
                 break
         place = [word, position, str(first), *(["near"] if near else [])]
-        cursor = CURSOR_PREFIX + paging.spell_cursor("matches", place)
+        cursor = CURSOR_PREFIX + paging.encode_cursor("matches", place)
         return ProductPage(products=tuple(products), next_cursor=cursor, near=near)
 
     def _rank(self, word: str, position: str) -> list[tuple[Rank, ListedProduct]]:

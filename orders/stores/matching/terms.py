@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from itertools import pairwise
 from os.path import commonprefix
 
-from orders.search_words import LONGEST, plain_words
+from orders.search_words import MAX_WORD_LENGTH, plain_words
 from orders.stores.matching.dictionaries import (
     COMMON_LANGUAGES,
     borrowed_connection,
@@ -137,7 +137,7 @@ def _term(piece: str) -> Term | None:
     if word != bare and plain_words(word):
         readings.append(tuple(plain_words(word)))
     is_word = len(plain_words(word)) == 1 and all(unicodedata.category(c)[0] in "LM" for c in word)
-    is_word = is_word and joined not in SIZE_WORDS and len(word) <= LONGEST
+    is_word = is_word and joined not in SIZE_WORDS and len(word) <= MAX_WORD_LENGTH
     return Term(piece, tuple(dict.fromkeys(readings)), word if is_word else "")
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from orders.currencies import is_currency, row_of
+from orders.currencies import get_currency, is_currency
 from orders.stores.base import StoreUnavailable
 from orders.stores.woocommerce.client import ADMIN_API, UNKNOWN_ORDER, Client
 from orders.stores.woocommerce.pricing import carts, locations
@@ -69,7 +69,7 @@ def _currency_warnings(totals: Mapping[str, Any]) -> list[str]:
     code, decimals = totals["currency_code"].upper(), int(totals["currency_minor_unit"])
     if not is_currency(code.lower()):
         return ["The store cannot price checkouts, as its currency is not in ISO 4217."]
-    expected = row_of(code.lower()).decimals
+    expected = get_currency(code.lower()).decimals
     if decimals == expected:
         return []
     warning = (

@@ -9,7 +9,7 @@ from decimal import ROUND_HALF_UP, Decimal
 from django.utils.html import strip_tags
 
 from orders.base import storable
-from orders.currencies import row_of
+from orders.currencies import get_currency
 
 NUMBER = re.compile(r"-?(\d{1,18}(\.\d{0,20})?|\.\d{1,20})")
 
@@ -21,18 +21,18 @@ def decimal(value: object) -> Decimal:
 
 
 def major(amount: int, currency: str) -> Decimal:
-    return Decimal(amount).scaleb(-row_of(currency).exponent)
+    return Decimal(amount).scaleb(-get_currency(currency).exponent)
 
 
 def exact_minor(value: object, currency: str) -> int | None:
     """Return minor units, or None if that would need rounding."""
-    units = decimal(value).scaleb(row_of(currency).exponent)
+    units = decimal(value).scaleb(get_currency(currency).exponent)
     return int(units) if units == int(units) else None
 
 
 def minor(value: object, currency: str) -> int:
     """Return minor units, rounded where the store has more decimals than the currency."""
-    return int(decimal(value).scaleb(row_of(currency).exponent).quantize(1, ROUND_HALF_UP))
+    return int(decimal(value).scaleb(get_currency(currency).exponent).quantize(1, ROUND_HALF_UP))
 
 
 def plain_name(markup: object, *, most: int = 200) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
-from orders.currencies import format_amount, row_of
+from orders.currencies import format_amount, get_currency
 from orders.reports.attempt_counts import Attempts
 from orders.reports.period_totals import Amounts
 
@@ -57,7 +57,7 @@ def sum_amounts(days: Iterable[Amounts]) -> Amounts:
 
 
 def _money(amount: int, currency: str, detail: str = "") -> Reading:
-    value = amount / 10 ** row_of(currency).exponent
+    value = amount / 10 ** get_currency(currency).exponent
     return Reading(value or None, format_amount(amount, currency), detail)
 
 

@@ -7,7 +7,7 @@ from datetime import datetime
 from urllib.parse import urlencode
 from zoneinfo import ZoneInfo
 
-from orders.base.inline import planned_for_a_page
+from orders.base.inline import page_query_plan
 from orders.handlers.registry import label_of
 from orders.models import Merchant
 from orders.reports.attempt_counts import Attempts, attempt_counts
@@ -38,7 +38,7 @@ class Report:
     ) -> None:
         self.merchant, self.period, self.is_staff = merchant, period, viewer.is_staff
         self._orders_url, self._totals_url = viewer.address("purchases"), viewer.address("totals")
-        with planned_for_a_page():
+        with page_query_plan():
             self._ledger = read_period(merchant, first=period.first, last=period.last)
         self._late_syncs = late_syncs(self._ledger, now=now)
         counts = attempt_counts(merchant, first=period.first, last=period.last, now=now)

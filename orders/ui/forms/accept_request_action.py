@@ -24,10 +24,10 @@ from orders.order_requests.acceptance import (
     plan_acceptance,
 )
 from orders.order_requests.records import request_of
-from orders.refunds.refund_request_rules import Seen
+from orders.refunds.refund_request_rules import RefundTotalsSnapshot
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
-from orders.ui.forms.fields import SeenAmount
+from orders.ui.forms.fields import AmountSnapshotField
 from orders.ui.forms.refund_action import WITHOUT_LIMIT
 from orders.ui.forms.request_actions import AcceptAddress, MessageForm, RequestAction
 from orders.ui.viewer import Viewer
@@ -49,20 +49,20 @@ class AcceptForm(MessageForm):
     restock = forms.BooleanField(label="Put the items back in stock", required=False)
     refund_shipping = forms.BooleanField(required=False)
     seen_action = forms.CharField(widget=forms.HiddenInput, required=False, max_length=10)
-    seen_amount = SeenAmount()
-    seen_with_shipping = SeenAmount()
-    seen_refunded = SeenAmount()
-    seen_pending = SeenAmount()
-    seen_offline = SeenAmount()
+    seen_amount = AmountSnapshotField()
+    seen_with_shipping = AmountSnapshotField()
+    seen_refunded = AmountSnapshotField()
+    seen_pending = AmountSnapshotField()
+    seen_offline = AmountSnapshotField()
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         action: AcceptRequest = self.step
         is_new = action.request.status == OrderRequest.Status.PENDING
         has_stock = action.row.checkout.pricing is not None and action.plan.items is not None
-        self.ask_only_if("message", is_asked=is_new)
-        self.ask_only_if("restock", is_asked=has_stock and not action.is_resend)
-        self.ask_only_if("refund_shipping", is_asked=action.with_shipping > action.plan.amount)
+        self.show_only_if("message", is_asked=is_new)
+        self.show_only_if("restock", is_asked=has_stock and not action.is_resend)
+        self.show_only_if("refund_shipping", is_asked=action.with_shipping > action.plan.amount)
         total = action.money(action.with_shipping)
         label = f"Refund the {shipping_label(action.row.checkout).lower()} too"
         self.fields["refund_shipping"].label = f"{label}: {total} in total"
@@ -81,17 +81,17 @@ class AcceptForm(MessageForm):
                 min_value=0,
                 max_value=maximum if has_several else None,
             )
-            self.ask_only_if(name, is_asked=has_several)
+            self.show_only_if(name, is_asked=has_several)
         self._offer_deduction(action.plan)
         # The choice can matter for fewer units, even if it does not for all of them.
         can_matter = action.plan.needs_choice or (has_several and action.plan.doubtful > 0)
         self.fields["deduct"].required = action.plan.needs_choice
-        self.ask_only_if("deduct", is_asked=can_matter and not action.obstacles())
+        self.show_only_if("deduct", is_asked=can_matter and not action.obstacles())
         if action.request.withdrawal:
             label = f"Do not refund the {shipping_label(action.row.checkout).lower()}"
             self.fields["keep_shipping"] = forms.BooleanField(label=label, required=False)
             has_delivery = action.plan.action == REFUND and delivery_owed(action.request) > 0
-            self.ask_only_if("keep_shipping", is_asked=is_new and has_delivery)
+            self.show_only_if("keep_shipping", is_asked=is_new and has_delivery)
         self.order_fields(
             [*names, "deduct", "restock", "refund_shipping", "keep_shipping", "message"]
         )
@@ -262,7 +262,7 @@ class AcceptRequest(RequestAction):
             message=form_data["message"],
             expected_action=action,
             expected_amount=amount,
-            seen=Seen(
+            seen=RefundTotalsSnapshot(
                 refunded=form_data["seen_refunded"],
                 pending=form_data["seen_pending"],
                 offline=form_data["seen_offline"],

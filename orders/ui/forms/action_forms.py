@@ -22,7 +22,7 @@ class ActionForm(forms.Form):
         super().__init__(*args, **kwargs)
         self.step = step
 
-    def ask_only_if(self, name: str, *, is_asked: bool) -> None:
+    def show_only_if(self, name: str, *, is_asked: bool) -> None:
         """Hide a field unless `is_asked` is true.
 
         The field stays in the form, so that a resubmission has the same fingerprint.
@@ -31,7 +31,7 @@ class ActionForm(forms.Form):
             self.fields[name].required = False
             self.fields[name].widget = forms.HiddenInput()
 
-    def to_fill_in(self) -> str:
+    def first_empty_field(self) -> str:
         """Return the name of the first empty required field, or ""."""
         for field in self.visible_fields():
             if field.field.required and not field.value():

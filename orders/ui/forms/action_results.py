@@ -13,8 +13,8 @@ from orders.purchases.history_texts import after_settlement
 
 OK, CREATED, ACCEPTED, CONFLICT = 200, 201, 202, 409
 NOT_SENT = {502, 503}
-TWICE = "This form was already submitted. Nothing was done twice."
-UNDER_WAY = "This form is still being processed. You can safely submit it again in a moment."
+ALREADY_SUBMITTED = "This form was already submitted. Nothing was done twice."
+IN_PROGRESS = "This form is still being processed. You can safely submit it again in a moment."
 
 
 class Result(NamedTuple):
@@ -28,7 +28,7 @@ def result_of(answer: ActionResponse, *, done: str, on_its_way: str, unknown: st
     """Return the message for a response. An unknown outcome is never reported as a failure."""
     if answer.status in (OK, CREATED):
         if answer.replayed:
-            return Result(levels.INFO, f"{done} {TWICE}")
+            return Result(levels.INFO, f"{done} {ALREADY_SUBMITTED}")
         return Result(levels.SUCCESS, done)
     body = orjson.loads(answer.body)
     if answer.status == ACCEPTED:
@@ -39,7 +39,7 @@ def result_of(answer: ActionResponse, *, done: str, on_its_way: str, unknown: st
             return Result(levels.SUCCESS, on_its_way)
         return Result(levels.WARNING, unknown)
     sentence = f"The payment provider declined it: {body.get('detail') or 'it gave no reason.'}"
-    return Result(levels.ERROR, f"{sentence} {TWICE}" if answer.replayed else sentence)
+    return Result(levels.ERROR, f"{sentence} {ALREADY_SUBMITTED}" if answer.replayed else sentence)
 
 
 def was_not_sent(answer: ActionResponse) -> bool:
@@ -49,7 +49,7 @@ def was_not_sent(answer: ActionResponse) -> bool:
     return answer.status in NOT_SENT
 
 
-def why_not_sent(answer: ActionResponse) -> str:
+def not_sent_message(answer: ActionResponse) -> str:
     """Return why nothing reached the provider, and what to do."""
     error = orjson.loads(answer.body)
     if error["code"] == NOT_SETTLED:

@@ -24,11 +24,11 @@ from orders.payments.retries.keys import RequestInProgress
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.action_results import (
     CONFLICT,
-    UNDER_WAY,
+    IN_PROGRESS,
     Result,
+    not_sent_message,
     result_of,
     was_not_sent,
-    why_not_sent,
 )
 from orders.ui.forms.claims import claim_of, earlier_request, is_intent, new_intent
 from orders.ui.sign_in.confirm_password import is_confirmed
@@ -246,7 +246,7 @@ def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
         # Nothing was started, so the same form can safely be resubmitted.
         status = response.status if response.status == CONFLICT else UNAVAILABLE
         return _render_form(
-            request, action, form=form, problem=why_not_sent(response), status=status
+            request, action, form=form, problem=not_sent_message(response), status=status
         )
     else:
         result = result_of(
@@ -271,7 +271,7 @@ def _render_error(
     status = error.kind.status
     if isinstance(error, RequestInProgress):
         return _render_form(
-            request, action, form=form, problem=UNDER_WAY, is_open=True, status=status
+            request, action, form=form, problem=IN_PROGRESS, is_open=True, status=status
         )
     if error.kind.retryable:
         return _render_form(request, action, form=form, problem=error.detail, status=status)
@@ -298,7 +298,7 @@ def _render_form(
     if form is None:
         defaults = {"intent": new_intent(), **action.initial(), **(initial or {})}
         form = action.form_class(step=action, initial=defaults)
-    if first_empty := form.to_fill_in():
+    if first_empty := form.first_empty_field():
         form.fields[first_empty].widget.attrs["autofocus"] = True
     context = {
         "step": action,

@@ -21,7 +21,7 @@ from orders.refunds.assign_amount import NOTHING_UNASSIGNED, assign_amount, plan
 from orders.refunds.unassigned_rules import describe_unassigned
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
-from orders.ui.forms.fields import SeenAmount
+from orders.ui.forms.fields import AmountSnapshotField
 from orders.ui.forms.item_fields import ItemFields, chosen_items
 from orders.ui.forms.order_actions import OrderAction
 from orders.ui.forms.refund_action import WITHOUT_LIMIT
@@ -39,7 +39,7 @@ class AssignForm(ItemFields):
         required=False,
         help_text="The amount, or the rest of it, was for no item: a discount or an apology.",
     )
-    seen_unassigned = SeenAmount()
+    seen_unassigned = AmountSnapshotField()
     field_order = ("shipping", "restock", "goodwill")
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:

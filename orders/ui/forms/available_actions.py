@@ -32,11 +32,11 @@ OFFERED: list[type[OrderAction]] = [
 ORDER_ACTIONS: list[type[OrderAction]] = [*OFFERED, CaptureItems, RefundItems, EditShipping]
 
 # The actions that advance fulfilment.
-LEADS_ON = {"capture", "confirm", "ship"}
+FULFILMENT_ACTIONS = {"capture", "confirm", "ship"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Offer:
+class ActionLink:
     """An action that is currently possible on an order.
 
     If the viewer lacks permission, `address` is empty and `words` names the roles that have it.
@@ -49,15 +49,15 @@ class Offer:
     is_destructive: bool = False
 
 
-def actions_for(viewer: Viewer, order: Order) -> list[Offer]:
+def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     """Return the order's available actions for this viewer, the likeliest first."""
     classes = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
     possible = [action for cls in classes if not (action := cls(viewer, order)).obstacles()]
     allowed = [action for action in possible if action.may()]
-    fulfilling = [action for action in allowed if action.verb in LEADS_ON]
+    fulfilling = [action for action in allowed if action.verb in FULFILMENT_ACTIONS]
     main = next((action for action in fulfilling if not action.warning()), None)
     offers = [
-        Offer(
+        ActionLink(
             words=action.title,
             address=viewer.address(action.verb, order_id=order.id),
             is_main=action is main,
@@ -70,7 +70,7 @@ def actions_for(viewer: Viewer, order: Order) -> list[Offer]:
         if not action.may():
             others.setdefault(action.who, []).append(action.phrase or action.verb)
     return offers + [
-        Offer(words=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
+        ActionLink(words=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
         for role, verbs in others.items()
     ]
 

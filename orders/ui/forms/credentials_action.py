@@ -17,7 +17,7 @@ from orders.errors import Invalid
 from orders.handlers.base import CredentialsRefused
 from orders.handlers.credentials import CredentialField
 from orders.handlers.registry import label_of
-from orders.merchants.credential_change import Accounts, KeyReplacedMeanwhile, NeedsConfirmation
+from orders.merchants.credential_change import Accounts, ConcurrentKeyChange, NeedsConfirmation
 from orders.merchants.credentials import readable_values, schemas
 from orders.merchants.providers import webhook_url
 from orders.merchants.set_provider import set_provider, warnings_of
@@ -58,7 +58,7 @@ class CredentialsForm(ActionForm):
         self.fields["confirmed"] = forms.BooleanField(
             label="Save the credentials despite this warning", required=False
         )
-        self.ask_only_if("confirmed", is_asked=bool(self.data.get("confirmed")))
+        self.show_only_if("confirmed", is_asked=bool(self.data.get("confirmed")))
         if self.is_bound:
             self.data = {**dict(self.data.items()), "entered": " ".join(sorted(to_retype))}
 
@@ -183,7 +183,7 @@ class CredentialsAction(Action[Merchant]):
         except NeedsConfirmation as unconfirmed:
             warning = " ".join(warnings_of(unconfirmed, self.handler))
             raise Unconfirmed(self._with_labels(warning)) from None
-        except (CredentialsRefused, KeyReplacedMeanwhile) as error:
+        except (CredentialsRefused, ConcurrentKeyChange) as error:
             message = self._with_labels(str(error).rstrip("."))
             raise Invalid(f"{message[:1].upper()}{message[1:]}.") from None
         saved = f"The {self.label} credentials are saved. Account: {accounts.next or 'unknown'}."

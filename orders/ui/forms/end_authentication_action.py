@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from idempotency.responses import ActionResponse, Claim
-from orders.core.responses import under_way
+from orders.core.responses import pending_response
 from orders.handlers.registry import label_of
 from orders.models import Operation
 from orders.payments.end_hand_off import end_hand_off, why_cannot_end
@@ -36,7 +36,7 @@ class EndAuthentication(OperationForm):
         charge = end_hand_off(operation_id=self.row.id, claim=claim)
         if charge.status == Operation.Status.SUCCEEDED:
             return "The buyer had already paid, so the order was created. Nothing was cancelled."
-        return self.done(form_data) if charge.is_final else under_way(charge)
+        return self.done(form_data) if charge.is_final else pending_response(charge)
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         return (

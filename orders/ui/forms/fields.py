@@ -9,8 +9,8 @@ from typing import Any
 from django import forms
 from django.core.exceptions import ValidationError
 
-from idempotency.fingerprints import MOST_EXACT
-from orders.currencies import AmountUnreadable, decimal_text, format_amount, read_amount
+from idempotency.fingerprints import MAX_SAFE_INTEGER
+from orders.currencies import InvalidAmount, decimal_text, format_amount, read_amount
 
 
 class AmountField(forms.CharField):
@@ -31,13 +31,13 @@ class AmountField(forms.CharField):
         text = super().clean(value)
         try:
             return read_amount(text, self.currency) if text else None
-        except AmountUnreadable as error:
+        except InvalidAmount as error:
             raise ValidationError(str(error)) from error
 
 
 def amount_on_button(typed: str, currency: str) -> str:
     """Return an amount as typed, or formatted if it can be read in two ways, such as 12.345."""
-    with suppress(AmountUnreadable):
+    with suppress(InvalidAmount):
         amount = read_amount(typed, currency)
         if not _is_plain(typed, decimal_text(amount, currency)):
             return format_amount(amount, currency)
@@ -52,11 +52,11 @@ def _is_plain(typed: str, amount: str) -> bool:
         return False
 
 
-class SeenAmount(forms.IntegerField):
+class AmountSnapshotField(forms.IntegerField):
     """The amount that the form displayed, in minor units, limited to JSON's safe integers."""
 
     def __init__(self) -> None:
-        super().__init__(widget=forms.HiddenInput, min_value=0, max_value=MOST_EXACT)
+        super().__init__(widget=forms.HiddenInput, min_value=0, max_value=MAX_SAFE_INTEGER)
 
 
 def reason_field(label: str, help_text: str) -> forms.CharField:

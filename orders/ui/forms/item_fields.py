@@ -11,7 +11,7 @@ from orders.accounting.line_items import line_name
 from orders.accounting.order_account import Account, account_of
 from orders.accounting.order_units import Units, digital_lines
 from orders.accounting.paid_amounts import shipping_parts
-from orders.accounting.shipments import shipped_word
+from orders.accounting.shipments import shipped_label
 from orders.core.rules.item_rules import ItemChoice
 from orders.currencies import format_amount
 from orders.models import Order
@@ -31,7 +31,7 @@ class RestockForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.ask_only_if("restock", is_asked=has_stock(self.step.row))
+        self.show_only_if("restock", is_asked=has_stock(self.step.row))
 
 
 class ItemFields(RestockForm):
@@ -53,7 +53,7 @@ class ItemFields(RestockForm):
                 field.in_currency(order.currency)
         for name, amount in shipping_fields(self.account).items():
             self.fields[name].help_text = f"Up to {format_amount(amount, order.currency)}."
-            self.ask_only_if(name, is_asked=amount > 0)
+            self.show_only_if(name, is_asked=amount > 0)
         left = [format_amount(amount, order.currency) for amount in self.account.left]
         self.lines = [
             LineFields(
@@ -83,7 +83,7 @@ class ItemFields(RestockForm):
         for kind, label, maximum in (
             (
                 "unshipped",
-                self.unshipped_label or f"Not {shipped_word(self.step.row)}",
+                self.unshipped_label or f"Not {shipped_label(self.step.row)}",
                 units.to_ship,
             ),
             ("returned", "Returned", units.refundable - units.to_ship),

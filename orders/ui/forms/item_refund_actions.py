@@ -23,12 +23,12 @@ from orders.currencies import format_amount
 from orders.errors import Invalid, ServiceError
 from orders.models import Order
 from orders.refunds.assign_amount import remove_free_items
-from orders.refunds.unassigned_rules import PerhapsPaid
+from orders.refunds.unassigned_rules import PossiblyRefunded
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
 from orders.ui.forms.fields import AmountField
 from orders.ui.forms.item_fields import ItemFields, RestockForm, chosen_items
-from orders.ui.forms.refund_action import ASK, REFUND, Refund, RefundReasonForm
+from orders.ui.forms.refund_action import REFUND, REQUEST_REFUND, Refund, RefundReasonForm
 
 CALCULATE = "Calculate refund"
 NOTHING_LEFT = "Every item and the shipping have been refunded. Refund any rest by amount."
@@ -52,7 +52,7 @@ class ItemsForm(ItemFields, RefundReasonForm):
         unassigned = self.account.amount_unassigned
         money = format_amount(unassigned, self.step.row.currency)
         self.fields["despite_unassigned"].label = f"The unassigned {money} was not for these items"
-        self.ask_only_if("despite_unassigned", is_asked=unassigned > 0)
+        self.show_only_if("despite_unassigned", is_asked=unassigned > 0)
 
     def typed(self) -> dict[str, Any]:
         """A new form can have another unassigned amount, so it asks again."""
@@ -98,7 +98,7 @@ class ItemAction(Refund):
         return format_amount(self.amount(form_data), self.row.currency)
 
     def verb_for(self, amount: int) -> str:
-        return ASK if self.alone < amount <= self.row.amount_refundable else REFUND
+        return REQUEST_REFUND if self.alone < amount <= self.row.amount_refundable else REFUND
 
 
 class RefundItems(ItemAction):
@@ -129,7 +129,7 @@ class RefundItems(ItemAction):
             return f"{items.describe(self.row)} taken off the order."
         try:
             return super().do(form_data, claim)
-        except PerhapsPaid as error:
+        except PossiblyRefunded as error:
             errors = {"despite_unassigned": error.members["violations"]}
             raise Invalid(error.detail, errors=errors) from error
 

@@ -15,7 +15,7 @@ from orders.models import Operation
 from orders.refunds.record_offline_refund import record_offline_refund, why_no_offline_refund
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
-from orders.ui.forms.fields import AmountField, SeenAmount, amount_on_button, reason_field
+from orders.ui.forms.fields import AmountField, AmountSnapshotField, amount_on_button, reason_field
 from orders.ui.forms.order_actions import OrderAction
 from orders.ui.forms.refund_action import WITHOUT_LIMIT
 
@@ -23,7 +23,7 @@ from orders.ui.forms.refund_action import WITHOUT_LIMIT
 class OfflineRefundForm(ActionForm):
     amount = AmountField(label="Amount paid")
     note = reason_field("Note", "How and when the buyer was paid, such as a transfer's reference.")
-    seen_owed = SeenAmount()
+    seen_owed = AmountSnapshotField()
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -32,7 +32,7 @@ class OfflineRefundForm(ActionForm):
         amount.in_currency(self.step.row.currency)
 
 
-class PaidAnotherWay(OrderAction):
+class RecordOfflineRefund(OrderAction):
     """Record that the buyer got a failed refund's money outside Sarvex."""
 
     verb, route, permission = "paid-another-way", "offline_refund", WITHOUT_LIMIT

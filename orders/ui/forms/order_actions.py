@@ -25,7 +25,7 @@ from orders.ui.forms.actions import Action, Button
 from orders.ui.forms.fields import amount_on_button
 
 # The staff groups that have each restricted permission.
-WHO_OF_STAFF = {
+STAFF_GROUPS = {
     "orders.refund_order": "Support and finance",
     "orders.confirm_order": "Support and finance",
     "orders.ship_order": "Support and finance",
@@ -56,7 +56,7 @@ class OrderAction(Action[Order]):
     @property
     def who(self) -> str:
         """The roles that have permission, capitalised to start a sentence."""
-        return WHO_OF_STAFF[self.permission] if self.viewer.is_staff else "A manager"
+        return STAFF_GROUPS[self.permission] if self.viewer.is_staff else "A manager"
 
     def warning(self) -> str:
         """Return a warning that does not block the action."""
@@ -221,7 +221,7 @@ class ConfirmForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.ask_only_if("in_stock", is_asked=not self.step.row.stock_available)
+        self.show_only_if("in_stock", is_asked=not self.step.row.stock_available)
 
 
 class Confirm(OrderAction):

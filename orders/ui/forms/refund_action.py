@@ -20,22 +20,22 @@ from orders.core.purchase_status.warnings import top_up
 from orders.core.rules.item_rules import ItemChoice, amounts_left
 from orders.core.rules.transitions import obstacles
 from orders.currencies import (
-    AmountUnreadable,
+    InvalidAmount,
     decimal_text,
     format_amount,
     read_amount,
 )
 from orders.models import Order
-from orders.refunds.refund_by_user import AboveLimit, left_within_limit, refund_by_person
-from orders.refunds.refund_request_rules import Seen
+from orders.refunds.refund_by_user import AboveLimit, left_within_limit, refund_by_user
+from orders.refunds.refund_request_rules import RefundTotalsSnapshot
 from orders.refunds.request_refund import request_refund
 from orders.ui.forms.action_forms import ActionForm, AmountForm
 from orders.ui.forms.actions import Button
-from orders.ui.forms.fields import SeenAmount, amount_on_button
+from orders.ui.forms.fields import AmountSnapshotField, amount_on_button
 from orders.ui.forms.order_actions import OrderAction
 
 WITHOUT_LIMIT = "orders.refund_order_without_limit"
-REFUND, ASK = "Refund", "Ask finance to refund"
+REFUND, REQUEST_REFUND = "Refund", "Ask finance to refund"
 NO_RESTOCK = "A refund by amount does not restock. For that, refund by item or cancel the order."
 
 
@@ -52,9 +52,9 @@ class RefundReasonForm(ActionForm):
         widget=forms.TextInput({"autocomplete": "off"}),
         help_text="Shown in the order's history. The payment provider may also see it.",
     )
-    seen_refunded = SeenAmount()
-    seen_pending = SeenAmount()
-    seen_offline = SeenAmount()
+    seen_refunded = AmountSnapshotField()
+    seen_pending = AmountSnapshotField()
+    seen_offline = AmountSnapshotField()
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -90,7 +90,7 @@ class Refund(OrderAction):
     @property
     def title(self) -> str:
         """The title depends on whether the viewer can refund without approval."""
-        return REFUND if self.alone else ASK
+        return REFUND if self.alone else REQUEST_REFUND
 
     @property
     def is_destructive(self) -> bool:
@@ -184,30 +184,30 @@ class Refund(OrderAction):
         shown, pattern = amount_on_button(typed, currency), f"{{}} {currency.upper()}"
         limit = self.alone
         if self.viewer.may(WITHOUT_LIMIT) or limit in (0, self.row.amount_refundable):
-            verb = REFUND if limit or self.viewer.may(WITHOUT_LIMIT) else ASK
+            verb = REFUND if limit or self.viewer.may(WITHOUT_LIMIT) else REQUEST_REFUND
             return Button(words=f"{verb} {shown}", field="amount", pattern=f"{verb} {pattern}")
         verb = REFUND
-        with suppress(AmountUnreadable):
-            verb = ASK if read_amount(typed, currency) > limit else REFUND
+        with suppress(InvalidAmount):
+            verb = REQUEST_REFUND if read_amount(typed, currency) > limit else REFUND
         return Button(
             words=f"{verb} {shown}",
             field="amount",
             pattern=f"{REFUND} {pattern}",
             limit=decimal_text(limit, currency),
-            pattern_above=f"{ASK} {pattern}",
+            pattern_above=f"{REQUEST_REFUND} {pattern}",
             any_amount=f"Refund, or ask finance if above {format_amount(limit, currency)}",
             is_ambiguous=shown != pattern.format(typed),
         )
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
         """Send the refund, or create a refund request if it needs approval."""
-        snapshot = Seen(
+        snapshot = RefundTotalsSnapshot(
             refunded=form_data["seen_refunded"],
             pending=form_data["seen_pending"],
             offline=form_data.get("seen_offline", 0),
         )
         try:
-            return refund_by_person(
+            return refund_by_user(
                 claim=claim,
                 amount=form_data.get("amount"),
                 items=self.items(form_data),

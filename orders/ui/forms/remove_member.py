@@ -14,7 +14,7 @@ REMOVAL_EFFECTS = (
 )
 
 
-class EndAccessForm(ActionForm):
+class RemoveMemberForm(ActionForm):
     """Choose whether to keep the API keys that the member created."""
 
     keep_keys = forms.BooleanField(

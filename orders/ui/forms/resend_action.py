@@ -10,7 +10,7 @@ from django.utils import timezone
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.line_items import line_name
 from orders.accounting.replacements import resendable_units
-from orders.accounting.shipments import shipped_word
+from orders.accounting.shipments import shipped_label
 from orders.accounting.shipping_holds import Hold
 from orders.core.messages.destinations import destinations
 from orders.core.purchase_status.labels import EXCLUDED
@@ -115,4 +115,4 @@ class Resend(ParcelAction):
 
     def done(self, form_data: dict[str, Any]) -> str:
         self.row.refresh_from_db()
-        return f"The replacement is {shipped_word(self.row)}."
+        return f"The replacement is {shipped_label(self.row)}."

@@ -19,7 +19,7 @@ from orders.handlers.registry import label_of
 from orders.models import Operation
 from orders.payments import look_up
 from orders.payments.outcomes.absences import NO_PROOF
-from orders.reconciliation.own_accounts import why_only_staff
+from orders.reconciliation.own_accounts import staff_only_reason
 from orders.reconciliation.possible_verdicts import (
     FAILED,
     SUCCEEDED,
@@ -33,14 +33,14 @@ from orders.ui.forms.fields import reason_field
 from orders.ui.forms.operation_form import OperationForm
 
 VERDICTS = {SUCCEEDED: "Succeeded", FAILED: "Failed"}
-WORDS = {
+OUTCOME_TEXTS = {
     "succeeded": "succeeded. The money moved.",
     "declined": "failed. No money moved.",
     "not_sent": "no record found.",
     "unknown": "unknown. Money may have moved.",
 }
 # The same, for operations that move no money.
-WRITE_WORDS = WORDS | {
+WRITE_OUTCOME_TEXTS = OUTCOME_TEXTS | {
     "succeeded": "succeeded.",
     "declined": "failed.",
     "unknown": "unknown.",
@@ -91,7 +91,7 @@ class SettleForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.ask_only_if(
+        self.show_only_if(
             "accept_late_completion",
             is_asked=may_still_complete(self.step.row) or is_owed_to_buyer(self.step.row),
         )
@@ -128,12 +128,12 @@ class Resolve(OperationForm):
     @cached_property
     def outcome(self) -> Outcome:
         """The outcome that the provider currently reports."""
-        return look_up.ask(self.row)
+        return look_up.fetch_outcome(self.row)
 
     @cached_property
     def staff_only(self) -> str:
         """Why this manager cannot resolve it. The provider's record is then not shown either."""
-        return "" if self.viewer.is_staff else why_only_staff(self.row)
+        return "" if self.viewer.is_staff else staff_only_reason(self.row)
 
     @cached_property
     def impossible(self) -> dict[str, str]:
@@ -203,14 +203,14 @@ class Resolve(OperationForm):
     def provider_says(self) -> str:
         """Describe the provider's current status."""
         outcome = self.outcome
-        labels = WORDS if self.row.amount else WRITE_WORDS
+        labels = OUTCOME_TEXTS if self.row.amount else WRITE_OUTCOME_TEXTS
         status = "pending." if outcome.waiting_for else labels[outcome.result.value]
         sentences = [f"Current status at {label_of(self.row.handler)}: {status}"]
         if outcome.message:
             sentences.append(outcome.message)
         if outcome.reference:
             sentences.append(f"Provider ID: {outcome.reference}.")
-        if outcome.amount and not self.row.is_of(outcome.amount, outcome.currency):
+        if outcome.amount and not self.row.matches_amount(outcome.amount, outcome.currency):
             sentences.append(f"Amount there: {format_amount(outcome.amount, outcome.currency)}.")
         return " ".join(sentences)
 

@@ -12,17 +12,17 @@ from idempotency.responses import ActionResponse, Claim
 from orders.accounting.line_items import line_name
 from orders.accounting.order_units import Units, digital_lines, units_of
 from orders.accounting.owed_units import is_only_owed, owed_units
-from orders.accounting.shipments import is_pickup, paid_option, shipped_word
+from orders.accounting.shipments import is_pickup, paid_option, shipped_label
 from orders.accounting.shipping_holds import BINDING, HOLDS, Code, Hold
 from orders.anomalies.current_holds import holds_of
 from orders.base.digests import digest_of
 from orders.fulfilment.parcel_contents import NOTHING_LEFT, left_to_ship
 from orders.fulfilment.ship_order import ship_order
 from orders.models import Order
-from orders.ui.forms.fields import SeenAmount
+from orders.ui.forms.fields import AmountSnapshotField
 from orders.ui.forms.order_actions import OrderAction
 from orders.ui.forms.parcel_form import ParcelForm, link_field
-from orders.ui.purchases.advice import fit_advice
+from orders.ui.purchases.advice import adapt_advice
 
 QUANTITY = "quantity_{}"
 MAX_QUANTITY = 1_000_000
@@ -81,7 +81,7 @@ class ShipForm(ParcelForm):
     # Always in the form, so that sending it again has the same fingerprint.
     despite_dispute = despite_refund = despite_failed_capture = _HIDDEN
     despite_fraud_warning = despite_duplicate = _HIDDEN
-    seen_disputed = SeenAmount()
+    seen_disputed = AmountSnapshotField()
     seen_units = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
@@ -103,7 +103,7 @@ class ShipForm(ParcelForm):
             for name, line in zip(names, lines, strict=True):
                 self.fields[name] = _quantity_field(order, line)
                 self.fields[name].widget.attrs["max"] = line.unshipped
-                self.ask_only_if(name, is_asked=bool(line.unshipped))
+                self.show_only_if(name, is_asked=bool(line.unshipped))
             self.order_fields(names)
 
     def body(self) -> dict[str, Any]:
@@ -134,7 +134,7 @@ class Ship(OrderAction):
 
     @property
     def submit_label(self) -> str:
-        return f"Mark as {shipped_word(self.row)}"
+        return f"Mark as {shipped_label(self.row)}"
 
     @cached_property
     def holds(self) -> list[Hold]:
@@ -168,7 +168,7 @@ class Ship(OrderAction):
         return quantities | snapshot
 
     def notice(self) -> str:
-        return fit_advice(" ".join(map(str, self.holds)), self.viewer)
+        return adapt_advice(" ".join(map(str, self.holds)), self.viewer)
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         shown_version = form_data["seen_units"]
@@ -189,8 +189,8 @@ class Ship(OrderAction):
     def done(self, form_data: dict[str, Any]) -> str:
         self.row.refresh_from_db()
         if self.row.status == Order.Status.SHIPPED:
-            return f"The order is {shipped_word(self.row)}."
-        return f"The parcel is {shipped_word(self.row)}. The order stays open for the other items."
+            return f"The order is {shipped_label(self.row)}."
+        return f"The parcel is {shipped_label(self.row)}. The order stays open for the other items."
 
     def _quantities(self, form_data: dict[str, Any]) -> dict[int, int] | None:
         if QUANTITY.format(0) not in form_data:

@@ -41,7 +41,7 @@ class ShippingForm(ParcelForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         for name in PARCEL_FIELDS:
-            self.ask_only_if(name, is_asked=len(parcels_of(self.step.row)) == 1)
+            self.show_only_if(name, is_asked=len(parcels_of(self.step.row)) == 1)
 
     def body(self) -> dict[str, Any]:
         """Fingerprint the country as typed, so that "UK" matches a form that 0.5.0 accepted."""

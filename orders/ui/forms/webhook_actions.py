@@ -14,7 +14,7 @@ from orders.errors import NotFound
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Action, Button
-from orders.ui.forms.webhook_states import of_delivery
+from orders.ui.forms.webhook_states import delivery_state
 from orders.webhooks.send_webhook import events_since, redeliver, redeliver_since
 from orders.webhooks.webhook_endpoints import delete_endpoint, disable_endpoint, enable_endpoint
 
@@ -209,7 +209,7 @@ class RedeliverWebhook(Action[WebhookDelivery]):
             ("Event", self.row.event.type),
             ("Endpoint", self.row.endpoint.url),
             ("Created", self.viewer.clock.exact(self.row.created_at)),
-            ("Status", of_delivery(self.row).word),
+            ("Status", delivery_state(self.row).word),
         ]
 
     def obstacles(self) -> list[str]:

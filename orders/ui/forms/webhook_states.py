@@ -35,13 +35,13 @@ EVENT_TYPES = {
     PAYOUT_UPDATED: "A new payout, a change of its status, or returned money",
     ORDER_REQUEST_UPDATED: "A buyer's request to cancel or return, or its result",
 }
-WHY_DISABLED = {
+DISABLED_REASONS = {
     Reason.GONE: "It returned 410 Gone.",
     Reason.FAILING: "Every delivery has failed for days, after ten attempts.",
     Reason.MERCHANT: "A member of the merchant's team disabled it.",
     Reason.STAFF: "Sarvex staff disabled it. Ask them why before you enable it.",
 }
-WHAT_TO_DO = {
+DISABLED_ADVICE = {
     Reason.GONE: (
         "If the URL is correct, make it return a 2xx status, then select Enable. If it"
         " has moved, create an endpoint for the new URL and delete this one."
@@ -66,7 +66,7 @@ RETRYING = State("Retrying", "warn", "half")
 HELD = State("Pending", "idle", "ring")
 
 
-def of_endpoint(endpoint: WebhookEndpoint) -> State:
+def endpoint_state(endpoint: WebhookEndpoint) -> State:
     """Return an endpoint's status badge."""
     if endpoint.deleted_at is not None:
         return DELETED
@@ -80,7 +80,7 @@ def audience_of(endpoint: WebhookEndpoint) -> str:
     return f"{endpoint.actor} via {endpoint.platform}" if endpoint.platform else ""
 
 
-def of_delivery(delivery: WebhookDelivery) -> State:
+def delivery_state(delivery: WebhookDelivery) -> State:
     """Return a delivery's status badge."""
     if delivery.was_skipped:
         return SKIPPED
@@ -110,7 +110,7 @@ def response_of(attempt: WebhookAttempt) -> str:
     return str(attempt.response_status) if attempt.response_status else attempt.error
 
 
-def next_try(delivery: WebhookDelivery, clock: Clock) -> SafeString | str:
+def next_attempt_text(delivery: WebhookDelivery, clock: Clock) -> SafeString | str:
     """Return the time of the next attempt or its precondition. Empty for a finished delivery."""
     endpoint = delivery.endpoint
     is_finished = delivery.status != Status.PENDING or endpoint.deleted_at is not None

@@ -44,10 +44,10 @@ _PHRASE = re.compile("|".join(map(re.escape, ACTIONS)))
 
 def advice_for(state: PurchaseState, viewer: Viewer) -> str:
     actions = ACTIONS | {UNDO_DUPLICATE: VOID} if state.code == StatusFlag.AUTHORISED else ACTIONS
-    return fit_advice(state.advice, viewer, actions)
+    return adapt_advice(state.advice, viewer, actions)
 
 
-def fit_advice(advice: str, viewer: Viewer, actions: dict[str, Action] = ACTIONS) -> str:
+def adapt_advice(advice: str, viewer: Viewer, actions: dict[str, Action] = ACTIONS) -> str:
     """Return the advice, with words such as "ask finance to" where they are needed."""
     return ". ".join(_delegated(sentence, actions, viewer) for sentence in advice.split(". "))
 

@@ -14,7 +14,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST
 
-from orders.base.actor_names import PEOPLE
+from orders.base.actor_names import USER_SUFFIX
 from orders.errors import first_or_404
 from orders.models import CheckoutSession
 from orders.purchases.comment import comment, follow_up
@@ -69,14 +69,14 @@ def comments_context(
         "comments": [
             {
                 "text": row.text,
-                "author": person_of(row.author),
+                "author": username_of(row.author),
                 "at": viewer.clock.brief(row.created_at),
                 "follow_up_on": row.follow_up_at and row.follow_up_at.astimezone(zone).date(),
-                "followed_up_by": person_of(row.followed_up_by),
+                "followed_up_by": username_of(row.followed_up_by),
                 "done_address": viewer.address(
                     "follow-up", checkout_id=checkout.id, comment_id=row.id
                 )
-                if row.is_to_follow_up and viewer.may(COMMENT)
+                if row.needs_follow_up and viewer.may(COMMENT)
                 else "",
             }
             for row in comments_on(checkout.id, is_by_staff=viewer.is_staff)
@@ -84,9 +84,9 @@ def comments_context(
     }
 
 
-def person_of(actor: str) -> str:
+def username_of(actor: str) -> str:
     """Return an actor's username, such as anna for `merchant:anna@pages`."""
-    return actor.partition(":")[2].removesuffix(PEOPLE)
+    return actor.partition(":")[2].removesuffix(USER_SUFFIX)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])

@@ -18,9 +18,9 @@ from orders.core.purchase_status.flags import IN_DOUBT
 from orders.core.purchase_status.labels import DECLINED
 from orders.currencies import format_amount
 from orders.purchases.purchases import Purchase, purchases_of
-from orders.search.lookups import MOST, checkouts_of_buyer
+from orders.search.lookups import MAX_MATCHES, checkouts_of_buyer
 from orders.ui.purchases.erase_action import EraseCustomer
-from orders.ui.purchases.purchase_named import purchase_named
+from orders.ui.purchases.purchase_named import get_purchase
 from orders.ui.spending.assistants import MAX_ASSISTANTS, assistants_of
 from orders.ui.viewer import Viewer
 
@@ -38,8 +38,8 @@ SUMS = {
 @require_safe
 def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResponse:
     """Show the buyer's orders, declined payments and refunds at this merchant."""
-    purchase = purchase_named(viewer, purchase_id)
-    purchases = [purchase, *of_customer(viewer, purchase)]
+    purchase = get_purchase(viewer, purchase_id)
+    purchases = [purchase, *customer_purchases(viewer, purchase)]
     purchases.sort(key=lambda each: (each.checkout.created_at, each.checkout.id), reverse=True)
     counted = [each for each in purchases if not each.state.is_excluded]
     email = str(purchase.buyer.get("email", ""))
@@ -53,8 +53,8 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "doubts": [each.state for each in counted if each.state.code in IN_DOUBT],
         "refused": sum(each.state.word == DECLINED for each in counted),
         "purchase_address": viewer.address("purchase", purchase_id=purchase.id),
-        "are_all": len(purchases) < MOST,
-        "most": MOST,
+        "are_all": len(purchases) < MAX_MATCHES,
+        "most": MAX_MATCHES,
         "assistants": assistants_of(email, purchase.checkout.merchant_id, viewer),
         "max_assistants": MAX_ASSISTANTS,
         "may_erase": bool(email) and viewer.may(EraseCustomer.permission),
@@ -62,8 +62,8 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
     return viewer.page(request, "people/customer.html", context, section="orders")
 
 
-def of_customer(
-    viewer: Viewer, purchase: Purchase, *, first: Collection[str] = (), at_most: int = MOST
+def customer_purchases(
+    viewer: Viewer, purchase: Purchase, *, first: Collection[str] = (), at_most: int = MAX_MATCHES
 ) -> list[Purchase]:
     """Return the buyer's other purchases at the same merchant, newest first.
 

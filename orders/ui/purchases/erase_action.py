@@ -11,17 +11,17 @@ from django import forms
 from django.db import OperationalError
 from django.utils.functional import cached_property
 
-from audit.queries import lines_of_keys
+from audit.queries import entries_for_keys
 from idempotency.responses import Claim
 from orders.clock import Stopwatch, database_now
-from orders.erasure.erase_buyer import CacheUnavailable, Erasure, ErasureRefused, erase_buyer
+from orders.erasure.erase_buyer import CacheUnavailable, Erasure, ErasureRejected, erase_buyer
 from orders.erasure.selection import Selection
 from orders.errors import Invalid
 from orders.models import CheckoutSession
 from orders.purchases.purchases import purchases_of
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Action
-from orders.ui.purchases.purchase_named import purchase_named
+from orders.ui.purchases.purchase_named import get_purchase
 from orders.ui.viewer import Viewer
 
 # For each statement, and for the stages together. Both fit into a request's deadline.
@@ -54,7 +54,7 @@ class EraseForm(ActionForm):
 
 
 def find_checkout(viewer: Viewer, purchase_id: str) -> CheckoutSession:
-    return purchase_named(viewer, purchase_id).checkout
+    return get_purchase(viewer, purchase_id).checkout
 
 
 class EraseCustomer(Action[CheckoutSession]):
@@ -80,7 +80,7 @@ class EraseCustomer(Action[CheckoutSession]):
             return Preview(obstacles=[NO_EMAIL])
         try:
             return Preview(self._erase(force=True))
-        except ErasureRefused as error:
+        except ErasureRejected as error:
             return Preview(obstacles=[obstacle.message for obstacle in error.obstacles])
         except (OperationalError, _TooSlow):
             return Preview(obstacles=[f"The preview did not finish in time. {USE_COMMAND}"])
@@ -101,13 +101,13 @@ class EraseCustomer(Action[CheckoutSession]):
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         if form_data["email"] != self.email:
-            if lines_of_keys(claim.merchant, [claim.key], at_most=1):
+            if entries_for_keys(claim.merchant, [claim.key], at_most=1):
                 return f"{ERASED} This form was already submitted."
             self.preview = Preview(obstacles=["Go back to see the purchase as it is now."])
             raise Invalid("The purchase's email address changed while this form was open.")
         try:
             erasure = self._erase(force=form_data["waived"].split(), claim=claim)
-        except ErasureRefused as error:
+        except ErasureRejected as error:
             raise Invalid(f"Nothing was erased. {error}") from error
         except CacheUnavailable as error:
             raise Invalid("Redis does not respond, so nothing was erased. Try again.") from error

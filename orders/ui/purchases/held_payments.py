@@ -6,8 +6,8 @@ from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER
 from orders.currencies import format_amount
 from orders.errors import first_or_404
 from orders.models import CheckoutSession, Operation
-from orders.payments.outcomes.unresolved import NEEDS_PERSON
-from orders.ui.forms.available_actions import Offer
+from orders.payments.outcomes.unresolved import NEEDS_REVIEW
+from orders.ui.forms.available_actions import ActionLink
 from orders.ui.forms.end_authentication_action import EndAuthentication
 from orders.ui.forms.resolve_actions import CheckStatus, Resolve
 from orders.ui.viewer import Viewer
@@ -19,26 +19,26 @@ def find_operation(viewer: Viewer, operation_id: str) -> Operation:
     return first_or_404(rows.select_related("merchant", "checkout"), "No such payment.")
 
 
-def resolve_offers(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
+def resolve_offers(viewer: Viewer, checkout: CheckoutSession) -> list[ActionLink]:
     operations = list(checkout.operations.filter(IS_UNKNOWN | WAITS_FOR_BUYER).order_by("id"))
     offers = []
     for operation in operations:
         if operation.is_waiting:
             if EndAuthentication(viewer, operation).is_offered():
                 url = viewer.address("cancel-payment", operation_id=operation.id)
-                offers.append(Offer(words="Cancel payment", address=url))
+                offers.append(ActionLink(words="Cancel payment", address=url))
             continue
         check, resolve = CheckStatus(viewer, operation), Resolve(viewer, operation)
-        needs_review = operation.error_code in NEEDS_PERSON
+        needs_review = operation.error_code in NEEDS_REVIEW
         money = format_amount(operation.amount, operation.currency)
         name = f"{resolve.noun} of {money}" if len(operations) > 1 else resolve.noun
         if resolve.is_offered():
             url = viewer.address("resolve-payment", operation_id=operation.id)
-            offers.append(Offer(words=f"Resolve {name}", address=url, is_main=needs_review))
+            offers.append(ActionLink(words=f"Resolve {name}", address=url, is_main=needs_review))
         elif needs_review:
             role = "Finance" if viewer.is_staff else "A manager"
-            offers.append(Offer(words=f"{role} can resolve this {name}."))
+            offers.append(ActionLink(words=f"{role} can resolve this {name}."))
         if check.is_offered():
             url = viewer.address("check-payment", operation_id=operation.id)
-            offers.append(Offer(words=f"Check {name}", address=url))
+            offers.append(ActionLink(words=f"Check {name}", address=url))
     return offers

@@ -23,19 +23,19 @@ from orders.core.messages.operation_messages import (
 )
 from orders.core.messages.refund_failures import failure_reason
 from orders.core.messages.wording import provider_name
-from orders.core.purchase_status.labels import BANKS_TAKE, NO_MONEY_TAKEN
+from orders.core.purchase_status.labels import BANK_DELAY_NOTICE, NO_MONEY_TAKEN
 from orders.core.purchase_status.warnings import top_up
 from orders.currencies import format_amount
-from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
+from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS, NOT_SETTLED, SETTLED_MANUALLY
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, OrphanCharge
 from orders.payments.outcomes.absences import NO_PROOF
-from orders.purchases.history_texts import after_settlement, reason_of, why_refused
+from orders.purchases.history_texts import after_settlement, describe_decline, reason_of
 from orders.purchases.refund_history import refunded_items
 from orders.ui.viewer import Viewer
 
 Status, Type = Operation.Status, Operation.Type
-Kind, Elsewhere = ExternalMovement.Kind, ExternalMovement.Status
+Kind, ExternalStatus = ExternalMovement.Kind, ExternalMovement.Status
 BEING_CHECKED_CHARGE = "It may have been taken. The buyer is not charged again."
 BEING_CHECKED = "The outcome is unknown. Sarvex does not send it again."
 
@@ -64,9 +64,9 @@ NOT_DONE = {
 NOT_SENT = MovementState("Not sent", "idle", "cross")
 AUTHORISED = MovementState("Authorised", "warn", "ring")
 RELEASED = MovementState("Released", "idle", "cross")
-MOVED_AFTER_ALL = MovementState("Completed late", "bad", "dot")
+COMPLETED_LATE = MovementState("Completed late", "bad", "dot")
 WITHOUT_ORDER = MovementState("Paid, no order", "bad", "dot")
-ON_ITS_WAY = MovementState("Pending", "warn", "back")
+PENDING = MovementState("Pending", "warn", "back")
 DELAYED = MovementState("Delayed", "bad", "back")
 WAITING = MovementState("Waiting", "busy", "half")
 FAILED = MovementState("Failed", "bad", "cross")
@@ -81,14 +81,14 @@ DETAILS = {
     UNCONFIRMED: RELEASED_UNCONFIRMED,
     EXPIRED: "The authorisation expired before it was captured.",
 }
-ELSEWHERE = {
-    (Kind.REFUND, Elsewhere.PENDING): ON_ITS_WAY,
-    (Kind.REFUND, Elsewhere.SUCCEEDED): DONE[Type.REFUND],
-    (Kind.REFUND, Elsewhere.FAILED): REFUND_FAILED,
-    (Kind.DISPUTE, Elsewhere.INQUIRY): MovementState("Inquiry", "warn", "dot"),
-    (Kind.DISPUTE, Elsewhere.OPEN): MovementState("Disputed", "bad", "dot"),
-    (Kind.DISPUTE, Elsewhere.WON): MovementState("Won", "good", "check"),
-    (Kind.DISPUTE, Elsewhere.LOST): MovementState("Lost", "bad", "cross"),
+EXTERNAL_STATES = {
+    (Kind.REFUND, ExternalStatus.PENDING): PENDING,
+    (Kind.REFUND, ExternalStatus.SUCCEEDED): DONE[Type.REFUND],
+    (Kind.REFUND, ExternalStatus.FAILED): REFUND_FAILED,
+    (Kind.DISPUTE, ExternalStatus.INQUIRY): MovementState("Inquiry", "warn", "dot"),
+    (Kind.DISPUTE, ExternalStatus.OPEN): MovementState("Disputed", "bad", "dot"),
+    (Kind.DISPUTE, ExternalStatus.WON): MovementState("Won", "good", "check"),
+    (Kind.DISPUTE, ExternalStatus.LOST): MovementState("Lost", "bad", "cross"),
 }
 
 
@@ -221,14 +221,14 @@ def unsuccessful_state(operation: Operation) -> MovementState:
     if charge := error_charge_of(operation):
         return MovementState(charge.label, "idle" if charge.is_returned else "bad", "back")
     if operation.contradicted_by:
-        return MOVED_AFTER_ALL
+        return COMPLETED_LATE
     if operation.is_waiting and operation.type == Type.REFUND:
-        return DELAYED if operation.pending_reason == INSUFFICIENT_FUNDS else ON_ITS_WAY
+        return DELAYED if operation.pending_reason == INSUFFICIENT_FUNDS else PENDING
     if operation.is_waiting:
         return WAITING
     if is_released_unconfirmed(operation):
         return UNCONFIRMED
-    if operation.type == Type.CHARGE and operation.error_code == BY_HAND:
+    if operation.type == Type.CHARGE and operation.error_code == SETTLED_MANUALLY:
         return NOT_PAID
     if operation.status == Status.FAILED and failure_cause(operation):
         return FAILED
@@ -245,13 +245,13 @@ def _detail_of(operation: Operation, state: MovementState) -> str:
             f" incomplete. Check it in the {dashboard_name(operation.handler)}, then resolve it."
             " It is not sent again."
         )
-    if state in (ON_ITS_WAY, DELAYED):
+    if state in (PENDING, DELAYED):
         return " ".join(filter(None, [_refund_timing(operation), reason_of(operation)]))
     if state is WAITING:
         return f"{pending_message(operation.waiting_for).capitalize()}."
     if state in DETAILS:
         return DETAILS[state]
-    if state is MOVED_AFTER_ALL:
+    if state is COMPLETED_LATE:
         return f"{provider_name(operation.handler)} completed it after Sarvex had closed it."
     if state is NOT_SENT and operation.pending_reason == NOT_SETTLED:
         return after_settlement(operation.handler)
@@ -261,27 +261,27 @@ def _detail_of(operation: Operation, state: MovementState) -> str:
         detail = BEING_CHECKED_CHARGE if is_charge else BEING_CHECKED
         return f"{MAY_COMPLETE_LATE} {detail}" if operation.may_complete_late else detail
     if operation.status == Status.FAILED and is_charge:
-        has_code = operation.decline_code not in ("", BY_HAND)
+        has_code = operation.decline_code not in ("", SETTLED_MANUALLY)
         code = f"Decline code: {operation.decline_code}." if has_code else ""
-        reason = why_refused(public_error(operation))
+        reason = describe_decline(public_error(operation))
         return f"{reason} {NO_MONEY_TAKEN} {private_error(operation) or code}".strip()
     return operation.error_message or reason_of(operation)
 
 
 def _refund_timing(refund: Operation | ExternalMovement) -> str:
     if refund.pending_reason != INSUFFICIENT_FUNDS:
-        return BANKS_TAKE
+        return BANK_DELAY_NOTICE
     return top_up(provider_name(refund.handler), format_amount(refund.amount, refund.currency))
 
 
 def _external_movement(movement: ExternalMovement) -> Movement:
-    state = ELSEWHERE[Kind(movement.kind), Elsewhere(movement.status)]
+    state = EXTERNAL_STATES[Kind(movement.kind), ExternalStatus(movement.status)]
     reason = movement.reason.replace("_", " ")
     if movement.kind == Kind.REFUND:
         detail = f"Made in the {dashboard_name(movement.handler)}."
         if state is REFUND_FAILED:
             detail = f"{detail} {failure_reason(movement)}"
-        if state is ON_ITS_WAY:
+        if state is PENDING:
             detail = f"{detail} {_refund_timing(movement)}"
             state = DELAYED if movement.pending_reason == INSUFFICIENT_FUNDS else state
     else:

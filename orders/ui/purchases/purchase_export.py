@@ -12,11 +12,11 @@ from django.db.models import Q, QuerySet
 from django.http import HttpRequest, HttpResponseBase, HttpResponseNotAllowed
 from django.utils import timezone
 
-from orders.base.inline import planned_for_a_page
+from orders.base.inline import page_query_plan
 from orders.models import Order
-from orders.purchases.purchase_lists import listed_purchase, orders_that_meet, purchase_queries
+from orders.purchases.purchase_lists import listed_purchase, orders_matching, purchase_queries
 from orders.reports.csv_columns import ORDER_COLUMNS, SHORT_ORDER_COLUMNS
-from orders.reports.exports import AT_ONCE, Spelling, portions, purchase_cells
+from orders.reports.exports import BATCH_SIZE, CsvFormat, iter_batches, purchase_cells
 from orders.search.order_lists import NEWEST_FIRST, shown_with_payment, shown_with_status
 from orders.search.unindexed import is_index_behind
 from orders.ui.exports import INCOMPLETE_SEARCH, send_file
@@ -48,10 +48,10 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     has_only_orders = is_short and form.given.keys() <= FIRST_RELEASE_FILTERS
     # Check first: the indexer may catch up while the rows are read.
     is_incomplete = bool(filters.text) and is_index_behind(filters.merchants)
-    with planned_for_a_page():
-        queries = [orders_that_meet(filters)] if has_only_orders else purchase_queries(filters)
+    with page_query_plan():
+        queries = [orders_matching(filters)] if has_only_orders else purchase_queries(filters)
     merchant_id = form.shop.id if form.shop else ""
-    spelling = Spelling(zone=form.time_zone)
+    spelling = CsvFormat(zone=form.time_zone)
     today = timezone.now().astimezone(spelling.zone)
     lines = _lines(queries, SHORT_ORDER_COLUMNS if is_short else ORDER_COLUMNS, spelling)
     if is_incomplete and not is_short:  # programs read the short file, and expect only orders
@@ -70,12 +70,12 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
 
 
 def _lines(
-    queries: list[QuerySet[Any]], columns: dict[str, str], spelling: Spelling
+    queries: list[QuerySet[Any]], columns: dict[str, str], spelling: CsvFormat
 ) -> Iterator[list[str]]:
     yield list(columns)
-    streams = [chain.from_iterable(portions(rows, NEWEST_FIRST)) for rows in queries]
+    streams = [chain.from_iterable(iter_batches(rows, NEWEST_FIRST)) for rows in queries]
     rows = heapq.merge(*streams, key=lambda row: (row.created_at, row.id), reverse=True)
-    while batch := [listed_purchase(row) for row in islice(rows, AT_ONCE)]:
+    while batch := [listed_purchase(row) for row in islice(rows, BATCH_SIZE)]:
         yield from purchase_cells(batch, columns=columns, spelling=spelling)
 
 

@@ -14,10 +14,10 @@ from zoneinfo import ZoneInfo
 from django import forms
 from django.db.models import Q
 
-from orders.base.id_formats import LONGEST
+from orders.base.id_formats import MAX_TERM_LENGTH
 from orders.core.purchase_status.flags import PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import state_of
-from orders.currencies import AmountUnreadable, is_currency, read_amount
+from orders.currencies import InvalidAmount, is_currency, read_amount
 from orders.models import Merchant, Order
 from orders.purchases.purchase_dates import DATE_FILTERS
 from orders.purchases.purchase_lists import PurchaseFilters
@@ -70,12 +70,12 @@ CHIPS = {
 }
 
 
-def word_of(sign: StatusFlag) -> str:
+def flag_label(sign: StatusFlag) -> str:
     """Return a state's label."""
     if sign == StatusFlag.NOT_CHARGED:  # "Not paid" is also the label of another state
         return "Not paid, resolved manually"
     facts = PurchaseFacts(
-        signs=frozenset([sign]), currency="usd", amount_total=0, unknown_verb="charge"
+        signs=frozenset([sign]), currency="usd", amount_total=0, unknown_operation_type="charge"
     )
     return state_of(facts).word
 
@@ -83,7 +83,7 @@ def word_of(sign: StatusFlag) -> str:
 @cache
 def _states() -> list[tuple[str, str]]:
     flags = [flag for flag in StatusFlag if flag not in {*NOT_LISTED, *MOVED_STATES}]
-    return [("", "Any"), *((flag.value, word_of(flag)) for flag in flags)]
+    return [("", "Any"), *((flag.value, flag_label(flag)) for flag in flags)]
 
 
 def _status_field(label: str, statuses: dict[str, StatusFilter]) -> forms.ChoiceField:
@@ -119,7 +119,7 @@ class PurchaseFilterForm(forms.Form):
         choices=[("", "All"), *((queue.name, queue.words) for queue in QUEUES)],
         widget=forms.HiddenInput,
     )
-    q = forms.CharField(label="Search", required=False, max_length=LONGEST)
+    q = forms.CharField(label="Search", required=False, max_length=MAX_TERM_LENGTH)
     merchant = MerchantField(required=False)
     payment_status = _status_field("Payment status", PAYMENT_STATUSES)
     fulfilment = _status_field("Fulfilment status", FULFILMENT_STATUSES)
@@ -298,5 +298,5 @@ class PurchaseFilterForm(forms.Form):
             raise forms.ValidationError("Choose a merchant or a currency to filter by amount.")
         try:
             return read_amount(text, currency)
-        except AmountUnreadable as error:
+        except InvalidAmount as error:
             raise forms.ValidationError(str(error)) from error

@@ -8,9 +8,9 @@ from django.core.exceptions import BadRequest
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
-from orders.base.inline import planned_for_a_page
+from orders.base.inline import page_query_plan
 from orders.core.mode_filters import IS_TEST
-from orders.core.paging import decoded, encoded, own_cursors_only
+from orders.core.paging import decoded, encoded, translate_cursor_errors
 from orders.errors import Invalid
 from orders.models import SavedView
 from orders.purchases.purchase_lists import (
@@ -26,7 +26,7 @@ from orders.ui.purchases.purchase_rows import purchase_rows
 from orders.ui.purchases.purchase_tabs import tabs_of
 from orders.ui.viewer import Viewer
 
-AT_ONCE = 50
+PAGE_SIZE = 50
 
 
 @require_safe
@@ -43,7 +43,7 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         return viewer.page(request, "people/purchases.html", context, section="orders")
     filters = form.purchase_filters()
     context["is_index_behind"] = bool(filters.text) and is_index_behind(filters.merchants)
-    with planned_for_a_page():
+    with page_query_plan():
         page, links, count = _paginate(filters, request)
         rows = purchase_rows(page, viewer)
         tabs = tabs_of(filters, merchant=form.given.get("merchant", ""))
@@ -82,11 +82,11 @@ def _paginate(
     if filters.queue:
         order, reverse = reverse, order
     try:
-        with own_cursors_only():
+        with translate_cursor_errors():
             cursor = before or after
             position = decoded(cursor).decode().split(" ") if cursor else []
         page = purchases_page(
-            filters, order=reverse if before else order, size=AT_ONCE, after=position
+            filters, order=reverse if before else order, size=PAGE_SIZE, after=position
         )
     except Invalid as error:
         raise BadRequest("not a cursor of this list") from error

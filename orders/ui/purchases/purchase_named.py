@@ -7,7 +7,7 @@ from orders.purchases.purchases import Purchase, checkout_id_of, purchases_of
 from orders.ui.viewer import Viewer
 
 
-def purchase_named(viewer: Viewer, purchase_id: str) -> Purchase:
+def get_purchase(viewer: Viewer, purchase_id: str) -> Purchase:
     """Return one purchase that the viewer may see. Raises `NotFound`."""
     rows = viewer.checkouts().select_related("merchant")
     checkout = first_or_404(rows.filter(id=checkout_id_of(purchase_id)), "No such purchase.")

@@ -20,19 +20,19 @@ from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Mandate, Order, OrphanCharge, RefundRequest
-from orders.purchases.charged_twice import Answer, was_charged_twice
+from orders.purchases.charged_twice import DoubleChargeResult, was_charged_twice
 from orders.purchases.purchase_facts import full_state_of
 from orders.purchases.purchases import Purchase, purchases_of
-from orders.ui.forms.available_actions import Offer, actions_for
-from orders.ui.forms.offline_refund_action import PaidAnotherWay
+from orders.ui.forms.available_actions import ActionLink, actions_for
+from orders.ui.forms.offline_refund_action import RecordOfflineRefund
 from orders.ui.purchases.comments import comments_context
 from orders.ui.purchases.consents import consent_of_purchase
-from orders.ui.purchases.customer_page import of_customer, rows_of
+from orders.ui.purchases.customer_page import customer_purchases, rows_of
 from orders.ui.purchases.goods import goods_context
 from orders.ui.purchases.held_payments import resolve_offers
 from orders.ui.purchases.movements import lost_payment, movement_rows, movements_of
 from orders.ui.purchases.purchase_history import Entry, history_of
-from orders.ui.purchases.purchase_named import purchase_named, title_of
+from orders.ui.purchases.purchase_named import get_purchase, title_of
 from orders.ui.purchases.repeats import repeat_of
 from orders.ui.purchases.request_cards import request_cards
 from orders.ui.stores.request_actions import STORE_REQUEST_ACTIONS
@@ -40,21 +40,21 @@ from orders.ui.stores.sync_card import sync_context
 from orders.ui.viewer import Viewer
 
 # The states whose next action advances fulfilment.
-LEADS_ON = {
+FULFILMENT_FLAGS = {
     StatusFlag.AUTHORISED,
     StatusFlag.OUT_OF_STOCK,
     StatusFlag.TO_CONFIRM,
     StatusFlag.TO_SHIP,
 }
-MAX_ALIKE = 10
-MOST_OTHERS = 4  # purchases of the same buyer; the customer's page has them all
+MAX_SIMILAR = 10
+MAX_OTHER_PURCHASES = 4  # purchases of the same buyer; the customer's page has them all
 
 
 @require_safe
 def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResponse:
     """Show a purchase, by the id of its checkout or of its order."""
     try:
-        found = purchase_named(viewer, purchase_id)
+        found = get_purchase(viewer, purchase_id)
     except NotFound:
         if payments := lost_payments(viewer, purchase_id):
             return lost_purchase(request, viewer, payments)
@@ -108,22 +108,22 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
     return viewer.page(request, "people/purchase.html", context, section="orders")
 
 
-def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
+def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[ActionLink]:
     """Return the available actions. For staff, a pending refund request comes first.
 
     No action is highlighted if the order has a problem that must be resolved first.
     """
     offers = actions_for(viewer, order)
-    if state.code not in LEADS_ON or state.is_likely_duplicate or state.holds:
+    if state.code not in FULFILMENT_FLAGS or state.is_likely_duplicate or state.holds:
         is_unassigned = bool(state.holds) and state.holds[0].code == Code.AMOUNT_UNASSIGNED
         main = viewer.address("assign", order_id=order.id) if is_unassigned else None
         offers = [replace(offer, is_main=offer.address == main) for offer in offers]
     if (
         state.code == StatusFlag.REFUND_FAILED
-        and (closing := PaidAnotherWay(viewer, order)).is_offered()
+        and (closing := RecordOfflineRefund(viewer, order)).is_offered()
     ):
         url = viewer.address(closing.verb, order_id=order.id)
-        offers.insert(0, Offer(words=closing.title, address=url))
+        offers.insert(0, ActionLink(words=closing.title, address=url))
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting and waiting.is_from_store:
         return [*_store_request_offers(viewer, order), *(replace(o, is_main=False) for o in offers)]
@@ -134,14 +134,14 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
         ("Approve refund", "approve") if may_approve else ("View refund request", "change")
     )
     url = reverse(f"admin:orders_refundrequest_{action}", args=[waiting.id])
-    decide = Offer(words=label, address=url, is_main=True)
+    decide = ActionLink(words=label, address=url, is_main=True)
     return [decide, *(replace(offer, is_main=False) for offer in offers)]
 
 
-def _store_request_offers(viewer: Viewer, order: Order) -> list[Offer]:
+def _store_request_offers(viewer: Viewer, order: Order) -> list[ActionLink]:
     actions = [action_class(viewer, order) for action_class in STORE_REQUEST_ACTIONS]
     return [
-        Offer(
+        ActionLink(
             words=action.title,
             address=viewer.address(action.verb, order_id=order.id),
             is_main=action is actions[0],
@@ -151,13 +151,13 @@ def _store_request_offers(viewer: Viewer, order: Order) -> list[Offer]:
     ]
 
 
-def _orphan_actions(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
+def _orphan_actions(viewer: Viewer, checkout: CheckoutSession) -> list[ActionLink]:
     """Return the link with which staff resolve the checkout's orphan charge."""
     if not viewer.is_staff:
         return []
     may_settle = viewer.may("orders.resolve_operation")
     return [
-        Offer(
+        ActionLink(
             words="Create order or release payment" if may_settle else "View payment",
             address=reverse("admin:orders_orphancharge_change", args=[charge.id]),
             is_main=True,
@@ -238,16 +238,18 @@ def _mandates(checkout: CheckoutSession) -> list[Mandate]:
 
 
 def _other_purchases(
-    purchase: Purchase, charge_check: Answer, viewer: Viewer
+    purchase: Purchase, charge_check: DoubleChargeResult, viewer: Viewer
 ) -> list[dict[str, Any]]:
     """Return the customer's other purchases, those that look like this one first."""
     similar_ids = {order.checkout_id for order in charge_check.similar}
-    nearest = [order.checkout for order in charge_check.similar[:MAX_ALIKE]]
+    nearest = [order.checkout for order in charge_check.similar[:MAX_SIMILAR]]
     others = purchases_of(nearest, zone=viewer.clock.zone) if nearest else []
-    if len(others) < MOST_OTHERS:
-        of_email = of_customer(viewer, purchase, first=similar_ids, at_most=MOST_OTHERS)
+    if len(others) < MAX_OTHER_PURCHASES:
+        of_email = customer_purchases(
+            viewer, purchase, first=similar_ids, at_most=MAX_OTHER_PURCHASES
+        )
         others += [other for other in of_email if other.checkout.id not in similar_ids]
-    rows = rows_of(others[: max(MOST_OTHERS, len(nearest))], viewer)
+    rows = rows_of(others[: max(MAX_OTHER_PURCHASES, len(nearest))], viewer)
     intended = intended_repeats_of(purchase.checkout.id) if similar_ids else {}
     for row in rows:
         other_id = row["purchase"].checkout.id

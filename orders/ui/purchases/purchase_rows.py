@@ -72,7 +72,7 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
     is_partial = 0 < refunded < facts.amount_captured
     return PurchaseRow(
         name=name_of(order, checkout),
-        address=address_of(purchase, viewer),
+        address=purchase_url(purchase, viewer),
         at=viewer.clock.brief(purchase.at),
         merchant=source.merchant_id,
         buyer=source.buyer.get("name") or source.buyer.get("email") or "",
@@ -90,7 +90,7 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
     )
 
 
-def address_of(purchase: ListedPurchase, viewer: Viewer) -> str:
+def purchase_url(purchase: ListedPurchase, viewer: Viewer) -> str:
     """Return the URL of the purchase page."""
     purchase_id = purchase.order.id if purchase.order else purchase.checkout.id
     return viewer.address("purchase", purchase_id=purchase_id)

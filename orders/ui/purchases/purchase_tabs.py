@@ -10,7 +10,7 @@ from orders.purchases.work_queues import QUEUES
 from orders.search.order_lists import Count
 
 # Counting stops here, so that it costs the same with a million purchases.
-COUNTED = 500
+MAX_COUNT = 500
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -32,7 +32,7 @@ def tabs_of(filters: PurchaseFilters, *, merchant: str = "", has_list: bool = Tr
     tabs = []
     for queue in QUEUES:
         count = count_queue(
-            queue, merchants=filters.merchants, is_staff=filters.is_staff, at_most=COUNTED
+            queue, merchants=filters.merchants, is_staff=filters.is_staff, at_most=MAX_COUNT
         )
         is_current = filters.queue is queue
         if count.number or is_current or (filters.is_staff and not queue.is_hidden_when_empty):

@@ -16,7 +16,7 @@ from orders.currencies import format_amount
 from orders.errors import first_or_404
 from orders.mails.notices import name_of
 from orders.models import IntendedRepeat, Order
-from orders.ui.purchases.comments import person_of
+from orders.ui.purchases.comments import username_of
 from orders.ui.viewer import Viewer
 
 CONFIRM = "orders.add_intendedrepeat"
@@ -39,7 +39,7 @@ def repeat_of(
     `intended` holds the confirmed repeats of the first checkout.
     """
     if repeat := intended.get(other_id):
-        return {"confirmed_by": person_of(repeat.confirmed_by), "reason": repeat.reason}
+        return {"confirmed_by": username_of(repeat.confirmed_by), "reason": repeat.reason}
     is_allowed = viewer.may(CONFIRM)
     return {"confirm_address": confirm_address(viewer, checkout_id, other_id) if is_allowed else ""}
 

@@ -10,16 +10,16 @@ from orders.core.request_results import RequestResult, results_by_order
 from orders.core.rules.request_rules import Closure, closure_of
 from orders.models import Order, OrderRequest
 from orders.ui.forms.accept_request_action import AcceptRequest
-from orders.ui.forms.available_actions import Offer
+from orders.ui.forms.available_actions import ActionLink
 from orders.ui.forms.request_actions import ApproveReturn, DeclineRequest
 from orders.ui.viewer import Viewer
 
-ASKS: dict[str, str] = {
+REQUEST_TITLES: dict[str, str] = {
     OrderRequest.Type.CANCEL: "The buyer asks to cancel this order",
     OrderRequest.Type.RETURN: "The buyer asks to return items",
     OrderRequest.Type.ADDRESS: "The buyer asks for another address",
 }
-WAITS: dict[str | None, str] = {
+WAITING_TITLES: dict[str | None, str] = {
     "items": "Return approved: waiting for the items",
     "buyer": "Another address was requested: waiting for the buyer",
 }
@@ -33,7 +33,7 @@ class RequestCard:
     title: str
     note: str
     needs_action: bool = False
-    offers: tuple[Offer, ...] = ()
+    offers: tuple[ActionLink, ...] = ()
 
 
 def request_cards(viewer: Viewer, order: Order | None) -> list[RequestCard]:
@@ -63,7 +63,7 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
         title=title,
         note=" ".join([result.payment_message, *(obstacles if is_owed else ())]),
         needs_action=bool(is_owed or not obstacles),
-        offers=(Offer(words="Try again", address=accept.url, is_main=True),)
+        offers=(ActionLink(words="Try again", address=accept.url, is_main=True),)
         if accept.may() and not obstacles
         else (),
     )
@@ -72,7 +72,7 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
 def _pending_title(result: RequestResult) -> str:
     request = result.request
     if not request.withdrawal:
-        return WAITS.get(result.waiting_for, ASKS[request.type])
+        return WAITING_TITLES.get(result.waiting_for, REQUEST_TITLES[request.type])
     if request.approved_at:
         return "Withdrawal: waiting for the items"
     scope = "this order" if request.statement["is_whole_order"] else "part of this order"
@@ -86,13 +86,13 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     notes, offers = accept.obstacles(), []
     if accept.may() and not notes:
         label = "Items arrived" if request.approved_at else "Accept"
-        offers.append(Offer(words=label, address=accept.url, is_main=True))
+        offers.append(ActionLink(words=label, address=accept.url, is_main=True))
     elif not accept.may():
         notes.append(f"{'Finance' if viewer.is_staff else 'A manager'} can accept it.")
     if (approve := ApproveReturn(viewer, request.order, request.id)).is_offered():
-        offers.append(Offer(words="Approve, refund on arrival", address=approve.url))
+        offers.append(ActionLink(words="Approve, refund on arrival", address=approve.url))
     if decline.may():
-        offers.append(Offer(words="Decline", address=decline.url))
+        offers.append(ActionLink(words="Decline", address=decline.url))
     return RequestCard(
         result=result,
         title=_pending_title(result),

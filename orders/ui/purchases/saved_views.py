@@ -12,7 +12,7 @@ from orders.errors import first_or_404
 from orders.models import SavedView
 from orders.ui.viewer import Viewer
 
-MOST = 50
+MAX_VIEWS = 50
 
 
 class ViewForm(forms.Form):
@@ -30,8 +30,8 @@ def views(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         form = ViewForm(request.POST)
         if not form.is_valid():
             messages.error(request, "Enter a view name of up to 60 characters.")
-        elif own.exclude(name=form.cleaned_data["name"]).count() >= MOST:
-            messages.error(request, f"You can save up to {MOST} views. Delete one first.")
+        elif own.exclude(name=form.cleaned_data["name"]).count() >= MAX_VIEWS:
+            messages.error(request, f"You can save up to {MAX_VIEWS} views. Delete one first.")
         else:
             SavedView.objects.update_or_create(
                 owner=viewer.actor,

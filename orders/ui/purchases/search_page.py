@@ -14,7 +14,7 @@ from django.views.decorators.http import require_safe
 
 from idempotency.models import IdempotencyRecord
 from orders.accounting.line_items import line_name
-from orders.base.id_formats import LONGEST
+from orders.base.id_formats import MAX_TERM_LENGTH
 from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
@@ -25,11 +25,15 @@ from orders.ui.purchases.purchase_rows import name_of
 from orders.ui.spending.search_rows import spending_rows
 from orders.ui.viewer import Viewer
 
-AT_ONCE, MORE, MOST = 50, 200, 1_000
+PAGE_SIZE, LOAD_MORE_SIZE, MAX_RESULTS = 50, 200, 1_000
 # Purchases with an unresolved payment are listed first.
-IN_DOUBT = {StatusFlag.CHARGED_TWICE, StatusFlag.CHARGED_WITHOUT_ORDER, StatusFlag.BEING_CHECKED}
+UNRESOLVED_FLAGS = {
+    StatusFlag.CHARGED_TWICE,
+    StatusFlag.CHARGED_WITHOUT_ORDER,
+    StatusFlag.BEING_CHECKED,
+}
 # Labels for staff results that are not purchases.
-WORDS = {
+KIND_LABELS = {
     "idempotency record": "Idempotency key",
     "external movement": "External refund or dispute",
     "mutation attempt": "Audit log entry",
@@ -55,7 +59,7 @@ class Row:
 @require_safe
 def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     """Show the matching purchases. An exact id redirects to its purchase."""
-    text = request.GET.get("q", "").strip()[:LONGEST]
+    text = request.GET.get("q", "").strip()[:MAX_TERM_LENGTH]
     limit = _result_limit(request)
     merchants = None if viewer.is_staff else viewer.merchant_ids
     result = search(text, merchants=merchants, time_zone=str(viewer.clock.zone), limit=limit)
@@ -75,7 +79,9 @@ def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         "spending": spending,
         "others": others,
         "is_cut": result.count.number > len(rows),
-        "more": urlencode({"q": text, "most": limit + MORE}) if limit < MOST else "",
+        "more": urlencode({"q": text, "most": limit + LOAD_MORE_SIZE})
+        if limit < MAX_RESULTS
+        else "",
     }
     return viewer.page(request, "people/search.html", context, section="search")
 
@@ -83,13 +89,17 @@ def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 def _result_limit(request: HttpRequest) -> int:
     """Return the number of purchases to show."""
     text = request.GET.get("most", "")
-    return min(max(int(text), AT_ONCE), MOST) if re.fullmatch("[0-9]{1,5}", text) else AT_ONCE
+    return (
+        min(max(int(text), PAGE_SIZE), MAX_RESULTS)
+        if re.fullmatch("[0-9]{1,5}", text)
+        else PAGE_SIZE
+    )
 
 
 def _rows(viewer: Viewer, checkouts: list[CheckoutSession]) -> list[Row]:
     """Return the result rows, with unresolved payments first."""
     rows = [_row(viewer, purchase) for purchase in purchases_of(checkouts, zone=viewer.clock.zone)]
-    return sorted(rows, key=lambda row: row.state.code not in IN_DOUBT)
+    return sorted(rows, key=lambda row: row.state.code not in UNRESOLVED_FLAGS)
 
 
 def _row(viewer: Viewer, purchase: Purchase) -> Row:
@@ -127,7 +137,7 @@ def _name(row: Model) -> str:
 
 def _kind(row: Model) -> str:
     name = str(row._meta.verbose_name)
-    return WORDS.get(name, name[:1].upper() + name[1:])
+    return KIND_LABELS.get(name, name[:1].upper() + name[1:])
 
 
 def _admin_url(row: Model) -> str:

@@ -23,11 +23,11 @@ from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.ui.forms.claims import claim_of
 from orders.ui.purchases.shipment_columns import UnclearColumns
 from orders.ui.purchases.shipment_forms import ColumnsForm, FileForm, LinesForm
-from orders.ui.purchases.shipment_lines import MOST_LINES, ShipmentTable
+from orders.ui.purchases.shipment_lines import MAX_LINES, ShipmentTable
 from orders.ui.purchases.shipment_preview import (
-    check_again,
     find_orders,
     packing_notes,
+    revalidate,
     save_preview,
     ship_anyway,
 )
@@ -35,7 +35,7 @@ from orders.ui.viewer import Viewer
 
 PERMISSION = "orders.ship_order"
 # One request ships for this long. The page then shows the progress and sends the next.
-AT_MOST = timedelta(seconds=8)
+TIME_LIMIT = timedelta(seconds=8)
 Status = ShipmentLine.Status
 
 
@@ -83,11 +83,11 @@ def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpRes
         ticked = request.POST.getlist("anyway")
         numbers = [int(number) for number in ticked if re.fullmatch("[0-9]{1,9}", number)]
         ship_anyway(batch, numbers, request.POST.get("seen_holds"))
-        check_again(batch)
+        revalidate(batch)
         ship_batch(
             batch,
             claim_of=lambda line: _claim_of(line, viewer, request),
-            at_most=AT_MOST,
+            at_most=TIME_LIMIT,
             now=timezone.now(),
         )
         return redirect(request.path)
@@ -118,13 +118,13 @@ def _initial_text(request: HttpRequest, viewer: Viewer) -> str:
     """Return the rows of the batch to edit, or the orders that were ticked in a list."""
     if re.fullmatch("[0-9a-f]{32}", batch_id := request.GET.get("edit", "")):
         return _batches(viewer).filter(id=batch_id).values_list("source", flat=True).first() or ""
-    ticked = viewer.orders().filter(id__in=request.GET.getlist("order")[:MOST_LINES])
+    ticked = viewer.orders().filter(id__in=request.GET.getlist("order")[:MAX_LINES])
     orders = sorted(ticked, key=lambda order: (order.created_at, order.id))
     named = find_orders(viewer, {order.name for order in orders})
-    return "\n".join(f"{_written_name(order, named.get(order.name))}, " for order in orders)
+    return "\n".join(f"{_order_reference(order, named.get(order.name))}, " for order in orders)
 
 
-def _written_name(order: Order, named: list[Order] | None) -> str:
+def _order_reference(order: Order, named: list[Order] | None) -> str:
     """Return the order's number, or its ID if the number would not be read back as this order."""
     is_one_cell = not set(order.name) & set(",;|\t\"'\n")
     return order.name if is_one_cell and named == [order] else order.id

@@ -29,8 +29,8 @@ from orders.ui.purchases.shipment_columns import (
     may_be_tracking_number,
 )
 
-MOST_LINES, MAX_COLUMNS = 500, 300
-LONGEST_CARRIER, LONGEST_TRACKING_NUMBER, LONGEST_LINE = 100, 200, 500
+MAX_LINES, MAX_COLUMNS = 500, 300
+MAX_CARRIER_LENGTH, MAX_TRACKING_LENGTH, MAX_LINE_LENGTH = 100, 200, 500
 # Exports write '0123 or ="0123" to keep a spreadsheet from reading a number.
 _KEPT_AS_TEXT = re.compile(r"""(?:="(.*)"|'(.*?)'?)""", re.DOTALL)
 # "2.000" could be two or two thousand.
@@ -39,7 +39,7 @@ _YES = {"y", "yes", "true", "1", "x", "void", "voided", "ja", "wahr"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class WrittenLine:
+class ParsedLine:
     """One row. `number` is the one that a spreadsheet shows, and `error` keeps it from shipping."""
 
     text: str
@@ -87,24 +87,22 @@ class ShipmentTable:
             return columns_by_heading(self.headings, values, find_orders)
         return columns_by_position(values)
 
-    def lines(self, columns: Columns) -> list[WrittenLine]:
+    def lines(self, columns: Columns) -> list[ParsedLine]:
         more = columns_named(MORE_TRACKING, self.headings)
         tracking = [] if columns.tracking_number is None else [columns.tracking_number, *more]
         void = columns_named(VOID, self.headings)
         return [self._line(row, columns, tracking, void) for row in self.rows]
 
-    def _line(
-        self, row: Row, columns: Columns, tracking: list[int], void: list[int]
-    ) -> WrittenLine:
+    def _line(self, row: Row, columns: Columns, tracking: list[int], void: list[int]) -> ParsedLine:
         number, cells = row
         order, carrier = _cell(cells, columns.order), _cell(cells, columns.carrier)
         sku, quantity = _cell(cells, columns.sku), _cell(cells, columns.quantity)
         numbers = [each for index in tracking for each in _tracking_numbers(_cell(cells, index))]
         errors = [
-            _cell_error("order number", order, LONGEST_LINE),
-            *(_cell_error("tracking number", each, LONGEST_TRACKING_NUMBER) for each in numbers),
-            _cell_error("carrier", carrier, LONGEST_CARRIER),
-            _cell_error("SKU", sku, LONGEST_LINE),
+            _cell_error("order number", order, MAX_LINE_LENGTH),
+            *(_cell_error("tracking number", each, MAX_TRACKING_LENGTH) for each in numbers),
+            _cell_error("carrier", carrier, MAX_CARRIER_LENGTH),
+            _cell_error("SKU", sku, MAX_LINE_LENGTH),
             *map(tracking_error, numbers),
             *(
                 f"{cell}: {advice}"
@@ -120,10 +118,10 @@ class ShipmentTable:
         error = next(filter(None, errors), "")
         if any(cells[self.width :]):
             error = "It has more cells than there are headings. Put quotes around text with commas."
-        return WrittenLine(
+        return ParsedLine(
             number=number,
-            text=order[:LONGEST_LINE],
-            order=order[:LONGEST_LINE].removeprefix("…"),
+            text=order[:MAX_LINE_LENGTH],
+            order=order[:MAX_LINE_LENGTH].removeprefix("…"),
             tracking_number=numbers[0] if numbers else "",
             more_numbers=tuple(numbers[1:]),
             sku=sku,
@@ -153,9 +151,9 @@ def read_table(text: str) -> ShipmentTable:
         table = ShipmentTable(headings=[], rows=rows)
     if not table.rows:
         raise UnreadableFile("There are no rows below the headings.")
-    if len(table.rows) > MOST_LINES:
+    if len(table.rows) > MAX_LINES:
         count = len(table.rows)
-        raise UnreadableFile(f"There are {count:,} rows. Ship at most {MOST_LINES} at a time.")
+        raise UnreadableFile(f"There are {count:,} rows. Ship at most {MAX_LINES} at a time.")
     if table.width > MAX_COLUMNS:
         raise UnreadableFile(f"There are more than {MAX_COLUMNS} columns. Remove the unused ones.")
     return table
@@ -173,7 +171,7 @@ def workbook_text(content: bytes, *, max_size: int) -> str:
     return open_worksheet(content, score=_heading_score, choose=refuse, max_size=max_size).as_csv()
 
 
-def written_lines(text: str) -> list[WrittenLine]:
+def parse_lines(text: str) -> list[ParsedLine]:
     """Read rows by their headings, or as order, tracking number and carrier, without prompting.
 
     Raises:

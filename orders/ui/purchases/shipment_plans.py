@@ -10,14 +10,14 @@ from orders.accounting.order_units import parcels_of
 from orders.base.order_items import ItemQuantity, Parcel, PlannedParcel
 from orders.fulfilment.parcel_contents import left_to_ship
 from orders.models import Order
-from orders.ui.purchases.shipment_lines import WrittenLine, plain_number
+from orders.ui.purchases.shipment_lines import ParsedLine, plain_number
 
 MAX_PARCELS = 50
 ALREADY_SHIPPED = (
     "Already shipped. To change its tracking, open the order and choose Edit tracking."
 )
 EARLIER_PARCEL = "An earlier parcel has this tracking number."
-Rows = Sequence[WrittenLine]
+Rows = Sequence[ParsedLine]
 
 
 class CannotShip(Exception):
@@ -70,7 +70,7 @@ def plan_parcels(order: Order, rows: Rows, recorded: Mapping[str, Parcel]) -> Pl
     return Plan(parcels, list(dict.fromkeys(warnings)))
 
 
-def _by_number(rows: Rows) -> dict[str, list[WrittenLine]]:
+def _by_number(rows: Rows) -> dict[str, list[ParsedLine]]:
     groups = defaultdict(list)
     for row in rows:
         groups[plain_number(row.tracking_number)].append(row)
@@ -115,7 +115,7 @@ def _take(order: Order, rows: Rows, left: Counter[int]) -> list[ItemQuantity]:
     return _items(taken)
 
 
-def _lines_of(order: Order, row: WrittenLine) -> list[int]:
+def _lines_of(order: Order, row: ParsedLine) -> list[int]:
     if not row.sku:
         raise CannotShip(f"Row {row.number}: The SKU is missing.")
     skus = [

@@ -21,11 +21,11 @@ from orders.fulfilment.parcel_contents import left_to_ship
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.purchases.purchase_facts import states_of_orders
 from orders.search.named_orders import orders_by_name
-from orders.ui.purchases.advice import fit_advice
+from orders.ui.purchases.advice import adapt_advice
 from orders.ui.purchases.shipment_lines import (
-    LONGEST_CARRIER,
-    LONGEST_TRACKING_NUMBER,
-    WrittenLine,
+    MAX_CARRIER_LENGTH,
+    MAX_TRACKING_LENGTH,
+    ParsedLine,
     plain_number,
 )
 from orders.ui.purchases.shipment_plans import CannotShip, plan_parcels
@@ -50,27 +50,27 @@ def find_orders(viewer: Viewer, names: set[str]) -> dict[str, list[Order]]:
 
 
 @transaction.atomic
-def save_preview(written: list[WrittenLine], viewer: Viewer, *, source: str) -> ShipmentBatch:
+def save_preview(written: list[ParsedLine], viewer: Viewer, *, source: str) -> ShipmentBatch:
     """Store a new batch, with one line for all the rows of an order."""
     orders = find_orders(viewer, {line.order for line in written})
     matched = [matches[0] for matches in orders.values() if len(matches) == 1]
     states = states_of_orders(matched)
     batch = ShipmentBatch.objects.create(id=uuid.uuid4(), actor=viewer.actor, source=source)
-    groups: dict[str | int, list[WrittenLine]] = defaultdict(list)
+    groups: dict[str | int, list[ParsedLine]] = defaultdict(list)
     for row in written:
         matches = orders.get(row.order, [])
         groups[matches[0].id if len(matches) == 1 else row.number].append(row)
     lines = [_line(batch, rows, orders.get(rows[0].order, []), states) for rows in groups.values()]
     for line in lines:
-        line.detail = fit_advice(line.detail, viewer)
-        line.warning = fit_advice(line.warning, viewer)
+        line.detail = adapt_advice(line.detail, viewer)
+        line.warning = adapt_advice(line.warning, viewer)
     ShipmentLine.objects.bulk_create(lines)
     return batch
 
 
 def _line(
     batch: ShipmentBatch,
-    rows: list[WrittenLine],
+    rows: list[ParsedLine],
     matches: list[Order],
     states: dict[str, PurchaseState],
 ) -> ShipmentLine:
@@ -82,8 +82,8 @@ def _line(
         number=row.number,
         text=row.text,
         order=order,
-        carrier=row.carrier[:LONGEST_CARRIER],
-        tracking_number=row.tracking_number[:LONGEST_TRACKING_NUMBER],
+        carrier=row.carrier[:MAX_CARRIER_LENGTH],
+        tracking_number=row.tracking_number[:MAX_TRACKING_LENGTH],
         status=Status.LEFT_OUT,
         detail=_problem(row, matches, states),
     )
@@ -116,7 +116,7 @@ def ship_anyway(batch: ShipmentBatch, numbers: Collection[int], seen: str | None
             held.filter(id=line.id, warning=line.warning).update(status=Status.READY)
 
 
-def check_again(batch: ShipmentBatch) -> None:
+def revalidate(batch: ShipmentBatch) -> None:
     """Stop the rows whose orders have changed: the preview may be hours old.
 
     An order that was shipped without its row being marked passes. After a restore, rows wait.
@@ -168,7 +168,7 @@ def _parcels_by_number(order: Order) -> dict[str, Parcel]:
     return {plain_number(number): parcel for number, parcel in by_number.items() if number}
 
 
-def _problem(line: WrittenLine, matches: list[Order], states: dict[str, PurchaseState]) -> str:
+def _problem(line: ParsedLine, matches: list[Order], states: dict[str, PurchaseState]) -> str:
     if line.error:
         return f"Row {line.number}: {line.error}"
     if not line.order:

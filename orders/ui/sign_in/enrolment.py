@@ -23,7 +23,7 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 from orders.merchants.users import recovery_codes_replaced, second_factor_changed
 from orders.ui.sign_in import second_factor
 from orders.ui.sign_in.confirm_password import check_password, is_confirmed
-from orders.ui.sign_in.second_factor import WRONG, CodeForm, fitting_device, seconds_to_wait
+from orders.ui.sign_in.second_factor import INVALID_CODE, CodeForm, match_device, seconds_to_wait
 
 log = structlog.get_logger(__name__)
 
@@ -87,7 +87,7 @@ def new_recovery_codes(user: User) -> list[str]:
 
 
 @transaction.atomic
-def give_up(user: User) -> None:
+def remove_devices(user: User) -> None:
     """Delete the user's authenticator and recovery codes."""
     TOTPDevice.objects.filter(user=user).delete()
     StaticDevice.objects.filter(user=user).delete()
@@ -143,7 +143,7 @@ class Enrolment(View):
         if not form.is_valid():
             return self.shown(request, code_form=form)
         if not device.verify_token(form.cleaned_data["code"].replace(" ", "")):
-            form.add_error("code", WRONG)
+            form.add_error("code", INVALID_CODE)
             return self.shown(request, code_form=form)
         device.confirmed = True
         with transaction.atomic():
@@ -169,11 +169,11 @@ class Enrolment(View):
         wait = seconds_to_wait(user, now=timezone.now())
         if not is_confirmed(request, form):
             return self.shown(request, code_form=form)
-        if wait or fitting_device(user, form.cleaned_data["code"]) is None:
-            form.add_error("code", f"Wait {wait} s, then try again." if wait else WRONG)
+        if wait or match_device(user, form.cleaned_data["code"]) is None:
+            form.add_error("code", f"Wait {wait} s, then try again." if wait else INVALID_CODE)
             return self.shown(request, code_form=form)
         with transaction.atomic():
-            give_up(user)
+            remove_devices(user)
             second_factor_changed(self.actor(user), now=timezone.now(), to="given up")
         log.warning("second_factor_given_up", user=user.pk)
         return redirect(self.itself)

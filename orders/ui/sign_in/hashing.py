@@ -13,7 +13,7 @@ from django.contrib.auth.hashers import PBKDF2PasswordHasher
 PRIORITY = 10
 
 
-class OneAtATime(PBKDF2PasswordHasher):
+class QueuedPasswordHasher(PBKDF2PasswordHasher):
     """Django's PBKDF2 hasher, run in one low-priority thread per process."""
 
     def encode(self, password: str, salt: str, iterations: int | None = None) -> str:

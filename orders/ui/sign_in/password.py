@@ -19,12 +19,12 @@ from orders.ui.sign_in import second_factor
 from orders.ui.sign_in.confirm_password import check_password
 from orders.ui.sign_in.lockout import is_locked_out
 
-LONGEST_NAME = User._meta.get_field("username").max_length or 0
+MAX_USERNAME_LENGTH = User._meta.get_field("username").max_length or 0
 MAX_EMAIL_LENGTH = 254
-NO_COPY = "no-store, private"
+NO_STORE = "no-store, private"
 TOO_MANY_REQUESTS = 429
 SIGNED_OUT = "You are signed out."
-WRONG = "Incorrect email, username or password."
+INVALID_LOGIN = "Incorrect email, username or password."
 BUSY = "Too many people are signing in right now. Try again in a minute."
 
 # Passwords are checked one at a time, and each waiting request holds a web server thread.
@@ -37,7 +37,7 @@ class SignInForm(AuthenticationForm):
     After too many failures, the error states how long to wait, even for unknown usernames.
     """
 
-    error_messages = {"invalid_login": WRONG, "inactive": WRONG}
+    error_messages = {"invalid_login": INVALID_LOGIN, "inactive": INVALID_LOGIN}
     is_for_staff = False
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
@@ -54,7 +54,7 @@ class SignInForm(AuthenticationForm):
 
         An overlong username matches no account, and would not fit in the lockout table.
         """
-        if len(self.cleaned_data.get("username", "")) > LONGEST_NAME:
+        if len(self.cleaned_data.get("username", "")) > MAX_USERNAME_LENGTH:
             raise self.get_invalid_login_error()
         if not _waiting.acquire(blocking=False):
             raise ValidationError(BUSY, code="busy")
@@ -117,7 +117,7 @@ class SignInView(LoginView):
     def render_to_response(self, context: dict[str, Any], **kwargs: Any) -> HttpResponse:
         """Disable caching, because the page contains a CSRF token."""
         response = super().render_to_response(context, **kwargs)
-        response.headers["Cache-Control"] = NO_COPY
+        response.headers["Cache-Control"] = NO_STORE
         return response
 
 

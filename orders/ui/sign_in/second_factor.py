@@ -21,11 +21,11 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 
 log = structlog.get_logger(__name__)
 
-HELD = "held_for_second_factor"
+PENDING_SESSION_KEY = "held_for_second_factor"
 # After this timeout, the user must enter their password again.
-PATIENCE = timedelta(minutes=5)
+TIMEOUT = timedelta(minutes=5)
 SIX_DIGITS = re.compile(r"\d{6}")
-WRONG = "Incorrect code. Each code works once and expires after 30 seconds."
+INVALID_CODE = "Incorrect code. Each code works once and expires after 30 seconds."
 
 
 def is_set_up(user: User) -> bool:
@@ -33,7 +33,7 @@ def is_set_up(user: User) -> bool:
     return user_has_device(user)
 
 
-def is_shown(user: Any) -> bool:
+def is_satisfied(user: Any) -> bool:
     """Whether the user has verified a second factor in this session, or has none."""
     return bool(user.is_verified() or not is_set_up(user))
 
@@ -41,7 +41,7 @@ def is_shown(user: Any) -> bool:
 def hold(request: HttpRequest, user: User, *, then: str, now: datetime) -> None:
     """Store the password-verified user and their next URL, without signing them in."""
     request.session.cycle_key()
-    request.session[HELD] = {
+    request.session[PENDING_SESSION_KEY] = {
         "user": user.pk,
         "then": then,
         "at": now.isoformat(),
@@ -51,8 +51,8 @@ def hold(request: HttpRequest, user: User, *, then: str, now: datetime) -> None:
 
 def pending_sign_in(request: HttpRequest, *, now: datetime) -> tuple[User, str] | None:
     """Return the user and next URL of an unexpired pending sign-in."""
-    pending = request.session.get(HELD)
-    if pending is None or now - datetime.fromisoformat(pending["at"]) > PATIENCE:
+    pending = request.session.get(PENDING_SESSION_KEY)
+    if pending is None or now - datetime.fromisoformat(pending["at"]) > TIMEOUT:
         return None
     user = User.objects.filter(pk=pending["user"], is_active=True).first()
     # A password that was changed or reset since then no longer counts.
@@ -61,7 +61,7 @@ def pending_sign_in(request: HttpRequest, *, now: datetime) -> tuple[User, str] 
     return user, pending["then"]
 
 
-def fitting_device(user: User, code: str) -> Device | None:
+def match_device(user: User, code: str) -> Device | None:
     """Consume a code and return its device. Wrong codes throttle later attempts."""
     token = code.replace(" ", "").replace("-", "").lower()
     is_totp = bool(SIX_DIGITS.fullmatch(token))
@@ -96,7 +96,7 @@ class CodeForm(forms.Form):
     )
 
 
-class SecondStep(FormView):  # type: ignore[type-arg]
+class SecondFactorView(FormView):  # type: ignore[type-arg]
     """Ask for a code after the password was verified, and sign the user in.
 
     Subclasses set the template and `first_step`, the URL name of their sign-in page.
@@ -116,16 +116,18 @@ class SecondStep(FormView):  # type: ignore[type-arg]
     def form_valid(self, form: CodeForm) -> HttpResponse:
         """Sign in if the code is valid, or show an error."""
         wait = seconds_to_wait(self.user, now=timezone.now())
-        device = None if wait else fitting_device(self.user, form.cleaned_data["code"])
+        device = None if wait else match_device(self.user, form.cleaned_data["code"])
         if device is None:
             log.warning("second_factor_refused", waits=bool(wait))
             form.add_error(
                 "code",
-                f"Too many incorrect codes. Wait {wait} s, then try again." if wait else WRONG,
+                f"Too many incorrect codes. Wait {wait} s, then try again."
+                if wait
+                else INVALID_CODE,
             )
             return self.form_invalid(form)
         next_url = self.then
-        del self.request.session[HELD]
+        del self.request.session[PENDING_SESSION_KEY]
         sign_in(self.request, self.user)
         show_factor(self.request, device)
         return HttpResponseRedirect(resolve_url(next_url))

@@ -12,7 +12,7 @@ from idempotency.responses import ActionResponse, Claim
 from orders.errors import NotFound
 from orders.models import Merchant
 from orders.ui.forms.actions import Action, Row
-from orders.ui.forms.available_actions import Offer
+from orders.ui.forms.available_actions import ActionLink
 from orders.ui.spending.links import PAGES, url_of
 from orders.ui.viewer import Viewer
 
@@ -85,11 +85,11 @@ def own_merchant(viewer: Viewer) -> Merchant:
 
 def offers(
     viewer: Viewer, row: Model | None, kinds: Iterable[type[SpendingAction[Any]]]
-) -> list[Offer]:
+) -> list[ActionLink]:
     """Return the actions that the viewer can take on the row now."""
     actions = [kind(viewer, row) for kind in kinds] if row else []
     return [
-        Offer(words=action.title, address=action.url, is_main=isinstance(action, CreateAction))
+        ActionLink(words=action.title, address=action.url, is_main=isinstance(action, CreateAction))
         for action in actions
         if action.is_offered()
     ]

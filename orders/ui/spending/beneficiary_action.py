@@ -9,7 +9,7 @@ from django.core.exceptions import ValidationError
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
-from orders.base.actor_names import has_unseen, is_one_line
+from orders.base.actor_names import has_invisible_chars, is_one_line
 from orders.handlers.registry import label_of
 from orders.payouts.create_beneficiary import (
     ROUTE,
@@ -55,7 +55,7 @@ class BeneficiaryForm(ActionForm):
 
     def clean_name(self) -> str:
         name = " ".join(self.cleaned_data["name"].split())
-        if not is_one_line(name) or has_unseen(name):
+        if not is_one_line(name) or has_invisible_chars(name):
             raise ValidationError("Remove the invisible characters.")
         return name
 

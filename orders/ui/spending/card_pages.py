@@ -23,7 +23,7 @@ from orders.ui.states import State
 from orders.ui.viewer import Viewer
 
 Reason, Status = Card.FrozenReason, CardAuthorization.Status
-FROZEN_BECAUSE: dict[str, str] = {
+FROZEN_REASONS: dict[str, str] = {
     Reason.MANDATE: "Its mandate was suspended. Resuming the mandate unfreezes it.",
     Reason.PROVIDER: "It was deactivated at the provider.",
     Reason.UNAPPROVED_SPENDING: "Money was spent that Sarvex had not approved. Check its payments.",
@@ -63,7 +63,7 @@ def card_page(request: HttpRequest, viewer: Viewer, card_id: str) -> HttpRespons
         "card",
         title=card_name(card),
         card=card,
-        frozen_because=_frozen_because(card),
+        frozen_because=_frozen_reason(card),
         limits_pending=card.reference
         and has_backstop(card)
         and card.are_limits_due(timezone.now()),
@@ -84,10 +84,10 @@ def _stricter_limits(card: Card) -> list[str]:
     ]
 
 
-def _frozen_because(card: Card) -> str:
+def _frozen_reason(card: Card) -> str:
     if card.frozen_reason == Reason.MANDATE and card.mandate.has_expired(timezone.now()):
         return "Its mandate has expired."
-    return FROZEN_BECAUSE.get(card.frozen_reason, "")
+    return FROZEN_REASONS.get(card.frozen_reason, "")
 
 
 def _row(authorization: CardAuthorization, currency: str) -> OperationRow:

@@ -13,7 +13,7 @@ from django.utils.http import urlencode
 from orders.core.paging import page_of
 from orders.errors import Invalid, first_or_404
 from orders.models import Beneficiary, Card, ConfirmationIntent, Payout
-from orders.ui.forms.available_actions import Offer
+from orders.ui.forms.available_actions import ActionLink
 from orders.ui.spending.actions import WIDEN
 from orders.ui.tabs import empty_tabs
 from orders.ui.viewer import Viewer
@@ -85,7 +85,7 @@ def list_page(request: HttpRequest, viewer: Viewer, rows: QuerySet[Row]) -> Page
 
 
 def render_list(
-    request: HttpRequest, viewer: Viewer, name: str, offers: list[Offer], **context: Any
+    request: HttpRequest, viewer: Viewer, name: str, offers: list[ActionLink], **context: Any
 ) -> HttpResponse:
     """Render the list with this URL name below the tabs."""
     merchant_id = request.GET.get("merchant", "")

@@ -72,7 +72,7 @@ class TimeField(forms.DateTimeField):
             raise ValidationError(self.error_messages["invalid"]) from None
 
 
-class SeenLimits(forms.RegexField):
+class LimitsSnapshotField(forms.RegexField):
     """The limits that the form was opened with, in the order of `CHANGEABLE`."""
 
     def __init__(self, *, required: bool) -> None:
@@ -122,7 +122,7 @@ def _clean_names(self: forms.Form, name: str) -> list[str]:
 class LimitsForm(ActionForm):
     """The limits that can change in place."""
 
-    seen = SeenLimits(required=True)
+    seen = LimitsSnapshotField(required=True)
     vars().update({name: _field(name) for name in CHANGEABLE})
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
@@ -157,7 +157,7 @@ class MandateForm(LimitsForm):
     agent = forms.ChoiceField(help_text="The name of the agent's API key or platform.")
     description = forms.CharField(label="Description (optional)", max_length=200, required=False)
     currency = forms.ChoiceField(choices=[(code, code.upper()) for code in sorted(TABLE)])
-    seen = SeenLimits(required=False)
+    seen = LimitsSnapshotField(required=False)
     vars().update({name: _field(name) for name in FIXED})
     vars().update({f"clean_{name}": partialmethod(_clean_names, name) for name in NAME_LISTS})
 

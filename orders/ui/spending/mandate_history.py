@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.db.models import QuerySet
 
-from audit.models import ABOUT_A_MANDATE, MANDATE_ID, MutationAttempt
+from audit.models import IS_MANDATE_ENTRY, MANDATE_ID, MutationAttempt
 from orders.models import Mandate
 from orders.ui.spending.mandate_terms import Facts, change_facts
 
@@ -22,7 +22,7 @@ STOPS = ("suspend_mandate", "revoke_mandate")
 
 def _entries(mandate: Mandate, status: str) -> QuerySet[MutationAttempt]:
     """Return the entries that the index `trail_of_a_mandate` covers, newest first."""
-    entries = MutationAttempt.objects.alias(mandate=MANDATE_ID).filter(ABOUT_A_MANDATE)
+    entries = MutationAttempt.objects.alias(mandate=MANDATE_ID).filter(IS_MANDATE_ENTRY)
     entries = entries.filter(mandate=mandate.id, local_status=status)
     return entries.filter(merchant_id=mandate.merchant_id).order_by("-mutation_id")
 

@@ -9,7 +9,7 @@ from datetime import datetime
 from django.db.models import QuerySet
 
 from orders.accounting.line_items import line_name
-from orders.base.operation_types import VERBS
+from orders.base.operation_types import ACTION_LABELS
 from orders.core.messages.operation_messages import pending_message, private_error, public_error
 from orders.currencies import format_amount
 from orders.models import Mandate, Operation, Reservation
@@ -89,7 +89,7 @@ def _reservation_notes(reservation: Reservation) -> Iterable[str]:
 def operation_row(operation: Operation, *, is_linked: bool = False) -> OperationRow:
     """Describe an operation, by default on the page of its own subject."""
     is_account = operation.type == Operation.Type.ONBOARDING
-    title = "Create the account" if is_account else VERBS[operation.type].entry
+    title = "Create the account" if is_account else ACTION_LABELS[operation.type].entry
     is_done = operation.status == Status.SUCCEEDED
     return OperationRow(
         operation_id=operation.id,
@@ -122,5 +122,5 @@ def _title(operation: Operation) -> str:
     if operation.checkout:
         first, *others = map(line_name, operation.checkout.line_items)
         return f"Purchase: {first} and {len(others)} more" if others else f"Purchase: {first}"
-    title = VERBS[operation.type].entry
+    title = ACTION_LABELS[operation.type].entry
     return f"{title}: {card_name(operation.card)}" if operation.card else title

@@ -17,12 +17,12 @@ from orders.models import RefundRequest, StoreOrder
 from orders.models.refund_requests import STORE
 from orders.refunds.approve_refund import approve_refund
 from orders.refunds.record_offline_refund import record_request_as_paid
-from orders.refunds.reject_refund import refuse_refund
+from orders.refunds.reject_refund import reject_refund
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
 from orders.ui.forms.earlier_refunds import ApprovalForm
 from orders.ui.forms.fields import reason_field
-from orders.ui.forms.offline_refund_action import PaidAnotherWay
+from orders.ui.forms.offline_refund_action import RecordOfflineRefund
 from orders.ui.forms.order_actions import OrderAction
 from orders.ui.forms.refund_action import WITHOUT_LIMIT, Refund
 
@@ -81,7 +81,7 @@ class SendStoreRefund(StoreRequestAction):
     @property
     def request(self) -> RefundRequest | None:
         """An approved refund that never reached the provider can be sent again."""
-        unsent = RefundRequest.to_send_again().filter(order=self.row, asked_by=STORE)
+        unsent = RefundRequest.needing_resend().filter(order=self.row, asked_by=STORE)
         return super().request or unsent.last()
 
     def button(self, form: ActionForm) -> Button:
@@ -119,7 +119,7 @@ class StoreRefundPaid(StoreRequestAction):
     title, submit_label = "Already paid another way", "Mark as paid"
     form_class = PaidForm
     effects = [
-        *PaidAnotherWay.effects,
+        *RecordOfflineRefund.effects,
         "Do not use it for a refund in the provider's dashboard, which Sarvex finds by itself.",
     ]
     success_message = "The refund is marked as paid another way."
@@ -144,7 +144,7 @@ class StoreRefundMistake(StoreRequestAction):
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         request, note = self.shown(form_data), "A mistake in the store."
-        refuse_refund(request_id=request.id, claim=claim, note=note, now=timezone.now())
+        reject_refund(request_id=request.id, claim=claim, note=note, now=timezone.now())
         return "No refund was sent. Now undo the change in the store."
 
 

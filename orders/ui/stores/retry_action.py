@@ -9,7 +9,7 @@ from django.utils import timezone
 from idempotency.responses import Claim
 from orders.errors import first_or_404
 from orders.models import StoreOrder
-from orders.stores.retry import retry_store_order, writes_again
+from orders.stores.retry import recreates_copy, retry_store_order
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Action, Button
 from orders.ui.stores.sync_status import store_label, store_orders, sync_status
@@ -56,7 +56,7 @@ class RetryStoreOrder(Action[StoreOrder]):
         return [(label, value) for label, value in facts if value]
 
     def sentences(self) -> list[str]:
-        if writes_again(self.row, self.row.order):
+        if recreates_copy(self.row, self.row.order):
             return [
                 "This writes the order to the store again, with its payment and refunds.",
                 "No money moves. The store may renumber it, deduct stock and email the buyer.",
@@ -70,7 +70,7 @@ class RetryStoreOrder(Action[StoreOrder]):
 
         The second click of a double click finds the order pending, and must not be asked again.
         """
-        if writes_again(self.row, self.row.order) or form.data.get("says") == REWRITE:
+        if recreates_copy(self.row, self.row.order) or form.data.get("says") == REWRITE:
             return Button(words=REWRITE, explanation="The order has been deleted in the store.")
         return Button(words="Retry now")
 

@@ -15,7 +15,7 @@ from orders.stores.base import Adjustments
 from orders.stores.notes import item_notes
 from orders.stores.records import Note
 from orders.stores.registry import connector_class
-from orders.stores.retry import writes_again
+from orders.stores.retry import recreates_copy
 from orders.stores.snapshots import snapshot_of
 from orders.ui.stores.retry_action import PERMISSION
 from orders.ui.stores.sync_status import store_orders, sync_status
@@ -39,7 +39,7 @@ def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
         "item_notes": _item_notes(order, row.store.kind) if row.lacks_items else [],
         "has_store_problem": status.has_problem or bool(doubled),
         "may_retry": viewer.may(PERMISSION),
-        "retry_writes_again": writes_again(row, order),
+        "retry_writes_again": recreates_copy(row, order),
     }
 
 

@@ -18,7 +18,7 @@ from sarvex.dev.bench import people, phases, scale, table
 from sarvex.dev.bench.sizes import FULL, QUICK, TINY, Size
 from sarvex.dev.bench.stack import Stack, stack
 from sarvex.dev.console import progress, show
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 from sarvex.dev.tether import follow_parent
 
 MAX_SECONDS = 600
@@ -80,7 +80,7 @@ def main() -> None:
                 with progress("preparing the purchases"):
                     scale.seed(running, purchases)
             figures = _measure(running, size, arguments)
-    except Refused as error:
+    except DevError as error:
         sys.exit(f"sarvex: {error}")
     except KeyboardInterrupt:
         sys.exit(130)

@@ -13,7 +13,7 @@ from django.conf import settings
 from django.db import transaction
 
 from idempotency.models import OutboxEvent, new_event_id
-from idempotency.rows import later, write
+from idempotency.rows import write, write_time
 from orders.models import Merchant
 
 TOPIC = "sync.order.created"
@@ -65,5 +65,5 @@ def _event(topic: str, merchant_id: str, subject: str, *, due_in: timedelta) -> 
         subject=subject,
         sequence=1,
         payload=PAYLOAD,
-        due_at=later(due_in),
+        due_at=write_time(due_in),
     )

@@ -11,14 +11,14 @@ from typing import Any, NamedTuple
 from uuid import uuid4
 
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.bench.goods import PAYMENT, Goods
-from sarvex.dev.bench.load import Result, post, pour
+from sarvex.dev.bench.goods import PAYMENT, Workloads
+from sarvex.dev.bench.load import Result, post, run_load
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
-from sarvex.dev.client import Api, Failed
+from sarvex.dev.client import Api, DemoError
 from sarvex.dev.demos.assistant import ADDRESS, MCP_VERSION, SAVED, Assistant, tool_call
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 
 RATE = 20  # purchases for each of a round's seconds
 MERCHANT = "bench-budget"
@@ -70,7 +70,7 @@ class Load(Cost):
 
 def measure(stack: Stack, sandbox: Server, size: Size) -> Costs:
     """Buyers take turns, and each buys a product only once, so no purchase is a repeat."""
-    goods, token = Goods(stack, MERCHANT), PAYMENT["payment"]
+    goods, token = Workloads(stack, MERCHANT), PAYMENT["payment"]
     loads = [Load("budget", SAVED), Load("token", token), Load("key", token, goods.authorization)]
     buyers, per_turn = size.first_purchases, max(round(RATE * size.seconds / SLICES), 1)
     total = len(loads) * (buyers + size.target_rounds * SLICES * per_turn)
@@ -79,7 +79,7 @@ def measure(stack: Stack, sandbox: Server, size: Size) -> Costs:
 
         def send(load: Load, count: int = per_turn) -> Result:
             requests = (load.create(*next(purchases)) for _ in range(count))
-            return pour(web.port, requests, connections=1, then=load.complete)
+            return run_load(web.port, requests, connections=1, then=load.complete)
 
         for load in loads:
             send(load, buyers)
@@ -88,12 +88,12 @@ def measure(stack: Stack, sandbox: Server, size: Size) -> Costs:
             run_round(stack, web, loads, send)
     charges = SandboxControl(sandbox.url).summary(goods.account).charges - buyers
     if charges != total:  # MCP also reports errors with a 200
-        raise Refused(f"{total} purchases by assistants and an API key made {charges} charges")
+        raise DevError(f"{total} purchases by assistants and an API key made {charges} charges")
     return Costs(*loads)
 
 
 def _prepare(
-    stack: Stack, goods: Goods, web: Server, sandbox: Server, *, buyers: int, purchases: int
+    stack: Stack, goods: Workloads, web: Server, sandbox: Server, *, buyers: int, purchases: int
 ) -> Iterator[tuple[str, Assistant]]:
     """Have each buyer grant a budget on the payment page. Return the remaining purchases."""
     skus = [f"COFFEE-{number}" for number in range(purchases // buyers + 2)]
@@ -106,8 +106,8 @@ def _prepare(
     try:
         for assistant in assistants:
             assistant.get_budget(Api(sandbox.url, goods.account), sku=skus[0], limit="1000000")
-    except Failed as failure:
-        raise Refused(str(failure)) from failure
+    except DemoError as failure:
+        raise DevError(str(failure)) from failure
     return product(skus[1:], assistants)
 
 

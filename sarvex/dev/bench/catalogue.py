@@ -10,13 +10,13 @@ from pathlib import Path
 from statistics import median_high
 from typing import Any
 
-from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, MERCHANT, PAYMENT, Goods
+from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, MERCHANT, PAYMENT, Workloads
 from sarvex.dev.bench.protocols import Protocol, compare
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import Cost
-from sarvex.dev.console import say
-from sarvex.dev.errors import Refused
+from sarvex.dev.console import print_status
+from sarvex.dev.errors import DevError
 
 RATE = 50  # completions a second
 CHECKOUTS: dict[str, dict[str, Any]] = {
@@ -37,7 +37,7 @@ class Import:
     longest_silence: float
 
 
-def measure_completions(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Cost]:
+def measure_completions(stack: Stack, goods: Workloads, web: Server, size: Size) -> list[Cost]:
     """Buy the same items at both kinds of price, in turns. The product's stock is tracked."""
     file = stack.home / "product.csv"
     file.write_text("sku,name,price,stock\nTEE-M,Black tee,15.00,1000000\n")
@@ -46,7 +46,7 @@ def measure_completions(stack: Stack, goods: Goods, web: Server, size: Size) -> 
     return compare(stack, goods, web, size, loads, rate=RATE)
 
 
-def measure_imports(stack: Stack, goods: Goods, size: Size) -> list[Import]:
+def measure_imports(stack: Stack, goods: Workloads, size: Size) -> list[Import]:
     """Return the median import of `size.products` products, and of ten times as many."""
     runs: dict[int, list[Import]] = {size.products: [], 10 * size.products: []}
     for number, count in product(range(size.rounds), runs):
@@ -56,13 +56,13 @@ def measure_imports(stack: Stack, goods: Goods, size: Size) -> list[Import]:
         arguments = ("-m", "sarvex.dev.bench.timed_import", f"import-{count}-{number}", str(file))
         run = Import(**json.loads(stack.python(*arguments)))
         if run.products != count:
-            raise Refused(f"{run.products:,} of {count:,} products were imported")
-        say(f"import, round {number + 1}: {count:,} products in {run.seconds:.2f} s")
+            raise DevError(f"{run.products:,} of {count:,} products were imported")
+        print_status(f"import, round {number + 1}: {count:,} products in {run.seconds:.2f} s")
         runs[count].append(run)
     return [_median(imports) for imports in runs.values()]
 
 
-def _purchase(goods: Goods, body: dict[str, Any]) -> Protocol:
+def _purchase(goods: Workloads, body: dict[str, Any]) -> Protocol:
     headers = {"Authorization": goods.merchant_authorization}
     return Protocol(
         lambda: ("/checkout", {**body, "buyer": BUYER}, headers),

@@ -17,7 +17,7 @@ from psycopg import sql
 from orders.search_words import vector
 from sarvex.dev.bench.load import post
 from sarvex.dev.bench.stack import Server, Stack
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 
 MERCHANT = "bench"
 ACCOUNT = "sk_test_bench"
@@ -35,7 +35,7 @@ MANDATE_LIMITS = {
 }
 
 FRESH, WARM, COLD = "fresh keys", "replays, warm", "replays, cold"
-MOST_PER_SECOND = 2_000  # checkouts to prepare for each second of load
+MAX_PER_SECOND = 2_000  # checkouts to prepare for each second of load
 REPEATS = 9  # replays per new purchase in the memory benchmark
 
 # Each has its own buyer. With one buyer, the workers would report every order as a duplicate.
@@ -56,7 +56,7 @@ CREATE TABLE IF NOT EXISTS bench_naiveorder (
 )
 """
 # Gives an existing merchant sandbox credentials, and prints API keys as `create_merchant` does.
-EQUIP = """
+SETUP_SCRIPT = """
 import json
 from django.utils import timezone
 from orders.merchants.merchants import create_api_key
@@ -68,13 +68,13 @@ print(json.dumps(dict(api_keys=dict(keys))))
 """
 
 
-class Goods:
+class Workloads:
     """One merchant's open checkouts, and its completed requests for replaying."""
 
     def __init__(self, stack: Stack, merchant: str = MERCHANT, *, exists: bool = False) -> None:
         self.merchant, self.account = merchant, f"sk_test_{merchant.replace('-', '')}"
         if exists:
-            code = EQUIP.format(merchant=merchant, account=self.account)
+            code = SETUP_SCRIPT.format(merchant=merchant, account=self.account)
             printed = stack.manage("shell", "-c", code)
         else:
             printed = stack.manage(
@@ -102,7 +102,9 @@ class Goods:
             "POST", url, json=body, headers=headers, timeout=60, retries=False
         )
         if response.status != 201:
-            raise Refused(f"POST {collection} returned {response.status}: {response.data.decode()}")
+            raise DevError(
+                f"POST {collection} returned {response.status}: {response.data.decode()}"
+            )
         return dict(json.loads(response.data))
 
     def stock(self, count: int) -> None:

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import time
 
-from sarvex.dev.bench.goods import Goods
+from sarvex.dev.bench.goods import Workloads
 from sarvex.dev.bench.outbox import background
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Process, Stack
-from sarvex.dev.console import say
+from sarvex.dev.console import print_status
 
 
 def measure(
-    stack: Stack, goods: Goods, started: dict[str, Process], size: Size
+    stack: Stack, goods: Workloads, started: dict[str, Process], size: Size
 ) -> dict[str, float]:
     """Start the background processes too, and return each process's share of a core."""
     with background(stack, ("worker", "long-worker")) as workers:
@@ -24,5 +24,5 @@ def measure(
         shares = {
             name: (process.cpu() - before[name]) / size.idle for name, process in processes.items()
         }
-    say(f"idle: {sum(shares.values()):.1%} of a core")
+    print_status(f"idle: {sum(shares.values()):.1%} of a core")
     return shares

@@ -12,11 +12,11 @@ from celery import Celery
 from kombu import pools
 
 from sarvex.dev import ports
-from sarvex.dev.bench.goods import Goods
+from sarvex.dev.bench.goods import Workloads
 from sarvex.dev.bench.mail_server import Inbox, mail_server
 from sarvex.dev.bench.memory import MIB
 from sarvex.dev.bench.stack import Process, Server, Stack
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 
 BACKGROUND = "background"
 POLL_INTERVAL = 0.25  # seconds
@@ -43,7 +43,7 @@ class Installation:
     """Its one merchant has a new merchant's settings, so each buyer gets a receipt."""
 
     stack: Stack
-    goods: Goods
+    goods: Workloads
     web: Server
     background: list[Process]
     inbox: Inbox
@@ -73,7 +73,7 @@ class Installation:
         for name, query in BACKLOGS.items():
             while database.execute(query).rowcount:
                 if time.monotonic() > deadline:
-                    raise Refused(f"the background did not finish {name}: see {self.stack.logs}")
+                    raise DevError(f"the background did not finish {name}: see {self.stack.logs}")
                 time.sleep(POLL_INTERVAL)
 
 
@@ -88,7 +88,7 @@ def running(stack: Stack, services: Sequence[str] = (BACKGROUND,)) -> Iterator[I
             started.enter_context(copy.running(name, name)) for name in services
         ]
         # The id also names its account at the sandbox, which all installations share.
-        goods = Goods(copy, f"bench-{secrets.token_hex(3)}")
+        goods = Workloads(copy, f"bench-{secrets.token_hex(3)}")
         started.enter_context(goods.database)
         web.wait("/readyz")
         yield Installation(copy, goods, web, background, inbox)

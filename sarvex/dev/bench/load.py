@@ -68,7 +68,7 @@ def post(path: str, body: bytes, headers: dict[str, str]) -> bytes:
     return "\r\n".join(lines).encode() + body
 
 
-def pour(
+def run_load(
     port: int,
     requests: Iterator[bytes],
     *,
@@ -86,15 +86,15 @@ def pour(
     return asyncio.run(_LoadRun(port, requests, seconds, rate, then).run(connections))
 
 
-def volley(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
+def send_burst(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
     """Send requests at once, in order, each on a connection of its own that is already open.
 
     Each comes with the name of its group; returns each group's result.
     """
-    return asyncio.run(_volley(port, requests))
+    return asyncio.run(_send_burst(port, requests))
 
 
-async def _volley(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
+async def _send_burst(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
     loop = asyncio.get_running_loop()
     runs = {group: _LoadRun(port, iter(()), 0.0, None) for group in dict(requests)}
     clients = []

@@ -6,11 +6,11 @@ import time
 from dataclasses import dataclass
 from itertools import islice
 
-from sarvex.dev.bench.goods import REPEATS, Goods
-from sarvex.dev.bench.load import pour
+from sarvex.dev.bench.goods import REPEATS, Workloads
+from sarvex.dev.bench.load import run_load
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
-from sarvex.dev.console import say
+from sarvex.dev.console import print_status
 
 MIB = 2**20
 
@@ -24,7 +24,7 @@ class Memory:
     errors: int
 
 
-def measure(stack: Stack, goods: Goods, size: Size) -> list[tuple[Memory, Memory]]:
+def measure(stack: Stack, goods: Workloads, size: Size) -> list[tuple[Memory, Memory]]:
     """Start a web server for each round; return each round's early and late reading."""
     rounds = []
     for number in range(size.target_rounds):
@@ -33,13 +33,13 @@ def measure(stack: Stack, goods: Goods, size: Size) -> list[tuple[Memory, Memory
             early = _read_after(web, goods, size.memory_early, sent=0)
             late = _read_after(web, goods, size.memory_late, sent=early.requests)
         rounds.append((early, late))
-        say(f"round {number + 1}: {early.mib:.0f} MiB, then {late.mib:.0f} MiB")
+        print_status(f"round {number + 1}: {early.mib:.0f} MiB, then {late.mib:.0f} MiB")
     return rounds
 
 
-def _read_after(web: Server, goods: Goods, requests: int, *, sent: int) -> Memory:
+def _read_after(web: Server, goods: Workloads, requests: int, *, sent: int) -> Memory:
     missing = requests - sent
     goods.stock(missing // (1 + REPEATS) + 1)
-    result = pour(web.port, islice(goods.mixed(), missing))
+    result = run_load(web.port, islice(goods.mixed(), missing))
     time.sleep(1.0)  # let the background writers empty their queues
     return Memory(requests, web.memory() / MIB, errors=missing - result.statuses[200])

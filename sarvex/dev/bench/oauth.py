@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import cycle
 
-from sarvex.dev.bench.load import Result, post, pour
+from sarvex.dev.bench.load import Result, post, run_load
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.client import Api
 from sarvex.dev.demos.assistant import JSON, MCP_VERSION, tool_call
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 
 RATE = 100  # requests a second
 CLIENTS = 400  # at that rate, each has left the cache before it sends again
@@ -62,10 +62,10 @@ def measure(stack: Stack, web: Server, size: Size) -> list[Pair]:
         "tokens": _requests(tokens[1:]),
     }
     for load in loads.values():
-        pour(web.port, load, seconds=size.warm_up, rate=RATE)
+        run_load(web.port, load, seconds=size.warm_up, rate=RATE)
 
     def send(row: Cost) -> Result:
-        return pour(web.port, loads[row.name], seconds=size.seconds / SLICES, rate=RATE)
+        return run_load(web.port, loads[row.name], seconds=size.seconds / SLICES, rate=RATE)
 
     rows = [Cost(name) for name in loads]
     for _ in range(size.target_rounds):
@@ -86,7 +86,7 @@ def _check(web: Server, credential: str) -> None:
     """MCP also reports errors with a 200, so read one response."""
     text = Api(web.url, credential).ask("POST", PATH, BODY, JSON | MCP_VERSION).body.decode()
     if "Black cap" not in text:
-        raise Refused(f"find_products did not return the product: {text[:200]}")
+        raise DevError(f"find_products did not return the product: {text[:200]}")
 
 
 def _requests(credentials: list[str]) -> Iterator[bytes]:

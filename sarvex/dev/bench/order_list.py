@@ -14,7 +14,7 @@ from sarvex.dev.bench import people, release, scale
 from sarvex.dev.bench.page_requests import MERCHANT
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Stack
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 
 PATH = "/orders/"
 NEWEST = "SELECT order_id FROM orders_order WHERE merchant_id = %s ORDER BY created_at DESC LIMIT 1"
@@ -58,5 +58,5 @@ def _time(reader: people.Reader, newest_order: str) -> float:
     response = reader.get(PATH, {})
     milliseconds = 1000 * (time.perf_counter() - started_at)
     if response.status_code != 200 or newest_order not in response.text:
-        raise Refused(f"{response.url} returned {response.status_code} without the newest order")
+        raise DevError(f"{response.url} returned {response.status_code} without the newest order")
     return milliseconds

@@ -11,15 +11,15 @@ from typing import TypeVar
 from celery import Celery
 from kombu import pools
 
-from sarvex.dev.bench.goods import Goods
-from sarvex.dev.bench.load import Result, pour
+from sarvex.dev.bench.goods import Workloads
+from sarvex.dev.bench.load import Result, run_load
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack, wait_until
-from sarvex.dev.console import say
-from sarvex.dev.errors import Refused
+from sarvex.dev.console import print_status
+from sarvex.dev.errors import DevError
 
 RATE = 200  # completions per second while the lag is measured
-LOOK = 0.25  # seconds between polls
+POLL_INTERVAL = 0.25  # seconds between polls
 
 LEFT = "SELECT count(*) FROM idempotency_outboxevent WHERE delivered_at IS NULL"
 DUE = "UPDATE idempotency_outboxevent SET due_at = now() + %s::interval WHERE delivered_at IS NULL"
@@ -63,7 +63,7 @@ class Deliveries:
     beside_events: Lag
 
 
-def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> Deliveries:
+def measure(stack: Stack, goods: Workloads, web: Server, size: Size) -> Deliveries:
     """Drain a backlog, then measure the lag with real completions and with only their events."""
     goods.database.execute(DUE, ["1 hour"])
     _fill(goods, web, size)
@@ -72,25 +72,27 @@ def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> Deliveries:
         drain = _drain(stack, goods)
         goods.stock(int(RATE * size.paced) + 1)
         completes, beside_completes = _measure_lag(
-            goods, lambda: pour(web.port, goods.fresh(), seconds=size.paced, rate=RATE)
+            goods, lambda: run_load(web.port, goods.fresh(), seconds=size.paced, rate=RATE)
         )
         announced, beside_events = _measure_lag(
             goods, lambda: stack.call("announcer.announce", RATE, size.paced, [])
         )
-    say(f"lag, p99: {beside_completes.p99:.3f} s, {beside_events.p99:.3f} s beside events alone")
+    print_status(
+        f"lag, p99: {beside_completes.p99:.3f} s, {beside_events.p99:.3f} s beside events alone"
+    )
     return Deliveries(drain, completes, beside_completes, announced, beside_events)
 
 
-def _fill(goods: Goods, web: Server, size: Size) -> None:
+def _fill(goods: Workloads, web: Server, size: Size) -> None:
     """Complete checkouts until the backlog is large enough. Each adds two events."""
     missing = size.backlog - _undelivered(goods)
     if missing > 0:
         goods.stock(missing // 2 + 1)
-        pour(web.port, goods.fresh())
+        run_load(web.port, goods.fresh())
     goods.database.execute(DUE, ["1 hour"])
 
 
-def _drain(stack: Stack, goods: Goods) -> Drain:
+def _drain(stack: Stack, goods: Workloads) -> Drain:
     goods.vacuum()
     backlog = _undelivered(goods)
     goods.database.execute(DUE, ["0"])
@@ -100,11 +102,11 @@ def _drain(stack: Stack, goods: Goods) -> Drain:
         queue.send_task("idempotency.deliver_due", ignore_result=True)
     _wait_until_delivered(goods)
     drain = Drain(backlog, time.monotonic() - started_at)
-    say(f"outbox: {backlog} events in {drain.seconds:.1f} s")
+    print_status(f"outbox: {backlog} events in {drain.seconds:.1f} s")
     return drain
 
 
-def _measure_lag(goods: Goods, write: Callable[[], Written]) -> tuple[Written, Lag]:
+def _measure_lag(goods: Workloads, write: Callable[[], Written]) -> tuple[Written, Lag]:
     """Call `write`, and return its result with the delivery lag of its events."""
     goods.vacuum()
     newest = goods.database.execute("SELECT max(id) FROM idempotency_outboxevent").fetchone()
@@ -112,20 +114,20 @@ def _measure_lag(goods: Goods, write: Callable[[], Written]) -> tuple[Written, L
     _wait_until_delivered(goods, topic="sync.order.created")
     found = goods.database.execute(LAGS, newest).fetchone()
     if found is None or not found[0]:
-        raise Refused("no event was delivered under load")
+        raise DevError("no event was delivered under load")
     count, p50, p99 = found
     return written, Lag(count, p50.total_seconds(), p99.total_seconds())
 
 
-def _undelivered(goods: Goods, topic: str = "") -> int:
+def _undelivered(goods: Workloads, topic: str = "") -> int:
     of_topic = " AND topic = %s" if topic else ""
     row = goods.database.execute(LEFT + of_topic, [topic] if topic else []).fetchone()
     return int(row[0]) if row else 0
 
 
-def _wait_until_delivered(goods: Goods, topic: str = "") -> None:
+def _wait_until_delivered(goods: Workloads, topic: str = "") -> None:
     error = "timed out waiting for the outbox to drain"
-    wait_until(lambda: not _undelivered(goods, topic), error, interval=LOOK)
+    wait_until(lambda: not _undelivered(goods, topic), error, interval=POLL_INTERVAL)
 
 
 @contextmanager

@@ -24,8 +24,8 @@ from sarvex.dev.bench import page_requests
 from sarvex.dev.bench.page_requests import MERCHANT, MERCHANT_PAGES, SHIPPING_PAGE, STAFF_PAGES
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
-from sarvex.dev.console import say
-from sarvex.dev.errors import Refused
+from sarvex.dev.console import print_status
+from sarvex.dev.errors import DevError
 
 PURCHASES_PER_SMALL_MERCHANT = 4
 TIMEOUT = 120  # seconds for one page
@@ -62,7 +62,7 @@ class Reader:
         self._url, self._http = web.url, requests.Session()
         page = self.submit(sign_in_path, username=username, password=password)
         if "Sign out" not in page.text:
-            raise Refused(f"{username} cannot sign in at {sign_in_path}")
+            raise DevError(f"{username} cannot sign in at {sign_in_path}")
 
     def get(self, path: str, sample: Sample) -> requests.Response:
         return self._http.get(self._url + path.format_map(sample), timeout=TIMEOUT)
@@ -77,7 +77,7 @@ class Reader:
         """Whether a route is a page of its own for this user, and not a redirect or an action."""
         response = self.get(path, sample)
         if response.status_code >= 500:
-            raise Refused(f"{path} returned {response.status_code}")
+            raise DevError(f"{path} returned {response.status_code}")
         # A form redirects to itself, with the id of a new intent.
         stays = response.url.startswith(self._url + path.format_map(sample))
         return response.status_code == 200 and stays
@@ -97,7 +97,7 @@ def measure(stack: Stack, size: Size, *, only: str = "") -> list[Wait]:
         pages = _pages(stack, web, database, _samples(database, 1)[0], only)
         waits = _time(pages, database, size)
         if (missing := size.merchants - _merchants(database)) > 0:
-            say(f"seeding {missing:,} small merchants")
+            print_status(f"seeding {missing:,} small merchants")
             count = str(missing * PURCHASES_PER_SMALL_MERCHANT)
             stack.manage("seed_orders", count, f"--new-merchants={missing}", "--yes")
             stack.manage("shell", "-c", WATCH_ANOMALIES)
@@ -135,7 +135,7 @@ def _pages(stack: Stack, web: Server, database: Database, sample: Sample, only: 
 
 def _time(pages: Pages, database: Database, size: Size) -> list[Wait]:
     merchants = _merchants(database)
-    say(f"timing {len(pages)} pages with {merchants:,} merchant{'s' * (merchants > 1)}")
+    print_status(f"timing {len(pages)} pages with {merchants:,} merchant{'s' * (merchants > 1)}")
     waits = [Wait(name, merchants) for name in pages]
     for number, sample in enumerate(_samples(database, size.page_warm_up + size.page_rounds)):
         for wait in waits:
@@ -144,7 +144,7 @@ def _time(pages: Pages, database: Database, size: Size) -> list[Wait]:
             elapsed = time.perf_counter() - started_at
             # A form for an action that this order does not allow explains that with a 409.
             if response.status_code not in {200, 409}:
-                raise Refused(f"{response.url} returned {response.status_code}")
+                raise DevError(f"{response.url} returned {response.status_code}")
             if number >= size.page_warm_up:
                 wait.times.append(elapsed)
     return waits
@@ -172,5 +172,5 @@ def _samples(database: Database, rounds: int) -> list[Sample]:
     rows = database.execute(page_requests.SAMPLE, {"merchant": MERCHANT, "rounds": rounds})
     samples = [{name: quote(str(value), safe="") for name, value in row.items()} for row in rows]
     if len(samples) < rounds:
-        raise Refused("too few purchases to measure: seed 100 or more")
+        raise DevError("too few purchases to measure: seed 100 or more")
     return samples

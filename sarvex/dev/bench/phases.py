@@ -29,13 +29,13 @@ from sarvex.dev.bench import (
     webhooks,
     whole_stack,
 )
-from sarvex.dev.bench.goods import ACCOUNT, FRESH, WARM, Goods
-from sarvex.dev.bench.load import Result, pour
+from sarvex.dev.bench.goods import ACCOUNT, FRESH, WARM, Workloads
+from sarvex.dev.bench.load import Result, run_load
 from sarvex.dev.bench.provider import provider_delay
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.throughput import IDEMKIT, NAIVE
-from sarvex.dev.console import progress, say
+from sarvex.dev.console import print_status, progress
 
 BURST = 50
 PROVIDER_MS = 250
@@ -61,7 +61,7 @@ PARTS = {
     "--protocols": "the agent protocols",
     "--spending": "mandates and cards",
 }
-Service = tuple[Goods, Server, Server]  # with the web server and the sandbox
+Service = tuple[Workloads, Server, Server]  # with the web server and the sandbox
 
 
 @dataclass(frozen=True)
@@ -182,12 +182,12 @@ def measure_part(stack: Stack, size: Size, name: str) -> Figures:
     """Measure only one of the `PARTS`."""
     if name == "--webhooks":  # needs no web server
         with progress(f"measuring {PARTS[name]}"):
-            return Figures(webhooks=webhooks.measure(stack, Goods(stack), size))
+            return Figures(webhooks=webhooks.measure(stack, Workloads(stack), size))
     figures = Figures()
     with _service(stack) as (goods, web, sandbox):
         if name == "--redis":  # needs purchases to replay
             goods.stock(1_000)
-            pour(web.port, islice(goods.fresh(), 1_000))
+            run_load(web.port, islice(goods.fresh(), 1_000))
         _part(figures, name, stack, (goods, web, sandbox), size)
     return figures
 
@@ -222,13 +222,13 @@ def _sandbox(stack: Stack) -> Iterator[Server]:
 @contextmanager
 def _service(stack: Stack) -> Iterator[Service]:
     """Run the web server with its own settings, and the sandbox that it charges at."""
-    goods = Goods(stack)
+    goods = Workloads(stack)
     with _sandbox(stack) as sandbox, stack.running("web", "web") as web:
         web.wait("/readyz")
         yield goods, web, sandbox
 
 
-def _stores(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> Stores:
+def _stores(stack: Stack, goods: Workloads, web: Server, sandbox: Server, size: Size) -> Stores:
     return Stores(
         lags=store_sync.measure(stack, goods, web, sandbox, size),
         completions=catalogue.measure_completions(stack, goods, web, size),
@@ -236,13 +236,13 @@ def _stores(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size
     )
 
 
-def _burst(web: Server, goods: Goods, sandbox: Server) -> Burst:
+def _burst(web: Server, goods: Workloads, sandbox: Server) -> Burst:
     """Send fifty duplicate requests at once, with a slow provider."""
     goods.stock(1)
     request = next(goods.fresh())
     with provider_delay(sandbox, PROVIDER_MS) as control:
         before = control.summary(ACCOUNT).charges
-        result = pour(web.port, iter([request] * BURST), connections=BURST)
+        result = run_load(web.port, iter([request] * BURST), connections=BURST)
         charges = control.summary(ACCOUNT).charges - before
-    say(f"burst of {BURST}: {result.seconds:.3f} s, {charges} charge")
+    print_status(f"burst of {BURST}: {result.seconds:.3f} s, {charges} charge")
     return Burst(result, charges)

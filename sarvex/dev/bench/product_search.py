@@ -12,11 +12,11 @@ from urllib.parse import quote_plus
 import requests
 
 from sarvex.dev.bench.catalogue import ARTICLES, COLOURS
-from sarvex.dev.bench.goods import Goods
-from sarvex.dev.bench.load import Result, pour
+from sarvex.dev.bench.goods import Workloads
+from sarvex.dev.bench.load import Result, run_load
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 
 MERCHANT = "bench-search"
 COLUMNS = (
@@ -96,7 +96,7 @@ class Searches:
 
 
 def measure(stack: Stack, web: Server, size: Size) -> Searches:
-    goods, count = Goods(stack, MERCHANT), 10 * size.products
+    goods, count = Workloads(stack, MERCHANT), 10 * size.products
     with goods.database.cursor().copy(f"COPY orders_product ({COLUMNS}) FROM STDIN") as copy:
         for row in _products(count):
             copy.write_row(row)
@@ -112,12 +112,12 @@ def measure(stack: Stack, web: Server, size: Size) -> Searches:
         page = requests.get(web.url + path, headers=headers, timeout=60).json()
         is_wrong = bool(page.get("data")) == (query in KINDS["empty"])
         if is_wrong or (query in KINDS["near"] and not page.get("near")):
-            raise Refused(f"the search for {query!r} returned {page}")
+            raise DevError(f"the search for {query!r} returned {page}")
     results = {query: Result() for query in paths}
     for _, (query, path) in product(range(size.target_rounds), paths.items()):
         lines = (f"GET {path} HTTP/1.1", "Host: 127.0.0.1", f"Authorization: {goods.authorization}")
         request = "\r\n".join([*lines, "", ""]).encode()
-        results[query].add(pour(web.port, iter([request] * 2), connections=1))
+        results[query].add(run_load(web.port, iter([request] * 2), connections=1))
     return Searches(count, results)
 
 

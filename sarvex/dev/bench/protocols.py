@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from typing import Any
 from uuid import uuid4
 
-from sarvex.dev.bench.goods import BUYER, MERCHANT, PAYMENT, Goods
-from sarvex.dev.bench.load import Result, post, pour
+from sarvex.dev.bench.goods import BUYER, MERCHANT, PAYMENT, Workloads
+from sarvex.dev.bench.load import Result, post, run_load
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
-from sarvex.dev.console import say
-from sarvex.dev.errors import Refused
+from sarvex.dev.console import print_status
+from sarvex.dev.errors import DevError
 
 RATE = 30  # completions a second
 SKU, TOKEN = "CAP", PAYMENT["payment"]["token"]
@@ -85,14 +85,20 @@ PROTOCOLS = {
 }
 
 
-def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Cost]:
+def measure(stack: Stack, goods: Workloads, web: Server, size: Size) -> list[Cost]:
     """Buy the same catalogue product through each protocol, in turns. The first row is native."""
     _prepare(stack)
     return compare(stack, goods, web, size, PROTOCOLS, rate=RATE)
 
 
 def compare(
-    stack: Stack, goods: Goods, web: Server, size: Size, loads: dict[str, Protocol], *, rate: int
+    stack: Stack,
+    goods: Workloads,
+    web: Server,
+    size: Size,
+    loads: dict[str, Protocol],
+    *,
+    rate: int,
 ) -> list[Cost]:
     """Create each load's checkouts, then measure `rate` completions a second, in turns."""
     count = int(rate * (size.warm_up + size.rounds * size.seconds)) + 1
@@ -102,12 +108,12 @@ def compare(
         for name, ids in checkouts.items()
     }
     warm_ups = {
-        name: pour(web.port, requests[name], seconds=size.warm_up, rate=rate) for name in loads
+        name: run_load(web.port, requests[name], seconds=size.warm_up, rate=rate) for name in loads
     }
     goods.vacuum()
 
     def send(row: Cost) -> Result:
-        return pour(web.port, requests[row.name], seconds=size.seconds / SLICES, rate=rate)
+        return run_load(web.port, requests[row.name], seconds=size.seconds / SLICES, rate=rate)
 
     rows = [Cost(name) for name in loads]
     for _ in range(size.rounds):
@@ -116,8 +122,8 @@ def compare(
         [(orders,)] = goods.database.execute(ORDERS, [checkouts[row.name]]).fetchall()
         sent = warm_ups[row.name].answers + row.result.answers
         if orders != sent:
-            raise Refused(f"{sent} completions through {row.name} created {orders} orders")
-    say(", ".join(f"{row.name} {row.cpu_ms:.2f} ms" for row in rows))
+            raise DevError(f"{sent} completions through {row.name} created {orders} orders")
+    print_status(", ".join(f"{row.name} {row.cpu_ms:.2f} ms" for row in rows))
     return rows
 
 
@@ -132,15 +138,15 @@ def _prepare(stack: Stack) -> None:
     stack.manage("set_platform_profile", MERCHANT, PROFILE_URL, str(profile))
 
 
-def _create(goods: Goods, web: Server, name: str, load: Protocol, count: int) -> list[str]:
+def _create(goods: Workloads, web: Server, name: str, load: Protocol, count: int) -> list[str]:
     [started] = goods.database.execute("SELECT now()")
-    pour(web.port, (_encode(goods, load.create()) for _ in range(count)))
+    run_load(web.port, (_encode(goods, load.create()) for _ in range(count)))
     ids = [id_ for (id_,) in goods.database.execute(CHECKOUTS, started)]
     if len(ids) != count:
-        raise Refused(f"{count} requests through {name} created {len(ids)} checkouts")
+        raise DevError(f"{count} requests through {name} created {len(ids)} checkouts")
     return ids
 
 
-def _encode(goods: Goods, request: Request) -> bytes:
+def _encode(goods: Workloads, request: Request) -> bytes:
     path, body, headers = request
     return post(path, json.dumps(body).encode(), {"Authorization": goods.authorization, **headers})

@@ -12,9 +12,9 @@ from uuid import uuid4
 
 from sarvex.dev.bench.goods import AMOUNT, LINE_ITEMS, MANDATE_LIMITS, PAYMENT
 from sarvex.dev.bench.installation import Installation
-from sarvex.dev.bench.load import Result, post, pour
+from sarvex.dev.bench.load import Result, post, run_load
 from sarvex.dev.demos.assistant import MCP_VERSION, tool_call
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 
 AGENT = "shopper"
 SKU, QUANTITY, PRICE, SHIPPING, STOCK = "TEE-M", 2, 1500, 500, 1_000_000
@@ -38,11 +38,11 @@ class Purchases(ABC):
     def buy(self, count: int) -> Result:
         """Buy as fast as the server responds. Latencies are those of the completions."""
         requests = (self._next() for _ in range(count))
-        return pour(self.installation.web.port, requests, then=self._complete_created)
+        return run_load(self.installation.web.port, requests, then=self._complete_created)
 
     def buy_at(self, rate: float, *, seconds: float) -> Result:
         """Start `rate` purchases a second, with connections for two seconds of them."""
-        return pour(
+        return run_load(
             self.installation.web.port,
             iter(self._next, None),
             then=self._complete_created,
@@ -52,12 +52,12 @@ class Purchases(ABC):
         )
 
     def warm_up(self, count: int) -> None:
-        """Buy, and wait for the background work. Raises `Refused` if a purchase fails."""
+        """Buy, and wait for the background work. Raises `DevError` if a purchase fails."""
         self.buy(count)
         self.installation.drain()
         if failures := self.failures():
             logs = self.installation.stack.logs
-            raise Refused(f"{failures} of {self.sent} purchases failed: see {logs}")
+            raise DevError(f"{failures} of {self.sent} purchases failed: see {logs}")
 
     def failures(self) -> int:
         """Count the purchases so far that are not recorded once. MCP's errors have status 200."""

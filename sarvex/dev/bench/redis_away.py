@@ -16,19 +16,19 @@ from dataclasses import dataclass, field
 from itertools import islice
 
 from sarvex.dev import valkey
-from sarvex.dev.bench.goods import COLD, FRESH, WARM, Goods
-from sarvex.dev.bench.load import Result, pour
+from sarvex.dev.bench.goods import COLD, FRESH, WARM, Workloads
+from sarvex.dev.bench.load import Result, run_load
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
-from sarvex.dev.console import say
-from sarvex.dev.errors import Refused
-from sarvex.dev.places import Places, places_of
+from sarvex.dev.console import print_status
+from sarvex.dev.errors import DevError
+from sarvex.dev.places import ServerPaths, server_paths
 
 HEALTHY, STOPPED, HUNG = "healthy", "stopped", "hung"
 # Low enough that requests rarely queue, which would hide the cost of Redis.
 CONNECTIONS = 4
-LEFT_ALONE = 6.0  # seconds; longer than the backoff, SARVEX_REDIS_REST
-MOST_PER_SECOND = 1_000  # checkouts to prepare for each second of load
+RECOVERY_DELAY = 6.0  # seconds; longer than the backoff, SARVEX_REDIS_REST
+MAX_PER_SECOND = 1_000  # checkouts to prepare for each second of load
 
 
 @dataclass
@@ -46,44 +46,44 @@ class Row:
         return self.results[state].latency(0.5) - self.results[HEALTHY].latency(0.5)
 
 
-def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Row]:
+def measure(stack: Stack, goods: Workloads, web: Server, size: Size) -> list[Row]:
     """Alternate the workloads and states, so that all run under the same conditions."""
     rows = [Row(name) for name in (FRESH, WARM, COLD)]
-    paths = places_of(stack.home)
-    states: dict[str, Callable[[Places], AbstractContextManager[None]]] = {
+    paths = server_paths(stack.home)
+    states: dict[str, Callable[[ServerPaths], AbstractContextManager[None]]] = {
         HEALTHY: lambda _: nullcontext(),
         STOPPED: stopped,
         HUNG: hung,
     }
     for number in range(size.rounds):
         for state, enter_state in states.items():
-            goods.stock(int(MOST_PER_SECOND * size.away))
+            goods.stock(int(MAX_PER_SECOND * size.away))
             goods.vacuum()
-            time.sleep(LEFT_ALONE)
+            time.sleep(RECOVERY_DELAY)
             # Refill the replay cache, and reconnect every process to it.
-            pour(web.port, islice(goods.warm(), 2 * min(len(goods.sent), 1000)))
+            run_load(web.port, islice(goods.warm(), 2 * min(len(goods.sent), 1000)))
             with enter_state(paths):
                 for row in rows:
                     _run_workload(row, state, goods, web, size)
             fresh = rows[0].results[state].latency(0.5)
-            say(f"round {number + 1}: Redis {state:8} p50 {fresh:.1f} ms for fresh keys")
+            print_status(f"round {number + 1}: Redis {state:8} p50 {fresh:.1f} ms for fresh keys")
     return rows
 
 
-def _run_workload(row: Row, state: str, goods: Goods, web: Server, size: Size) -> None:
+def _run_workload(row: Row, state: str, goods: Workloads, web: Server, size: Size) -> None:
     """Run one workload. Without Redis, warm and cold replays are the same."""
     workloads: dict[str, Callable[[], Iterator[bytes]]] = {
         FRESH: goods.fresh,
         WARM: goods.warm,
         COLD: goods.cold if state == HEALTHY else goods.warm,
     }
-    result = pour(web.port, workloads[row.name](), connections=CONNECTIONS, seconds=size.away)
+    result = run_load(web.port, workloads[row.name](), connections=CONNECTIONS, seconds=size.away)
     row.errors += result.errors(replays=row.name != FRESH)
     row.results[state].add(result)
 
 
 @contextmanager
-def stopped(places: Places) -> Iterator[None]:
+def stopped(places: ServerPaths) -> Iterator[None]:
     """Stop Redis until the block ends."""
     valkey.stop(places)
     try:
@@ -93,11 +93,11 @@ def stopped(places: Places) -> Iterator[None]:
 
 
 @contextmanager
-def hung(places: Places) -> Iterator[None]:
+def hung(places: ServerPaths) -> Iterator[None]:
     """Suspend Redis until the block ends. It accepts connections, but does not respond."""
     server = valkey.running(places)
     if server is None:
-        raise Refused("Valkey is not running")
+        raise DevError("Valkey is not running")
     os.kill(server.pid, signal.SIGSTOP)
     try:
         yield

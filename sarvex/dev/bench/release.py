@@ -10,7 +10,7 @@ from pathlib import Path
 
 from sarvex.dev.bench.installation import Installation, running
 from sarvex.dev.bench.stack import Stack, stack
-from sarvex.dev.console import say
+from sarvex.dev.console import print_status
 from sarvex.dev.servers import CHECKOUT
 
 COMMIT = "490129ab"  # version 0.3.0
@@ -46,7 +46,7 @@ def running_beside(ours: Stack) -> Iterator[Installation | None]:
     if tree is None:
         yield None
         return
-    say(f"starting {COMMIT}")
+    print_status(f"starting {COMMIT}")
     with stack(ours.home / COMMIT, keep_as="empty", tree=tree) as theirs:
         theirs.environment["STRIPE_API_BASE"] = ours.environment["STRIPE_API_BASE"]
         with running(theirs, SERVICES) as installation:

@@ -7,12 +7,12 @@ from dataclasses import dataclass, field
 
 import psycopg
 
-from sarvex.dev.bench.goods import MOST_PER_SECOND, Goods
-from sarvex.dev.bench.load import Result, pour
+from sarvex.dev.bench.goods import MAX_PER_SECOND, Workloads
+from sarvex.dev.bench.load import Result, run_load
 from sarvex.dev.bench.page_requests import MERCHANT
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import TWO_BY_FOUR, Server, Stack
-from sarvex.dev.console import say
+from sarvex.dev.console import print_status
 
 
 @dataclass
@@ -29,10 +29,10 @@ def seed(stack: Stack, purchases: int) -> None:
         count = "SELECT count(*) FROM orders_checkoutsession WHERE merchant_id = %s"
         [(seeded,)] = database.execute(count, [MERCHANT]).fetchall()
     if seeded < purchases:
-        say(f"seeding {purchases - seeded:,} purchases")
+        print_status(f"seeding {purchases - seeded:,} purchases")
         stack.manage("seed_orders", str(purchases - seeded), "--jobs=2", "--yes")
     else:
-        say(f"reusing {seeded:,} purchases")
+        print_status(f"reusing {seeded:,} purchases")
 
 
 def measure(stack: Stack, size: Size) -> tuple[Side, Side]:
@@ -42,22 +42,26 @@ def measure(stack: Stack, size: Size) -> tuple[Side, Side]:
     """
     small, large = Side(size.purchases // 10), Side(size.purchases)
     with ExitStack() as started:
-        turns: list[tuple[Side, Goods, Server]] = []
+        turns: list[tuple[Side, Workloads, Server]] = []
         for name, side in (("small", small), ("large", large)):
             kept = stack.kept(str(side.purchases))
             seed(kept, side.purchases)
             copy = started.enter_context(kept.copy(name))
-            goods = Goods(copy, MERCHANT, exists=True)
+            goods = Workloads(copy, MERCHANT, exists=True)
             web = started.enter_context(copy.running(f"web-{name}", "web", replaced=TWO_BY_FOUR))
             web.wait("/readyz")
-            goods.stock(int(MOST_PER_SECOND * (size.warm_up + size.seconds)))
-            pour(web.port, goods.fresh(), seconds=size.warm_up)
+            goods.stock(int(MAX_PER_SECOND * (size.warm_up + size.seconds)))
+            run_load(web.port, goods.fresh(), seconds=size.warm_up)
             goods.vacuum()
             turns.append((side, goods, web))
         for number in range(size.target_rounds):
             for side, goods, web in turns[::-1] if number % 2 else turns:
-                goods.stock(int(MOST_PER_SECOND * (size.warm_up + size.seconds)))
-                pour(web.port, goods.fresh(), seconds=size.warm_up)
-                side.rounds.append(result := pour(web.port, goods.fresh(), seconds=size.seconds))
-                say(f"round {number + 1}: {result.per_second():.0f}/s beside {side.purchases:,}")
+                goods.stock(int(MAX_PER_SECOND * (size.warm_up + size.seconds)))
+                run_load(web.port, goods.fresh(), seconds=size.warm_up)
+                side.rounds.append(
+                    result := run_load(web.port, goods.fresh(), seconds=size.seconds)
+                )
+                print_status(
+                    f"round {number + 1}: {result.per_second():.0f}/s beside {side.purchases:,}"
+                )
     return small, large

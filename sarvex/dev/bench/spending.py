@@ -11,12 +11,12 @@ import uuid6
 
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.stripe.signatures import signature
-from sarvex.dev.bench.goods import ACCOUNT, MANDATE_LIMITS, MERCHANT, WEBHOOK_SECRET, Goods
-from sarvex.dev.bench.load import Result, post, pour
+from sarvex.dev.bench.goods import ACCOUNT, MANDATE_LIMITS, MERCHANT, WEBHOOK_SECRET, Workloads
+from sarvex.dev.bench.load import Result, post, run_load
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
-from sarvex.dev.console import say
+from sarvex.dev.console import print_status
 
 CONNECTIONS = 16
 # Requests a second. None sends as fast as possible, so they queue for the mandate.
@@ -72,37 +72,41 @@ class Spending:
     authorizations: list[Authorizations]
 
 
-def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> Spending:
+def measure(stack: Stack, goods: Workloads, web: Server, sandbox: Server, size: Size) -> Spending:
     """Run last: a worker would look for the invented authorisations at the sandbox."""
     terms = {"agent": "default", "currency": "usd", **MANDATE_LIMITS}
     new, old = (goods.create(web, "mandates", terms)["id"] for _ in range(2))
     requests = _authorization_requests(web, goods, sandbox, old)
-    pour(web.port, iter([next(requests)]))
-    say(f"adding {size.reservations:,} reservations to a mandate")
+    run_load(web.port, iter([next(requests)]))
+    print_status(f"adding {size.reservations:,} reservations to a mandate")
     goods.database.execute(COPY_OPERATIONS, [size.reservations])
     goods.database.execute(SETTLE_COPIES)
     mandates = {"no mandate": "", "new mandate": new, f"{size.reservations:,} reservations": old}
     purchases = [[Purchases(name, rate, id_) for name, id_ in mandates.items()] for rate in RATES]
     for mandate in mandates.values():
         goods.stock(int(MAX_PER_SECOND * size.warm_up))
-        pour(web.port, goods.fresh(mandate), seconds=size.warm_up)
+        run_load(web.port, goods.fresh(mandate), seconds=size.warm_up)
     for number, rows in product(range(size.rounds), purchases):
         _purchase(stack, goods, web, rows, size)
-        say(f"mandates, round {number + 1}: {', '.join(f'{row.cpu_ms:.2f}' for row in rows)} ms")
-    pour(web.port, requests, seconds=size.warm_up)
+        print_status(
+            f"mandates, round {number + 1}: {', '.join(f'{row.cpu_ms:.2f}' for row in rows)} ms"
+        )
+    run_load(web.port, requests, seconds=size.warm_up)
     goods.vacuum()
     authorizations, seconds = [], size.seconds * size.rounds
     for rate in RATES:
         before = _approved(goods)
-        result = pour(web.port, requests, connections=CONNECTIONS, seconds=seconds, rate=rate)
+        result = run_load(web.port, requests, connections=CONNECTIONS, seconds=seconds, rate=rate)
         authorizations.append(Authorizations(rate, result, _approved(goods) - before))
     return Spending(purchases, authorizations)
 
 
-def _purchase(stack: Stack, goods: Goods, web: Server, rows: list[Purchases], size: Size) -> None:
+def _purchase(
+    stack: Stack, goods: Workloads, web: Server, rows: list[Purchases], size: Size
+) -> None:
     def send(row: Purchases) -> Result:
         requests = goods.fresh(row.mandate)
-        return pour(web.port, requests, seconds=size.seconds / SLICES, rate=row.rate)
+        return run_load(web.port, requests, seconds=size.seconds / SLICES, rate=row.rate)
 
     goods.stock(int(MAX_PER_SECOND * size.seconds * len(rows)))
     goods.vacuum()
@@ -110,7 +114,7 @@ def _purchase(stack: Stack, goods: Goods, web: Server, rows: list[Purchases], si
 
 
 def _authorization_requests(
-    web: Server, goods: Goods, sandbox: Server, mandate: str
+    web: Server, goods: Workloads, sandbox: Server, mandate: str
 ) -> Iterator[bytes]:
     """Issue a card, and yield signed copies of the sandbox's request, each with a new id."""
     issuing = SandboxControl(sandbox.url).issuing(ACCOUNT)
@@ -128,5 +132,5 @@ def _authorization_requests(
         )
 
 
-def _approved(goods: Goods) -> int:
+def _approved(goods: Workloads) -> int:
     return int(goods.database.execute(APPROVED).fetchall()[0][0])

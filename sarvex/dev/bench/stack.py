@@ -18,8 +18,8 @@ import psutil
 import psycopg
 
 from sarvex.dev import ports, servers
-from sarvex.dev.errors import Refused
-from sarvex.dev.places import places_of
+from sarvex.dev.errors import DevError
+from sarvex.dev.places import server_paths
 from sarvex.dev.procfile import development_commands
 from sarvex.dev.supervisor import MARK, Supervisor
 
@@ -27,7 +27,7 @@ DATABASE = "sarvex_bench"
 EMPTY = f"{DATABASE}_empty"  # migrated, to be copied
 # The web server configuration that other idempotency layers used for their published results.
 TWO_BY_FOUR = {"--workers": "2", "--blocking-threads": "4"}
-PATIENCE = 60.0  # seconds for a process to become ready
+READY_TIMEOUT = 60.0  # seconds for a process to become ready
 
 
 @dataclass
@@ -78,7 +78,7 @@ class Stack:
             supervisor.start({name: command})
             child = supervisor.processes[0].child
             if child is None:
-                raise Refused(f"{name} did not start")
+                raise DevError(f"{name} did not start")
             yield Server(child.pid, port)
         finally:
             supervisor.stop(threading.Event())
@@ -142,7 +142,7 @@ class Process:
             with suppress(psutil.NoSuchProcess):  # a child ended: its parent has its time now
                 return sum(sum(process.cpu_times()[:4]) for process in self._family())
             if not psutil.pid_exists(self.pid):
-                raise Refused(f"process {self.pid} has ended")
+                raise DevError(f"process {self.pid} has ended")
 
     def memory(self) -> int:
         """Return the tree's RSS in bytes. A shared page counts once for each process."""
@@ -174,7 +174,7 @@ class Server(Process):
     def wait(self, path: str) -> None:
         """Wait until the path returns 200."""
         error = f"timed out waiting for a 200 on port {self.port} at {path}"
-        wait_until(lambda: ports.is_ready(self.port, path), error, timeout=PATIENCE)
+        wait_until(lambda: ports.is_ready(self.port, path), error, timeout=READY_TIMEOUT)
 
 
 @contextmanager
@@ -184,7 +184,7 @@ def stack(home: Path, *, keep_as: str = "", tree: Path = servers.CHECKOUT) -> It
     With `keep_as`, the database has that suffix and is reused if it exists.
     """
     name = f"{DATABASE}_{keep_as}" if keep_as else DATABASE
-    for log in (places_of(home).logs).glob("*.log"):
+    for log in (server_paths(home).logs).glob("*.log"):
         log.unlink()
     (home / "sandbox.json").unlink(missing_ok=True)  # the payments of earlier runs
     started = servers.start(home, kept=False)
@@ -229,9 +229,9 @@ def _url_of(server_url: str, database: str) -> str:
 def wait_until(
     is_done: Callable[[], bool], error: str, *, timeout: float = 600.0, interval: float = 0.1
 ) -> None:
-    """Poll until `is_done`, or raise `Refused` with this message. Times are in seconds."""
+    """Poll until `is_done`, or raise `DevError` with this message. Times are in seconds."""
     deadline = time.monotonic() + timeout
     while not is_done():
         if time.monotonic() > deadline:
-            raise Refused(error)
+            raise DevError(error)
         time.sleep(interval)

@@ -12,16 +12,16 @@ from typing import Any
 import urllib3
 import uuid6
 
-from orders.sandbox.arrivals import KEPT
+from orders.sandbox.arrivals import MAX_LOGGED_REQUESTS
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
-from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, PAYMENT, Goods
+from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, PAYMENT, Workloads
 from sarvex.dev.bench.load import quantile
 from sarvex.dev.bench.outbox import Lag, background
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack, wait_until
-from sarvex.dev.console import say
-from sarvex.dev.errors import Refused
+from sarvex.dev.console import print_status
+from sarvex.dev.errors import DevError
 
 RATE = 10  # purchases a second at the healthy store
 BUYERS = 16
@@ -42,7 +42,7 @@ UNSYNCED = "SELECT count(*) FROM orders_storeorder WHERE order_id = ANY(%s) AND 
 @dataclass(frozen=True)
 class StoreLags:
     alone: Lag
-    beside_a_hanging_store: Lag
+    with_hung_store: Lag
 
 
 class Merchant:
@@ -73,11 +73,11 @@ class Merchant:
         headers = {"Authorization": self._authorization, "Idempotency-Key": uuid6.uuid7().hex}
         response = self._http.request(method, path, headers=headers, retries=False, **content)
         if response.status not in (200, 201):
-            raise Refused(f"{method} {path} returned {response.status}: {response.data.decode()}")
+            raise DevError(f"{method} {path} returned {response.status}: {response.data.decode()}")
         return response.json()
 
 
-def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> StoreLags:
+def measure(stack: Stack, goods: Workloads, web: Server, sandbox: Server, size: Size) -> StoreLags:
     """Buy at a steady rate, then again while another merchant's orders wait for a hanging store."""
     healthy, hanging = (Merchant(stack, web, sandbox, name) for name in ("healthy", "hanging"))
     with background(stack):
@@ -90,19 +90,19 @@ def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size
     return StoreLags(alone, beside)
 
 
-def _lag(goods: Goods, merchant: Merchant, size: Size) -> Lag:
+def _lag(goods: Workloads, merchant: Merchant, size: Size) -> Lag:
     goods.vacuum()
     responded_at, rate = _buy(goods, merchant, size.paced * size.rounds)
     paid_at = _paid_at(merchant.store)
     if missing := responded_at.keys() - paid_at.keys():
-        raise Refused(f"the store's log shows no payment of {len(missing)} orders")
+        raise DevError(f"the store's log shows no payment of {len(missing)} orders")
     lags = sorted(paid_at[order_id] - at for order_id, at in responded_at.items())
     lag = Lag(len(lags), quantile(lags, 0.5), quantile(lags, 0.99), rate)
-    say(f"store lag at {rate:.1f}/s: p50 {lag.p50:.3f} s, p99 {lag.p99:.3f} s")
+    print_status(f"store lag at {rate:.1f}/s: p50 {lag.p50:.3f} s, p99 {lag.p99:.3f} s")
     return lag
 
 
-def _buy(goods: Goods, merchant: Merchant, seconds: float) -> tuple[dict[str, float], float]:
+def _buy(goods: Workloads, merchant: Merchant, seconds: float) -> tuple[dict[str, float], float]:
     """Return each order's response time and the rate reached, once the store has the orders."""
     started, purchases = time.monotonic(), []
     with ThreadPoolExecutor(BUYERS) as buyers:
@@ -120,7 +120,7 @@ def _buy(goods: Goods, merchant: Merchant, seconds: float) -> tuple[dict[str, fl
 def _paid_at(store: ShopControl) -> dict[str, float]:
     """Read from the store's own request log when each order became paid."""
     times: dict[str, float] = {}
-    for request in store.requests(method="PUT", status=200, limit=KEPT):
+    for request in store.requests(method="PUT", status=200, limit=MAX_LOGGED_REQUESTS):
         order = json.loads(request["response"])
         meta = {entry["key"]: entry["value"] for entry in order["meta_data"]}
         if order["date_paid_gmt"]:

@@ -131,7 +131,7 @@ def _outbox(deliveries: outbox.Deliveries) -> list[str]:
 
 def _webhooks(figures: webhooks.Webhooks) -> list[str]:
     """Webhook throughput and lag, with and without an unresponsive endpoint."""
-    alone, beside = figures.alone, figures.beside_a_dead_one
+    alone, beside = figures.alone, figures.with_dead_endpoint
     backlog = (
         f"webhooks, 2 processes: {figures.backlog / figures.seconds:.0f} deliveries/s to"
         f" {len(webhooks.SHOPS)} shops ({figures.backlog} events in {figures.seconds:.1f} s)"
@@ -146,7 +146,7 @@ def _webhooks(figures: webhooks.Webhooks) -> list[str]:
 def _stores(figures: Stores) -> list[str]:
     """How soon a store has a paid order, what catalogue prices cost, and how imports scale."""
     lags = {"alone": figures.lags.alone}
-    lags["beside a hanging store"] = figures.lags.beside_a_hanging_store
+    lags["beside a hanging store"] = figures.lags.with_hung_store
     baseline, (small, large) = figures.completions[0].cpu_ms or 1.0, figures.imports
     ratio = large.seconds / small.seconds
     return [

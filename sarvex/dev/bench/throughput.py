@@ -7,11 +7,11 @@ from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, field
 from importlib.util import find_spec
 
-from sarvex.dev.bench.goods import COLD, FRESH, MOST_PER_SECOND, WARM, Goods
-from sarvex.dev.bench.load import Result, pour
+from sarvex.dev.bench.goods import COLD, FRESH, MAX_PER_SECOND, WARM, Workloads
+from sarvex.dev.bench.load import Result, run_load
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import TWO_BY_FOUR, Process, Server, Stack
-from sarvex.dev.console import say
+from sarvex.dev.console import print_status
 
 NAIVE, IDEMKIT = "naive view", "naive + idemkit"
 ROWS = (NAIVE, IDEMKIT, FRESH, WARM, COLD)
@@ -29,7 +29,7 @@ class Row:
 
 
 def measure(
-    stack: Stack, goods: Goods, sandbox: Server, size: Size, names: Collection[str]
+    stack: Stack, goods: Workloads, sandbox: Server, size: Size, names: Collection[str]
 ) -> list[Row]:
     """Measure these of the `ROWS` in turns."""
     settings = {"DJANGO_SETTINGS_MODULE": "sarvex.dev.bench.naive_settings"}
@@ -54,17 +54,17 @@ def measure(
         rows = {name: Row(name) for name in workloads}
         # Fill the tables first. PostgreSQL scans a table that was empty when last analysed.
         for web, requests in workloads.values():
-            goods.stock(int(MOST_PER_SECOND * size.warm_up))
-            pour(web.port, requests(), seconds=size.warm_up)
+            goods.stock(int(MAX_PER_SECOND * size.warm_up))
+            run_load(web.port, requests(), seconds=size.warm_up)
         for number in range(size.target_rounds):
             for name, (web, requests) in workloads.items():
-                goods.stock(int(MOST_PER_SECOND * (size.warm_up + size.seconds)))
+                goods.stock(int(MAX_PER_SECOND * (size.warm_up + size.seconds)))
                 goods.vacuum()
-                pour(web.port, requests(), seconds=size.warm_up)
+                run_load(web.port, requests(), seconds=size.warm_up)
                 processes = {"web": web, "sandbox": sandbox, **stack.processes}
                 result = _measured(rows[name], web.port, processes, requests(), size)
                 rate, p99 = result.per_second(), result.latency(0.99)
-                say(f"round {number + 1}: {name:15} {rate:6.0f}/s, p99 {p99:.1f} ms")
+                print_status(f"round {number + 1}: {name:15} {rate:6.0f}/s, p99 {p99:.1f} ms")
     return list(rows.values())
 
 
@@ -72,7 +72,7 @@ def _measured(
     row: Row, port: int, processes: dict[str, Process], requests: Iterator[bytes], size: Size
 ) -> Result:
     before = {name: process.cpu() for name, process in processes.items()}
-    result = pour(port, requests, seconds=size.seconds)
+    result = run_load(port, requests, seconds=size.seconds)
     for name, process in processes.items():
         row.cpu[name] += process.cpu() - before[name]
     row.errors += result.errors(replays=row.name in {WARM, COLD})

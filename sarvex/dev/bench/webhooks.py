@@ -10,12 +10,12 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from threading import Thread
 
-from sarvex.dev.bench.goods import Goods
+from sarvex.dev.bench.goods import Workloads
 from sarvex.dev.bench.outbox import Lag
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Stack, wait_until
-from sarvex.dev.console import say
-from sarvex.dev.errors import Refused
+from sarvex.dev.console import print_status
+from sarvex.dev.errors import DevError
 
 SHOPS = [f"shop-{number}" for number in range(50)]
 DEAD = "dead-shop"
@@ -61,10 +61,10 @@ class Webhooks:
     backlog: int
     seconds: float
     alone: Lag
-    beside_a_dead_one: Lag
+    with_dead_endpoint: Lag
 
 
-def measure(stack: Stack, goods: Goods, size: Size) -> Webhooks:
+def measure(stack: Stack, goods: Workloads, size: Size) -> Webhooks:
     """Send fifty shops a backlog, then a steady stream, then the same with a hung shop added."""
     with live_shop() as live, _dead_shop() as dead:
         stack.environment["SARVEX_WEBHOOK_ALLOW_PRIVATE"] = "1"
@@ -78,17 +78,17 @@ def measure(stack: Stack, goods: Goods, size: Size) -> Webhooks:
     return Webhooks(size.backlog, seconds, alone, beside)
 
 
-def _drain(goods: Goods, events: int) -> float:
+def _drain(goods: Workloads, events: int) -> float:
     """Commit a backlog of events, and return the seconds until all are delivered."""
     goods.database.execute(BACKLOG, [len(SHOPS), events])
     started_at = time.monotonic()
     _wait_until_delivered(goods)
     seconds = time.monotonic() - started_at
-    say(f"webhooks: {events} in {seconds:.1f} s")
+    print_status(f"webhooks: {events} in {seconds:.1f} s")
     return seconds
 
 
-def _lag(stack: Stack, goods: Goods, size: Size, merchant_ids: list[str]) -> Lag:
+def _lag(stack: Stack, goods: Workloads, size: Size, merchant_ids: list[str]) -> Lag:
     """Write events at a steady rate, and return how long the live shops waited for theirs."""
     goods.vacuum()
     newest = goods.database.execute("SELECT max(id) FROM idempotency_outboxevent").fetchone()
@@ -96,13 +96,13 @@ def _lag(stack: Stack, goods: Goods, size: Size, merchant_ids: list[str]) -> Lag
     _wait_until_delivered(goods)
     row = goods.database.execute(LAGS, newest).fetchone()
     if row is None or not row[0]:
-        raise Refused("no webhook was delivered")
+        raise DevError("no webhook was delivered")
     lag = Lag(row[0], float(row[1]), float(row[2]), rate)
-    say(f"webhooks' lag at {rate:.0f}/s: p50 {lag.p50:.3f} s, p99 {lag.p99:.3f} s")
+    print_status(f"webhooks' lag at {rate:.0f}/s: p50 {lag.p50:.3f} s, p99 {lag.p99:.3f} s")
     return lag
 
 
-def _wait_until_delivered(goods: Goods) -> None:
+def _wait_until_delivered(goods: Workloads) -> None:
     error = "timed out waiting for webhook delivery"
     wait_until(lambda: goods.database.execute(LEFT, {"dead": DEAD}).fetchone() == (0,), error)
 

@@ -12,7 +12,7 @@ from sarvex.dev.bench.provider import provider_delay
 from sarvex.dev.bench.purchases import AgentPurchases, MerchantPurchases, Purchases
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
-from sarvex.dev.console import say
+from sarvex.dev.console import print_status
 
 AGENT, MERCHANT = "agent's purchase", "merchant-priced purchase"
 RELEASE = f"{AGENT} on {release.COMMIT}"
@@ -89,7 +89,9 @@ def _costs(loads: dict[str, Purchases], size: Size) -> dict[str, Cost]:
             cost.result.add(result)
             cost.errors = max(load.failures(), cost.result.errors(replays=False))
             cpu_ms = Cost(result, used).cpu_ms()
-            say(f"round {number + 1}: {name}: {cpu_ms:.1f} ms of CPU, {result.per_second():.0f}/s")
+            print_status(
+                f"round {number + 1}: {name}: {cpu_ms:.1f} ms of CPU, {result.per_second():.0f}/s"
+            )
     return costs
 
 
@@ -106,7 +108,7 @@ def _latencies(
                 if number >= 0:
                     latency.rounds.append(result)
                     p50, p99 = result.latency(0.5), result.latency(0.99)
-                    say(f"round {number + 1}: {name}: p50 {p50:.1f} ms, p99 {p99:.1f} ms")
+                    print_status(f"round {number + 1}: {name}: p50 {p50:.1f} ms, p99 {p99:.1f} ms")
     for name, latency in latencies.items():
         loads[name].installation.drain()
         errors = sum(result.errors(replays=False) for result in latency.rounds)

@@ -12,7 +12,7 @@ from urllib.parse import urlencode, urlsplit
 
 from orders.sandbox.stripe.browser import PAYMENT_METHODS_PATH
 from sarvex.dev.cart_burst import asks_for_retry, result_of
-from sarvex.dev.client import Answer, Api, Failed
+from sarvex.dev.client import Api, ApiResponse, DemoError
 from sarvex.dev.demos.demo_buyers import BUDGET_BUYER, contact_of
 
 ADDRESS = contact_of(BUDGET_BUYER)["shipping_address"]
@@ -37,17 +37,17 @@ class Assistant:
     email: str
     cookie: str  # the buyer's session
 
-    def call(self, tool: str, **arguments: Any) -> Answer:
+    def call(self, tool: str, **arguments: Any) -> ApiResponse:
         """Call a tool under a new idempotency key, and retry until its result is final."""
         body = tool_call(tool, idempotency_key=secrets.token_hex(16), **arguments)
         return self._send(body, retry_if=asks_for_retry)
 
     def get_budget(self, sandbox: Api, *, sku: str, limit: str) -> None:
-        """The buyer pays for a first cart on its page, and saves the card. Raises `Failed`."""
+        """The buyer pays for a first cart on its page, and saves the card. Raises `DemoError`."""
         items = [{"sku": sku, "quantity": 1}]
         cart = self.call("create_checkout", line_items=items, shipping_address=ADDRESS)
         if not (link := result_of(cart).get("buyer_url")):
-            raise Failed(f"create_checkout returned {cart}")
+            raise DemoError(f"create_checkout returned {cart}")
         browser, headers = Api(self.service_url, ""), {"Cookie": self.cookie}
         path = browser.send("GET", urlsplit(link).path, headers=headers).location
         page = browser.send("GET", f"{path}?method=stripe", headers=headers).body.decode()
@@ -65,7 +65,7 @@ class Assistant:
         body = json.dumps(attempt).encode()
         result = browser.read("POST", f"{path}/attempts", body=body, headers=headers | JSON)
         if result["error"]:
-            raise Failed(f"the buyer's payment failed: {result['error']}")
+            raise DemoError(f"the buyer's payment failed: {result['error']}")
         # Saving a card always asks the bank for a challenge.
         for intent in sandbox.read("GET", "/v1/payment_intents?limit=100")["data"]:
             if intent["payment_method"] == attempt["token"]:
@@ -75,7 +75,7 @@ class Assistant:
         read = tool_call("get_checkout", checkout_id=result_of(cart)["checkout_id"])
         self._send(read, retry_if=lambda reply: result_of(reply).get("status") == "completing")
 
-    def _send(self, body: bytes, *, retry_if: Callable[[Answer], bool]) -> Answer:
+    def _send(self, body: bytes, *, retry_if: Callable[[ApiResponse], bool]) -> ApiResponse:
         api, path = Api(self.service_url, self.token), f"/merchants/{self.merchant}/mcp"
         return api.send("POST", path, body, MCP_VERSION | JSON, retry_if=retry_if)
 
@@ -91,4 +91,4 @@ def _enter_card(sandbox: Api, page: str) -> str:
 def _find(pattern: str, page: str) -> str:
     if match := re.search(pattern, page):
         return match[1]
-    raise Failed("the buyer's page offers no budget")
+    raise DemoError("the buyer's page offers no budget")

@@ -9,7 +9,7 @@ import django
 from orders.sandbox.client import SandboxControl
 from sarvex.config.garbage_collection import collect_less_often
 from sarvex.dev import demo
-from sarvex.dev.console import progress, say
+from sarvex.dev.console import print_status, progress
 from sarvex.dev.servers import default_home
 
 
@@ -32,7 +32,7 @@ def main() -> None:
         add_gallery(home, demo_state, sandbox, service_url=f"http://127.0.0.1:{os.environ['PORT']}")
     demo_state.has_samples = True
     demo.write(home, demo_state)
-    say("the samples are complete")
+    print_status("the samples are complete")
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ from orders.base.mandate_terms import Terms
 from orders.buyers.budgets import MONTHLY, claim_of
 from orders.buyers.connections import connect
 from orders.buyers.consents import wording_of
-from orders.core.audit_entries import noted
+from orders.core.audit_entries import change_entry
 from orders.currencies import format_amount
 from orders.mandates.create_mandate import write_mandate
 from orders.models import Buyer, Connection, Consent
@@ -39,7 +39,13 @@ def pay_and_grant(purchase: PastPurchase) -> Consent:
     claim = claim_of(merchant.id, buyer.actor)
     mandate = write_mandate(new_mandate_id(), terms, merchant, claim, owner=buyer, now=at)
     facts = {"mandate_id": mandate.id, "consent_id": consent_id, MONTHLY: LIMIT}
-    record([noted("grant_budget", actor=buyer.actor, now=at, facts=facts, merchant_id=merchant.id)])
+    record(
+        [
+            change_entry(
+                "grant_budget", actor=buyer.actor, now=at, facts=facts, merchant_id=merchant.id
+            )
+        ]
+    )
     customer, token = stripe.sandbox.saved_card(stripe.account)
     return Consent.objects.create(
         id=consent_id,

@@ -14,7 +14,7 @@ from orders.handlers.base import Outcome
 from orders.handlers.stripe.balance import transaction_data
 from orders.handlers.stripe.documents import charge_outcome, operation_of, refund_outcome
 from orders.models import Operation
-from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.sandbox.client import SandboxControl, SandboxError
 from orders.sandbox.stripe.samples import SAMPLE_METADATA
 
 Document = dict[str, Any]
@@ -67,7 +67,7 @@ class PastStripe:
             body = {"account": self.account, "at": at, "url": url, "params": params}
             try:
                 self.sandbox.call("POST", "dashboard/request", body)
-            except SandboxRefused:
+            except SandboxError:
                 if not find():  # a decline is an error too, but leaves its payment intent
                     raise
         return find()[0]

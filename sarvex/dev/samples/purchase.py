@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.client import Answer, Api, Failed, is_retryable, keyed_headers
+from sarvex.dev.client import Api, ApiResponse, DemoError, is_retryable, keyed_headers
 from sarvex.dev.demo import GALLERY_MERCHANT
 
 Document = dict[str, Any]
@@ -100,20 +100,20 @@ class Purchase:
     @property
     def _paid(self) -> Document:
         if not self.order:
-            raise Failed(f"the payment of purchase {self.number} has not succeeded yet")
+            raise DemoError(f"the payment of purchase {self.number} has not succeeded yet")
         return self.order
 
     def _refunds(self) -> list[Document]:
         return self.clients.stripe_list("refunds", payment_intent=self._payment)
 
-    def _post(self, api: Api, path: str, body: Document, *, step: str) -> Answer:
+    def _post(self, api: Api, path: str, body: Document, *, step: str) -> ApiResponse:
         headers = keyed_headers(f"sample-{self.number}-{step}")
         response = api.send(
             "POST", path, json.dumps(body).encode(), headers, retry_if=self._retries
         )
         if response.status not in EXPECTED_STATUSES or self._retries(response):
-            raise Failed(f"POST {path} returned {response}", response.code)
+            raise DemoError(f"POST {path} returned {response}", response.code)
         return response
 
-    def _retries(self, response: Answer) -> bool:
+    def _retries(self, response: ApiResponse) -> bool:
         return is_retryable(response) and not (self.stays_pending and response.status == 202)

@@ -8,10 +8,10 @@ from django.core.checks import Tags
 from django.core.checks.registry import registry
 from django.core.management.commands import check
 
-from sarvex.checks import keys_match_the_data, role_has_the_right_privileges
+from sarvex.checks import check_keys_match_data, check_role_privileges
 
 # Registered only here: `migrate` runs all other database checks, as the owner and without keys.
-SERVICE_CHECKS = {keys_match_the_data, role_has_the_right_privileges}
+SERVICE_CHECKS = {check_keys_match_data, check_role_privileges}
 
 
 class Command(check.Command):

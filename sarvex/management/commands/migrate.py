@@ -29,7 +29,10 @@ from sarvex.management.owner import add_grant_option, check_app_role, connect_as
 # A migration that waits for a lock blocks later queries on that table. The timeout is just over the
 # second that PostgreSQL needs to cancel a conflicting autovacuum.
 LOCK_TIMEOUT = "SET lock_timeout = '1200ms'"
-PATIENCE, PAUSE = 120.0, 2.0  # seconds: the retry limit for one migration, and the retry delay
+RETRY_TIMEOUT, RETRY_DELAY = (
+    120.0,
+    2.0,
+)  # seconds: the retry limit for one migration, and the retry delay
 SCHEMAS = """
 SELECT current_schema(), array(
     SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
@@ -150,12 +153,12 @@ class Command(migrate.Command):
             try:
                 return attempt()
             except OperationalError as error:
-                self.give_up_at = min(self.give_up_at, time.monotonic() + PATIENCE)
+                self.give_up_at = min(self.give_up_at, time.monotonic() + RETRY_TIMEOUT)
                 if not is_lock_conflict(error) or time.monotonic() > self.give_up_at:
                     raise
             self.stdout.write("\n  a table is in use: trying again")
             self.stdout.flush()
-            time.sleep(PAUSE)
+            time.sleep(RETRY_DELAY)
 
 
 def _check_schema(database: str) -> None:

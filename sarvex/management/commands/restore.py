@@ -13,7 +13,7 @@ from django.core.management.base import CommandError, CommandParser
 from django.db import connection
 from django.utils import timezone
 
-from audit.chain import GRACE, database_time, seal_trail
+from audit.chain import GRACE, database_time, seal_audit_log
 from audit.management.base import SarvexCommand
 from audit.verify import unsealed_since
 from idempotency import replay_cache
@@ -78,7 +78,7 @@ class Command(SarvexCommand):
             check_app_role(app_role)
         app_roles = sorted({*target.default_writers(), *filter(None, [app_role])})
         target.check_replaceable(replace=options["replace"], app_roles=app_roles)
-        if not _forget_replays():
+        if not _clear_replay_cache():
             raise CommandError(
                 "Redis does not respond, and may hold responses for orders that the backup lacks."
                 " No data was changed. Start Redis, or correct REDIS_URL."
@@ -130,7 +130,7 @@ class Command(SarvexCommand):
         paused = close_merchants(since, actor=ACTOR, now=timezone.now())
         if paused:
             self._write(f"Merchants are paused. Payments since {since:%F %T} UTC will be checked.")
-        if not _forget_replays():
+        if not _clear_replay_cache():
             raise CommandError("Redis does not respond.")
         keep = {name: options[name] for name in ("keep_mandates", "keep_sessions")}
         for line in secure(logs, **keep):
@@ -150,7 +150,7 @@ class Command(SarvexCommand):
 
     def _seal_audit_log(self) -> None:
         oldest = unsealed_since()
-        links = seal_trail()
+        links = seal_audit_log()
         if links and oldest and database_time() - oldest > GRACE:
             self._write(
                 "The backup's last audit entries were not sealed yet, so they are sealed late."
@@ -179,6 +179,6 @@ class Command(SarvexCommand):
         self.stdout.flush()
 
 
-def _forget_replays() -> bool:
-    is_done = any(replay_cache.forget_all() for _ in range(REDIS_ATTEMPTS))
+def _clear_replay_cache() -> bool:
+    is_done = any(replay_cache.evict_all() for _ in range(REDIS_ATTEMPTS))
     return is_done or not settings.REDIS_URL_IS_GIVEN

@@ -17,8 +17,8 @@ from itertools import zip_longest
 from pathlib import Path
 
 from sarvex.dev import servers
-from sarvex.dev.console import say
-from sarvex.dev.errors import Refused
+from sarvex.dev.console import print_status
+from sarvex.dev.errors import DevError
 from sarvex.dev.tether import follow_parent
 from tests.crashes.cells import CELLS, Cell
 from tests.crashes.matrix import page
@@ -45,7 +45,7 @@ def main() -> None:
             _storms(home, record.path, arguments.storms, arguments.requests)
         elif not arguments.page:
             _run(home, record, cells, arguments)
-    except (Refused, CellFailed) as error:
+    except (DevError, CellFailed) as error:
         sys.exit(f"sarvex: {error}")
     except KeyboardInterrupt:
         sys.exit(130)
@@ -54,7 +54,7 @@ def main() -> None:
     if arguments.page or len(cells) == len(CELLS):
         _write_page(record, arguments.to)
     else:
-        say(f"the selected cells passed; only a full run updates {PAGE.name}")
+        print_status(f"the selected cells passed; only a full run updates {PAGE.name}")
 
 
 def _broadest_first(cells: list[Cell]) -> list[Cell]:
@@ -70,9 +70,9 @@ def _run(home: Path, record: Record, cells: list[Cell], arguments: argparse.Name
     times, count = arguments.times, arguments.stacks
     runs = Runs(record, cells, times, keep_going=arguments.keep_going)
     if not runs.left:
-        say(f"every cell was run {times} times already")
+        print_status(f"every cell was run {times} times already")
         return
-    say(f"{runs.left} runs of {len(cells)} cells remain; starting {count} stacks")
+    print_status(f"{runs.left} runs of {len(cells)} cells remain; starting {count} stacks")
     with shared_servers(home) as shared, stacks(home, shared, min(count, runs.left)) as running:
         record.add("begun", page.describe_machine(shared.postgres, len(running)))
         runs.make(running)
@@ -95,7 +95,7 @@ def _write_page(record: Record, path: Path) -> None:
     if record.code != code_under_test():
         sys.exit("sarvex: the code changed during the run, so the page was not written")
     path.write_text(page.text(record, PAGE.read_text("utf-8")), "utf-8")
-    say(f"wrote {path}")
+    print_status(f"wrote {path}")
 
 
 def _arguments() -> argparse.Namespace:

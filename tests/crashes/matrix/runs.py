@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from sarvex.dev.console import say
+from sarvex.dev.console import print_status
 from tests.crashes.cells import Cell
 from tests.crashes.matrix.record import Record, Run
 from tests.crashes.matrix.stacks import Stack
@@ -67,7 +67,7 @@ class Runs:
             try:
                 while not all(future.done() for future in futures):
                     time.sleep(PROGRESS_INTERVAL if self.left > len(stacks) else 1.0)
-                    say(self._progress.line())
+                    print_status(self._progress.line())
             except BaseException:
                 self._jobs.clear()  # runs in progress still finish and are recorded
                 raise
@@ -106,6 +106,6 @@ class Runs:
             if not run.held:
                 self._failure = CellFailed(f"{cell}: {run.outcome} (see {result['evidence']})")
                 if self._keep_going:
-                    say(str(self._failure))
+                    print_status(str(self._failure))
                 else:
                     self._jobs.clear()

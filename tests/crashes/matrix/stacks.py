@@ -17,7 +17,7 @@ from typing import Any
 import psycopg
 
 from sarvex.dev import servers
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 from sarvex.dev.servers import CHECKOUT
 from tests.crashes.cells import Cell
 from tests.support.database import databases
@@ -58,13 +58,13 @@ class Stack:
         """Return the process's next message."""
         line = self.process.stdout.readline() if self.process.stdout else ""
         if not line:
-            raise Refused(f"stack {self.number} exited unexpectedly: see its log")
+            raise DevError(f"stack {self.number} exited unexpectedly: see its log")
         message: dict[str, Any] = json.loads(line)
         return message
 
     def _write(self, line: str) -> None:
         if self.process.stdin is None:
-            raise Refused(f"stack {self.number} has no input pipe")
+            raise DevError(f"stack {self.number} has no input pipe")
         self.process.stdin.write(line + "\n")
         self.process.stdin.flush()
 
@@ -162,5 +162,5 @@ def _exclusive_lock(home: Path) -> Iterator[None]:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise Refused(f"another run is using {home}") from None
+            raise DevError(f"another run is using {home}") from None
         yield

@@ -18,7 +18,7 @@ import django
 django.setup()
 
 from orders.sandbox.client import SandboxControl  # noqa: E402 (Django must be set up first)
-from sarvex.dev.console import say  # noqa: E402
+from sarvex.dev.console import print_status  # noqa: E402
 from sarvex.dev.tether import follow_parent  # noqa: E402
 from tests.crashes import storm  # noqa: E402
 from tests.crashes.matrix.record import Record, code_under_test  # noqa: E402
@@ -50,7 +50,7 @@ def main(results: Path, times: int, requests: int) -> None:
                 rng=random.Random(number),
             )
             _record_storm(record, number, result)
-            say(f"storm {number + 1} of {times}: {result}")
+            print_status(f"storm {number + 1} of {times}: {result}")
             if not result.held:
                 sys.exit(f"sarvex: storm {number + 1} failed")
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from idempotency.models import IdempotencyRecord
-from orders.base.operation_types import VERBS
+from orders.base.operation_types import ACTION_LABELS
 from orders.models import Operation, Reservation
 from tests.crashes.spending.scenario import AMOUNT
 from tests.support.spending.mandates import spent_and_held
@@ -85,7 +85,10 @@ def _subject_status(operation):
 
 
 def _check_audit_log(scenario):
-    mutation_type, operations = VERBS[scenario.cell.operation_type].trail, scenario.operations()
+    mutation_type, operations = (
+        ACTION_LABELS[scenario.cell.operation_type].trail,
+        scenario.operations(),
+    )
     logged = [
         (entry["operation_id"], entry["local_status"])
         for entry in scenario.shop.mutations()

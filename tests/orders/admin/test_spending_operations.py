@@ -7,7 +7,7 @@ import re
 import pytest
 
 from orders.models import Operation
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from tests.support.shops.shop import open_shop
 from tests.support.shops.staff_actions import mark_failed
 from tests.support.shops.users import filled_in
@@ -50,13 +50,13 @@ class TestAnUnknownOperation:
         assert ("moved money" in anomaly["detail"]) == bool(operation.amount)
         assert acme.get(f"{{m}}/idempotency-keys/{key}").json()["operation"]["type"] == kind
         for text in (key, operation.id, subject):
-            result = what_happened(text, merchant_id=acme.id)
+            result = get_request_status(text, merchant_id=acme.id)
             assert (result.verdict, subject in result.headline) == ("not_known", True)
         (row,) = export(finance, f"/admin/export/operations/?merchant={acme.id}&type={kind}")
         assert (row[f"{operation.subject_field}_id"], row["checkout_session_id"]) == (subject, "")
 
         assert re.search(r"checked: the [a-z ]+ succeeded", finance.do(page(operation, "look-up")))
-        assert "was made once" in what_happened(key, merchant_id=acme.id).headline
+        assert "was made once" in get_request_status(key, merchant_id=acme.id).headline
 
     @pytest.mark.sample("succeeded-card_spend")
     @pytest.mark.parametrize("verdict", ["succeeded", "failed"])

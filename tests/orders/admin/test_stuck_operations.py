@@ -40,7 +40,7 @@ class TestASubmittingOperation:
         assert concern_titles(acme) == ["An operation stuck while being sent"]
         path = f"/admin/orders/operation/{submitting['id']}/"
         assert f"{path}{action}/" in finance.see(path)
-        reference = look_up.ask(Operation.objects.get(id=submitting["id"])).reference
+        reference = look_up.fetch_outcome(Operation.objects.get(id=submitting["id"])).reference
 
         finance.do(f"{path}{action}/", verdict="succeeded", reference=reference, reason="Seen")
 

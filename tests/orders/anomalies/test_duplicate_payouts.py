@@ -69,7 +69,7 @@ class TestNearMatch:
     def test_is_a_finding_until_one_payout_is_reversed(self, alone, acme, monkeypatch):
         payee, findings = new_payee(acme), Finding.still_open().filter(kind=KIND)
         operations = [paid(payee, "1001"), paid(payee, "INV-1001")]
-        monkeypatch.setattr("orders.anomalies.findings.LONGEST_COMMIT", timedelta(0))
+        monkeypatch.setattr("orders.anomalies.findings.MAX_COMMIT_DELAY", timedelta(0))
 
         assert (watch_anomalies(), findings.count(), pairs(acme)) == ([], 1, [operations])
         connect(acme).reverse(connect(acme).transfers()[0]["id"])

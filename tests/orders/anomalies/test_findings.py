@@ -12,12 +12,12 @@ from django.core.management import call_command
 from django.db import connection, transaction
 
 from orders.anomalies import watch_anomalies as watching
-from orders.anomalies.record import see
+from orders.anomalies.record import upsert_findings
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.clock import database_now
 from orders.models import ComparisonRun, Finding, Merchant, Operation, Order
 from orders.reconciliation import record_comparison as recording
-from orders.reconciliation.compare_day import compare_day, run_of
+from orders.reconciliation.compare_day import reconcile_day, run_of
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_anomalies import BUYER, a_failed_charge, bought, list_anomalies
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
@@ -86,11 +86,11 @@ class TestAFinding:
         Operation.objects.filter(id=ended.id).update(contradiction_ended_at=database_now())
 
         def interrupt(page: Iterable[Finding], *, now: datetime) -> None:
-            see(page, now=now)
+            upsert_findings(page, now=now)
             raise KeyboardInterrupt
 
         with monkeypatch.context() as patch:
-            patch.setattr(watching, "see", interrupt)
+            patch.setattr(watching, "upsert_findings", interrupt)
             with pytest.raises(KeyboardInterrupt):
                 watch_anomalies()
         after_interrupt = [(row.last_seen_at, row.ended_at) for row in findings(acme)]
@@ -222,10 +222,10 @@ class TestReconciliation:
         acme.refund_in_dashboard(stripe, acme.bought(buyer=BUYER), 1000)
 
         def interrupt(batch: Iterable[Finding], *, now: datetime) -> None:
-            see(batch, now=now)
+            upsert_findings(batch, now=now)
             raise KeyboardInterrupt
 
-        monkeypatch.setattr(recording, "see", interrupt)
+        monkeypatch.setattr(recording, "upsert_findings", interrupt)
         with pytest.raises(KeyboardInterrupt):
             reconciled(acme)
 
@@ -273,7 +273,7 @@ class TestReconciliation:
         begin = now.replace(hour=0, minute=0, second=0, microsecond=0)
         run = run_of(merchant=Merchant.objects.get(id=acme.id), handler="stripe", begin=begin)
 
-        for _ in compare_day(run, actor="system:tests"):
+        for _ in reconcile_day(run, actor="system:tests"):
             if run.compared_until > now:
                 break
 

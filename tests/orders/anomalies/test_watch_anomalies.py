@@ -12,7 +12,7 @@ from django.db import connection, transaction
 from orders.anomalies import findings
 from orders.anomalies import watch_anomalies as watching
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
-from orders.tasks import write_down_anomalies
+from orders.tasks import record_anomalies
 from tests.orders.payments.test_merchant_orders import anomalies, paid
 from tests.support.database.threads import Threads
 from tests.support.runner.timeouts import TEST_TIMEOUT
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.usefixtures("alone")
 
 
 def test_two_payments_are_listed_from_before_and_after_a_run_until_refunded(stripe, monkeypatch):
-    monkeypatch.setattr(findings, "LONGEST_COMMIT", timedelta(0))
+    monkeypatch.setattr(findings, "MAX_COMMIT_DELAY", timedelta(0))
     shop = open_shop("parts", order_payments="many")
     _, before = paid(shop), paid(shop)
     assert watching.watch_anomalies() == []
@@ -42,7 +42,7 @@ class TestAnomalyScan:
         def scan() -> None:
             with closing(connection), connection.cursor() as cursor:
                 cursor.execute("SET lock_timeout = '1ms'")
-                write_down_anomalies()
+                record_anomalies()
 
         with transaction.atomic(), connection.cursor() as cursor, Threads(1) as pool:
             cursor.execute("LOCK TABLE orders_finding IN EXCLUSIVE MODE")

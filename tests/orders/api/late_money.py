@@ -10,7 +10,7 @@ from orders.core.events import ORDER_INTENT
 from orders.models import Operation
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
-from orders.subscribers.recovery import guard_intention
+from orders.subscribers.recovery import recover_operation
 from tests.orders.payments.outcomes.test_unresolved_payments import held
 from tests.support.database.threads import Threads
 from tests.support.runner.timeouts import TEST_TIMEOUT
@@ -48,7 +48,7 @@ def deliver(shop: Shop, key: str) -> None:
     """Run the recovery subscriber for each of the key's operations."""
     ids = Operation.objects.filter(merchant_id=shop.id, idempotency_key=key).values("id")
     for event in OutboxEvent.objects.filter(subject__in=ids, topic=ORDER_INTENT):
-        guard_intention(event)
+        recover_operation(event)
 
 
 def let_days_pass(shop: Shop, stripe: SandboxControl, days: int) -> None:

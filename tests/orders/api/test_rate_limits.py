@@ -8,7 +8,7 @@ import pytest
 from django.test import Client
 
 from orders.api import rate_limits
-from orders.core.rate_counters import REFUSED
+from orders.core.rate_counters import RATE_LIMITED
 from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp
 from tests.protocols.signing import Signer, p256
@@ -84,12 +84,12 @@ class TestRequestLimit:
     @pytest.mark.parametrize("send", FORMATS)
     def test_counts_each_request_of_a_key_once(self, acme, settings, send):
         settings.SARVEX_RATE_LIMIT = 2
-        before = REFUSED.labels("requests")._value.get()
+        before = RATE_LIMITED.labels("requests")._value.get()
         first, second, third = (send(acme, acme.keys["agent"], {}) for _ in range(3))
 
         assert first.status == second.status != 429
         assert_limited(third, send)
-        assert REFUSED.labels("requests")._value.get() == before + 1
+        assert RATE_LIMITED.labels("requests")._value.get() == before + 1
         assert send(acme, acme.another_key("agent", "other"), {}).status == first.status
 
     def test_keeps_the_response_of_a_key_and_stores_none(self, acme, settings):

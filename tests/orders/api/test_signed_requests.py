@@ -126,22 +126,22 @@ class TestRotation:
         api_key = acme.keys["agent"]
         assert read(acme, Signer("unregistered")) == "not_found"
         old = Signer("old").register(api_key)
-        authentication.forget()
+        authentication.clear_cache()
         assert (read(acme), read(acme, old)) == ("signature_missing", "not_found")
 
         new = Signer("new", p256()).register(api_key)
         assert (read(acme, old), read(acme, new)) == ("not_found", "not_found")
 
         revoke_public_key(row_of(api_key), key_id="old", **BY_TEST)
-        authentication.forget()
+        authentication.clear_cache()
         assert (read(acme, old), read(acme, new)) == ("signature_key_unknown", "not_found")
 
         revoke_public_key(row_of(api_key), key_id="new", **BY_TEST)
-        authentication.forget()
+        authentication.clear_cache()
         assert (read(acme), read(acme, new)) == ("signature_missing", "signature_key_unknown")
 
         allow_unsigned_requests(row_of(api_key), **BY_TEST)
-        authentication.forget()
+        authentication.clear_cache()
         assert read(acme) == "not_found"
 
     def test_a_replacement_api_key_inherits_the_public_keys(self, acme, rival):
@@ -155,7 +155,7 @@ class TestRotation:
         for other in (acme.keys["merchant"], acme.another_key("agent"), rival.keys["agent"]):
             assert read(acme, token=other) == "not_found"
             Signer("own").register(other)
-            authentication.forget()
+            authentication.clear_cache()
             assert read(acme, signer, token=other) == "signature_key_unknown"
 
 

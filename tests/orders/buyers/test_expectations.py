@@ -149,7 +149,7 @@ class TestRaising:
 @pytest.mark.parametrize("sells_to_eu", [True, False])
 def test_an_assistant_gets_the_withdrawal_form(acme, assistant, sells_to_eu):
     AgentSettings.objects.filter(merchant=acme.id).update(sells_to_eu=sells_to_eu)
-    caches.forget()
+    caches.clear_all()
     assistant.grant()
     order_id = assistant.pay_saved(assistant.cart())["order_id"]
     acme.order_action(order_id, "ship")

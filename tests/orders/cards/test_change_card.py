@@ -10,7 +10,7 @@ from idempotency.models import OutboxEvent
 from orders.api import capacity
 from orders.cards import sync
 from orders.models import Card, Operation
-from orders.reconciliation.possible_verdicts import ProviderSaysOtherwise
+from orders.reconciliation.possible_verdicts import VerdictConflict
 from tests.support.shops.shop import new_key
 from tests.support.spending.cards import new_card, resolve, run_outbox, run_periodic_sync
 from tests.support.spending.mandates import change_mandate
@@ -105,7 +105,7 @@ class TestStopWhileStripeIsDown:
         assert card.statuses == statuses
 
     def test_needs_no_free_request_slot(self, card, monkeypatch):
-        monkeypatch.setattr(capacity, "_places", capacity.Places(0))
+        monkeypatch.setattr(capacity, "_request_slots", capacity.SlotPool(0))
 
         assert status_of(card.post("freeze")) == (202, "freeze_pending")
 
@@ -150,7 +150,7 @@ class TestUnknownOutcome:
         card.issuing.fault("drop_after", **UPDATE)
         card.post("freeze")
 
-        with pytest.raises(ProviderSaysOtherwise):
+        with pytest.raises(VerdictConflict):
             resolve(card, "failed")
 
 

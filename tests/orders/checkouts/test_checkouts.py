@@ -9,7 +9,7 @@ import time_machine
 from django.conf import settings
 
 from orders.api import capacity
-from orders.api.capacity import Places
+from orders.api.capacity import SlotPool
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import create, problem
 from tests.support.database.threads import Threads, at_once
@@ -227,7 +227,7 @@ class TestProviderConcurrencyLimit:
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         assert settings.SARVEX_SLOW_REQUESTS < settings.SARVEX_WEB_THREADS
-        monkeypatch.setattr(capacity, "_places", Places(1))
+        monkeypatch.setattr(capacity, "_request_slots", SlotPool(1))
         checkout, key, gate = acme.checkout(), new_key(), new_key("gate")
         stripe.gate(gate, account=acme.account, method="POST")
         with Threads(1) as pool:
@@ -248,7 +248,7 @@ class TestProviderConcurrencyLimit:
     def test_still_accepts_events_that_resolve_unknown_outcomes(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(capacity, "_places", Places(1))
+        monkeypatch.setattr(capacity, "_request_slots", SlotPool(1))
         unknown, gate = acme.checkout(), new_key("gate")
         assert acme.complete(unknown, new_key(), "pm_sandbox_drop_after").status == 202
         stripe.gate(gate, account=acme.account, method="POST")
@@ -268,7 +268,7 @@ class TestProviderConcurrencyLimit:
     def test_reached_by_one_merchant_does_not_block_others(
         self, acme: Shop, rival: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(capacity, "_places", Places(4))
+        monkeypatch.setattr(capacity, "_request_slots", SlotPool(4))
         gate = new_key("gate")
         stripe.gate(gate, account=acme.account, method="POST")
         with Threads(2) as pool:
@@ -287,8 +287,8 @@ class TestProviderConcurrencyLimit:
     def test_is_not_used_up_by_provider_events(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(capacity, "_places", Places(1))
-        monkeypatch.setattr(capacity, "_places_of_events", Places(1))
+        monkeypatch.setattr(capacity, "_request_slots", SlotPool(1))
+        monkeypatch.setattr(capacity, "_webhook_slots", SlotPool(1))
         orders, gate = [acme.bought() for _ in range(2)], new_key("gate")
         for order_id in orders:
             payment = acme.order(order_id)["payment"]["reference"]

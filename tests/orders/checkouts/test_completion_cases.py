@@ -39,7 +39,7 @@ def other(agent, acme):
 
 
 def overloaded():
-    return patch.object(capacity, "_places", capacity.Places(0))
+    return patch.object(capacity, "_request_slots", capacity.SlotPool(0))
 
 
 def charges(shop):
@@ -176,7 +176,7 @@ class TestNamedMandate:
 class TestEnforcedMandate:
     @pytest.mark.sample("mcp")
     def test_binds_a_cached_key_at_once_and_after_a_stop(self, acme, agent, monkeypatch):
-        monkeypatch.setattr(authentication, "REMEMBERED_FOR", 600)
+        monkeypatch.setattr(authentication, "CACHE_TTL", 600)
         first, second = agent.open(), agent.open()
         mandate = new_mandate(acme, max_total=1500, enforce=True)
 

@@ -208,7 +208,7 @@ def test_retry_after_is_the_longer_wait(declined_ago, agent_wait, retry_after, e
         expires_at=now + timedelta(seconds=300),
     )
     with pytest.raises(RateLimited) as raised:
-        decline_limits.refuse_after_declines(checkout, agent_wait=agent_wait, now=now)
+        decline_limits.check_decline_limits(checkout, agent_wait=agent_wait, now=now)
 
     assert raised.value.headers() == {"Retry-After": str(retry_after)}
     assert ("expires before" in raised.value.detail) is expires_first

@@ -199,7 +199,7 @@ class TestAnEarlierOrder:
 
     def test_does_not_count_for_withdrawn_items(self, acme, assistant, cart):
         AgentSettings.objects.filter(merchant=acme.id).update(sells_to_eu=True)
-        caches.forget()
+        caches.clear_all()
         order_id = assistant.pay_saved(cart(COFFEE=1, SUGAR=1)["id"])["order_id"]
 
         withdraw(acme, order_id, 1, 0)
@@ -316,7 +316,7 @@ class TestWhereRepeatsAreAllowed:
 
     def test_gifts_are_held_only_if_their_address_repeats(self, acme, monkeypatch):
         monkeypatch.setattr(likely_duplicates, "MAX_MATCHES", 1)
-        monkeypatch.setattr(matching_orders, "NEAREST", 1)
+        monkeypatch.setattr(matching_orders, "MAX_NEIGHBOURS", 1)
 
         def send(number):
             acme.bought(buyer=BUYER, shipping_address=ADDRESS | {"line1": f"{number} Elm Road"})

@@ -8,7 +8,7 @@ from orders.models import Merchant, Order
 from orders.reports.exports import _items
 from orders.search.searchable_fields import _item_terms
 from orders.stores.catalogue.product_import.importer import import_products
-from orders.ui.purchases.shipment_lines import WrittenLine
+from orders.ui.purchases.shipment_lines import ParsedLine
 from orders.ui.purchases.shipment_plans import plan_parcels
 from tests.support.shops.shop import new_key
 from tests.support.shops.stores import items, open_cart
@@ -32,7 +32,7 @@ def test_staff_pick_and_ship_two_sizes_by_the_sku_that_they_share(acme):
     merchant.products.all().delete()
 
     def warnings(sku, quantity):
-        row = WrittenLine(
+        row = ParsedLine(
             text="", order="", tracking_number="1", carrier="", sku=sku, quantity=quantity
         )
         return plan_parcels(order, [row], {}).warnings

@@ -53,7 +53,7 @@ def test_who_can_use_a_mandate_and_when(fields, actor, code):
 def test_scope(fields, spend, currency, is_allowed):
     mandate = a_mandate(**fields)
 
-    code = result_of(rules.refuse_out_of_scope, mandate, spend, currency=currency, handler="stripe")
+    code = result_of(rules.check_mandate_scope, mandate, spend, currency=currency, handler="stripe")
 
     assert code == (None if is_allowed else "mandate_scope_mismatch")
 
@@ -73,8 +73,8 @@ def test_a_limit_counts_held_and_spent_money_exactly(limit, increases, left):
     arguments = a_mandate(**{limit: 100}), USAGE, Spend(increases=increases)
 
     assert rules.room_after(*arguments, amount=left) == {limit: 0}
-    assert result_of(rules.refuse_over_limit, *arguments, amount=left) is None
-    assert result_of(rules.refuse_over_limit, *arguments, amount=left + 1) == EXCEEDED
+    assert result_of(rules.check_mandate_limits, *arguments, amount=left) is None
+    assert result_of(rules.check_mandate_limits, *arguments, amount=left + 1) == EXCEEDED
 
 
 @pytest.mark.parametrize(
@@ -83,7 +83,7 @@ def test_a_limit_counts_held_and_spent_money_exactly(limit, increases, left):
 def test_an_increase_is_not_another_purchase(allowed, increases, code):
     arguments = a_mandate(max_purchases=allowed), USAGE, Spend(increases=increases)
 
-    assert result_of(rules.refuse_over_limit, *arguments, amount=5) == code
+    assert result_of(rules.check_mandate_limits, *arguments, amount=5) == code
 
 
 @pytest.mark.parametrize(

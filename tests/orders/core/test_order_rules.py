@@ -59,7 +59,7 @@ def test_one_minor_unit_cannot_be_refunded(fields, code):
 )
 def test_a_guarded_refund_needs_the_current_amounts(pending, expected, expected_pending, code):
     order = an_order(amount_refunded=1000, amount_refund_pending=pending)
-    rule = rules.refuse_other_refunded
+    rule = rules.check_expected_refunded
 
     assert result_of(rule, order, expected, expected_pending=expected_pending) == code
 
@@ -67,8 +67,8 @@ def test_a_guarded_refund_needs_the_current_amounts(pending, expected, expected_
 @pytest.mark.parametrize(
     ("rule", "field"),
     [
-        (rules.refuse_other_disputed, "amount_disputed"),
-        (rules.refuse_other_refunded_offline, "amount_refunded_offline"),
+        (rules.check_expected_disputed, "amount_disputed"),
+        (rules.check_expected_refunded_offline, "amount_refunded_offline"),
     ],
 )
 def test_an_expected_amount_must_be_exact(rule, field):
@@ -80,7 +80,7 @@ def test_an_expected_amount_must_be_exact(rule, field):
 def test_a_capture_stays_within_an_authorisation():
     def capture(amount, **fields):
         return result_of(
-            rules.all_reserved, an_order(**fields), None, verb="capture", amount=amount
+            rules.amount_to_capture_or_void, an_order(**fields), None, verb="capture", amount=amount
         )
 
     assert capture(None, **AUTHORISED) == (5300, [])

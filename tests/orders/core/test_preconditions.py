@@ -11,11 +11,11 @@ from orders.checkouts.quoter import MAX_QUOTES, CheckoutInProgress, Quoter
 from orders.errors import Invalid, NotFound
 from orders.models import Merchant, OrphanCharge, Store
 from orders.payments.modify import order_of
-from orders.payments.orphans import OrphanNotHeld, orphan_to_take_up, release_orphan
+from orders.payments.orphans import OrphanNotHeld, get_held_orphan, release_orphan
 from orders.payments.submit import SubmittedInsideTransaction, submit
 from orders.refunds.assign_amount import InvalidTransition, ItemChoice, assign_amount
 from orders.refunds.refund_from_store import _check_limit
-from orders.refunds.reject_refund import refuse_refund
+from orders.refunds.reject_refund import reject_refund
 from orders.refunds.set_refund_limit import set_refund_limit
 from orders.refunds.store_questions import AnswersNeeded, Question, require_answers
 from tests.idempotency.rows import a_claim
@@ -48,7 +48,7 @@ def test_another_merchants_refund_request_cannot_be_rejected(acme):
     request = refund_request_by(staff_of("support"), acme.bought())
 
     with pytest.raises(NotFound):
-        refuse_refund(request_id=request.id, claim=claim_of("rival"), note="", now=timezone.now())
+        reject_refund(request_id=request.id, claim=claim_of("rival"), note="", now=timezone.now())
 
 
 def test_nothing_is_sent_inside_a_transaction():
@@ -119,7 +119,7 @@ class TestAReleasedCharge:
 
     def test_gets_no_order(self, orphan):
         with pytest.raises(OrphanNotHeld):
-            orphan_to_take_up(merchant_id=orphan.merchant_id, orphan_id=orphan.id)
+            get_held_orphan(merchant_id=orphan.merchant_id, orphan_id=orphan.id)
 
     @pytest.mark.parametrize(("reason", "error"), [(" ", Invalid), ("Refunded", OrphanNotHeld)])
     def test_is_not_released_again(self, orphan, reason, error):

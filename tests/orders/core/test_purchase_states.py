@@ -23,7 +23,7 @@ PAID = PurchaseFacts(
     amount_refund_failed=900,
     amount_to_approve=1100,
     amount_unknown=1300,
-    unknown_verb="charge",
+    unknown_operation_type="charge",
     is_unshipped=True,
     disputed_at=datetime(2026, 12, 3, 12, tzinfo=UTC),
     answer_due_at=datetime(2026, 12, 17, 23, 30, tzinfo=UTC),

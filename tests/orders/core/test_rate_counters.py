@@ -95,5 +95,5 @@ def test_a_hung_redis_costs_one_timeout_and_the_limit_still_holds(subject, redis
         assert port.connections() == 1
 
     redis_at(real)
-    redis_backoff.wake_up()
+    redis_backoff.reset()
     assert allowed(RateCounter("test"), subject, 20, tries=50) == 20

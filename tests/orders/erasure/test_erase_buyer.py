@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from idempotency import redis_backoff
 from idempotency.models import OutboxEvent
-from orders.anomalies.confirm_repeat import remember_repeat
+from orders.anomalies.confirm_repeat import record_intended_repeat
 from orders.mails.automatic import write_due_mail
 from orders.models import (
     CheckoutSession,
@@ -247,7 +247,9 @@ class TestPreconditions:
         pair = [acme.bought(buyer={"email": email}) for _ in range(2)]
         checkouts = sorted(acme.order(order_id)["checkout_session_id"] for order_id in pair)
         with transaction.atomic():
-            remember_repeat(acme.id, checkouts, reason="A gift", actor="a", now=timezone.now())
+            record_intended_repeat(
+                acme.id, checkouts, reason="A gift", actor="a", now=timezone.now()
+            )
 
         erase(acme.id, "--email", email, "--yes")
 
@@ -277,7 +279,7 @@ class TestPreconditions:
 
     def test_needs_redis(self, acme, email, monkeypatch):
         acme.bought(buyer={"email": email})
-        monkeypatch.setattr(redis_backoff, "_resting_until", float("inf"))
+        monkeypatch.setattr(redis_backoff, "_backoff_until", float("inf"))
 
         assert "Redis does not respond" in erase_error(acme, "--email", email, "--yes")
 

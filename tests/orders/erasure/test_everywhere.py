@@ -11,7 +11,7 @@ from django.core.management import call_command
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from audit.chain import seal_trail
+from audit.chain import seal_audit_log
 from idempotency.delivery import deliver_due
 from idempotency.models import OutboxEvent
 from orders.models import (
@@ -175,7 +175,7 @@ def run_workers(shop):
     while send_due():
         pass
     index_orders.index_orders(at_most=timedelta(minutes=5))
-    seal_trail()
+    seal_audit_log()
 
 
 def money():

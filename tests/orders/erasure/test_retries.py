@@ -14,16 +14,16 @@ EMAIL = "racing@example.com"
 
 
 def test_a_racing_retry_does_not_bring_the_buyer_back(acme, monkeypatch):
-    keep = replay_cache.keep
+    keep = replay_cache.put
 
     def erase_first(**entry):
-        monkeypatch.setattr(replay_cache, "keep", keep)
+        monkeypatch.setattr(replay_cache, "put", keep)
         erase(acme.id, f"--email={EMAIL}", "--force", "--yes")
         keep(**entry)
 
-    monkeypatch.setattr(replay_cache, "keep", lambda **_: None)
+    monkeypatch.setattr(replay_cache, "put", lambda **_: None)
     checkout, key, _ = bought(acme, buyer={"email": EMAIL})
-    monkeypatch.setattr(replay_cache, "keep", erase_first)
+    monkeypatch.setattr(replay_cache, "put", erase_first)
     assert EMAIL in acme.complete(checkout, key).content.decode()
 
     retry = acme.complete(checkout, key)

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from orders.accounting.shipping_holds import Code, shipping_holds
-from orders.admin.formatting import status_of
+from orders.admin.formatting import order_badge
 from orders.core.rules.order_rules import InvalidTransition
-from orders.fulfilment.overrides import refuse_if_held
+from orders.fulfilment.overrides import reject_if_held
 from orders.mails.payment_notices import dispute_opened
 from orders.models import Order
 from orders.tasks import announce_changed_holds
@@ -24,7 +24,7 @@ def test_the_back_office_status_names_any_hold(acme):
     order_id = acme.bought(**BEANS_AND_MUGS)
     requested(acme, order_id)
 
-    assert "request to cancel: do not ship" in status_of(Order.objects.get(id=order_id))
+    assert "request to cancel: do not ship" in order_badge(Order.objects.get(id=order_id))
 
 
 def test_the_mail_about_an_inquiry_says_not_to_ship(acme, stripe):
@@ -40,7 +40,7 @@ def test_a_dispute_of_an_unknown_amount_stops_the_api_whatever_its_text(acme):
     [hold] = shipping_holds(order, {Code.DISPUTED: ""})
 
     with pytest.raises(InvalidTransition):
-        refuse_if_held(order, [replace(hold, detail="Reworded.")], despite=())
+        reject_if_held(order, [replace(hold, detail="Reworded.")], despite=())
 
 
 def test_going_live_announces_the_hold_of_open_test_orders(acme):

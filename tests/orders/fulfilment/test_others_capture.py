@@ -11,7 +11,7 @@ from idempotency.models import OutboxEvent
 from orders.core.events import ORDER_INTENT
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
-from orders.subscribers.recovery import guard_intention
+from orders.subscribers.recovery import recover_operation
 from tests.orders.api.order_actions import state
 from tests.support.shops.shop import Shop, new_key
 
@@ -38,7 +38,7 @@ def cancel(shop: Shop, operation: dict[str, Any]) -> None:
     assert shop.call("POST", path, {}, role="merchant", key=new_key()).status == 200
     events = OutboxEvent.objects.filter(subject=operation["id"], topic=ORDER_INTENT)
     for event in events.order_by("sequence"):
-        guard_intention(event)
+        recover_operation(event)
 
 
 class TestDashboardCaptureWhileAnOperationIsQueued:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.currencies import TABLE, refusal_for
+from orders.currencies import TABLE, amount_limit_error
 from orders.handlers.amounts import DEFAULT_AMOUNTS, AmountRules, InexactAmount
 
 RULES = AmountRules(exponents={"clp": 2, "huf": 0}, minimums={"eur": 100})
@@ -64,5 +64,5 @@ def test_rejects_a_currency_that_the_provider_lacks():
 def test_defaults_are_the_limits_of_earlier_releases(charge):
     for currency in TABLE:
         for amount in (1, 49, 50, 1234, 17500, 99_999_999, 100_000_000):
-            expected = refusal_for(amount, currency, charge=charge)
+            expected = amount_limit_error(amount, currency, charge=charge)
             assert DEFAULT_AMOUNTS.refusal(amount, currency, charge=charge) == expected

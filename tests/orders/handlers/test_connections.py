@@ -19,7 +19,7 @@ import urllib3
 from django.conf import settings
 
 from orders.handlers import connections
-from orders.handlers.connections import answer_within, punctual_pools
+from orders.handlers.connections import deadline_pools, response_deadline
 from orders.sandbox.client import SandboxControl
 from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.support.shops.shop import Shop, new_key
@@ -33,8 +33,8 @@ BODY = b"x" * 12_000
 
 def send(method: str, url: str, body: bytes | None = None) -> None:
     """Send a request through a new connection pool, with a short deadline."""
-    pools = punctual_pools(url, ca_bundle=sdk.ca_bundle_path)
-    with answer_within(DEADLINE):
+    pools = deadline_pools(url, ca_bundle=sdk.ca_bundle_path)
+    with response_deadline(DEADLINE):
         pools.request(method, url, body=body, timeout=60, retries=False)
 
 
@@ -221,7 +221,7 @@ class TestIdleConnection:
         for purchase in range(1, 4):
             statuses.append(acme.complete(acme.checkout(), new_key()).status)
             gateway.expire_connections()
-            idle_seconds = purchase * (connections.FRESH + 1)
+            idle_seconds = purchase * (connections.MAX_IDLE_TIME + 1)
             clock.monotonic = lambda idle_seconds=idle_seconds: time.monotonic() + idle_seconds
 
         assert statuses == [200, 200, 200]

@@ -13,7 +13,7 @@ from orders.handlers.base import NOT_CONFIRMED, Handler, Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, OrphanCharge
 from orders.payments import look_up
-from orders.reconciliation.discrepancies import Comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.possible_verdicts import impossible_verdicts
 from orders.reconciliation.read_balances import read_balance
 from orders.reconciliation.reconcile_provider import reconcile_provider
@@ -128,7 +128,7 @@ class TestEveryRelease:
             begin=now - timedelta(hours=2),
             end=now + timedelta(hours=2),
             actor="system:test",
-            counts=Comparison(),
+            counts=ReconciliationCounts(),
         )
 
         assert sorted(item.kind for item in discrepancies) == ["order_differed", "orphan_charge"]
@@ -147,7 +147,7 @@ class TestWithoutClockAccountAndBalance:
             shop.let_time_pass(3 * 86_400)
             assert unknown_reason(send()) == "time_unknown"
         operation = Operation.objects.get(merchant=shop.id)
-        assert impossible_verdicts(operation, look_up.ask(operation)) == {}
+        assert impossible_verdicts(operation, look_up.fetch_outcome(operation)) == {}
 
     @pytest.mark.fast
     def test_a_half_created_payment_is_held_for_the_key_window(self, shop, stripe, monkeypatch):

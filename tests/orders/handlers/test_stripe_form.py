@@ -69,7 +69,7 @@ def test_entered_card_pays_even_if_stripes_clock_is_behind(stripe_provider, stri
         token = enter_card(stripe.base_url, form.fields(visit).config)
         form.check_token(token, visit)
     finally:
-        stripe.right_clock()
+        stripe.reset_clock()
 
     assert HandlerCall(stripe_provider, "charge", token=token).send().result is Result.SUCCEEDED
 

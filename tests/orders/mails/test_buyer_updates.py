@@ -113,7 +113,7 @@ def test_turning_updates_on_reports_nothing_old(acme, mails, stripe):
     try:
         acme.refund_in_dashboard(stripe, order_id, 300)
     finally:
-        stripe.right_clock()
+        stripe.reset_clock()
 
     run_set_merchant(acme.id, "--receipts=automatic", "--buyer-updates=on")
     acme.post_events(stripe)

@@ -21,7 +21,7 @@ from orders.mails.write import write_mail
 from orders.models import AgentSettings, CheckoutSession, Mail, Merchant, Order
 from orders.models.orders import CAPTURE_FAILED
 from orders.purchases.buyer_status import order_status
-from orders.purchases.purchase_conditions import ORDER_SIGNS
+from orders.purchases.purchase_conditions import ORDER_FLAGS
 from tests.orders.core.test_purchase_states import PAID
 from tests.orders.erasure.scans import erase
 from tests.orders.mails.test_automatic import deliver_twice
@@ -39,14 +39,14 @@ SKIPPED = re.compile(
     '(?s)<span lang="en">.*?</span>|<style.*?</style>|<h2 id="requests">.*?</section>'
 )
 VARIANTS = [
-    *({"unknown_verb": verb} for verb in ("charge", "capture", "refund", "void")),
+    *({"unknown_operation_type": verb} for verb in ("charge", "capture", "refund", "void")),
     *({"release": release} for release in Release),
     *(
         {"progress": Progress(ordered=3, shipped=sent, to_ship=3 - sent, **fields)}
         for sent in (2, 3)
         for fields in ({"refunded": 1}, {"is_pickup": True}, {"delivered": 2}, {"delivered": 3})
     ),
-    {"unknown_verb": "capture", "amount_unknown": 3500},
+    {"unknown_operation_type": "capture", "amount_unknown": 3500},
     {"is_under_review": True, "has_unconfirmed_refund": True, "amount_unfunded": 1},
     {"differs": CAPTURE_FAILED, "provider": "Adyen", "other_amount": "It reported more."},
     {"amount_refunded_offline": 1, "amount_captured": 3000, "amount_refund_pending": 0},
@@ -69,7 +69,7 @@ def untranslated(render):
 def test_every_status_is_translated_and_addresses_the_buyer():
     def render(_):
         texts = []
-        for flag, fields in product(ORDER_SIGNS, VARIANTS):
+        for flag, fields in product(ORDER_FLAGS, VARIANTS):
             facts = replace(PAID, signs=frozenset({flag, StatusFlag.SHIPPED}), **fields)
             status = order_status(facts, UTC)
             texts += [status.title, status.message, status.advice]

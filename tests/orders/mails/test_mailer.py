@@ -16,8 +16,8 @@ from idempotency.models import OutboxEvent
 from idempotency.rows import write
 from orders.core import locks
 from orders.mails.account_mails import queue_sign_in_code
-from orders.mails.deliver import Postman
-from orders.mails.write import Letter, write_mail
+from orders.mails.deliver import Mailer
+from orders.mails.write import MailContent, write_mail
 from orders.models import Mail, Merchant
 from sarvex.doctor.examine import examine
 from sarvex.metrics.installation import QUEUES
@@ -61,7 +61,7 @@ def no_other_failures():
 
 
 def start_mailer():
-    mailer = Postman(Event(), once=True)
+    mailer = Mailer(Event(), once=True)
     mailer.start()
     return mailer
 
@@ -77,7 +77,7 @@ def run_outbox():
 @transaction.atomic
 def queue(shop, count=1, *, subject="Hello"):
     rows = write_mail(
-        Letter(kind=Mail.Kind.RECEIPT, subject=subject),
+        MailContent(kind=Mail.Kind.RECEIPT, subject=subject),
         recipients=["b@example.com"] * count,
         merchant=Merchant.objects.get(id=shop.id),
         requested_by="system:test",
@@ -199,7 +199,7 @@ class TestABacklog:
 
     def test_is_left_queued_when_the_mailer_stops(self, acme, mails):
         rows = queue(acme, 2)
-        mailer = Postman(stop=mails.has_received, once=True)
+        mailer = Mailer(stop=mails.has_received, once=True)
 
         mailer.start()
         mailer.finish()

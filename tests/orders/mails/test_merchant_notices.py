@@ -70,7 +70,7 @@ def test_missing_credentials_are_reported_once_a_day(acme, mails, protocol):
     checkout = agent.open()
     new_mails(acme, mails)
     ProviderCredential.objects.filter(merchant=acme.id).update(sealed={})
-    caches.forget()
+    caches.clear_all()
 
     for _ in range(2):
         agent.complete(checkout)

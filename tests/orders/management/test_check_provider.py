@@ -12,7 +12,7 @@ from django.core.management import CommandError, call_command
 from orders.handlers.stripe import StripeHandler
 from orders.management.provider_check import attempts
 from orders.models import Merchant, Operation, OrphanCharge, ProviderEvent
-from orders.reconciliation.discrepancies import Comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.orders.handlers.providers import Provider
 from tests.support.providers.variants import VARIANTS
@@ -83,7 +83,7 @@ class TestEveryProvider:
 
         shop.catch_up()
         provider.complete_lists()
-        counts = Comparison()
+        counts = ReconciliationCounts()
         discrepancies = reconcile_provider(
             merchant=Merchant.objects.get(id=shop.id),
             handler=shop.handler,

@@ -22,7 +22,7 @@ from audit.queries import attempts
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.attention import needs_attention
-from orders.base.inline import planned_for_a_page
+from orders.base.inline import page_query_plan
 from orders.core.money import money_position
 from orders.core.purchase_status.flags import StatusFlag
 from orders.currencies import format_amount
@@ -33,12 +33,12 @@ from orders.purchases.purchase_lists import (
     count_purchases,
     purchases_page,
 )
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.purchases.timeline import purchase_timeline
 from orders.purchases.verdicts import buyer_verdict, checkout_verdict, key_verdict
 from orders.purchases.work_queues import QUEUES
 from orders.reports.period_totals import period_totals
-from orders.search.order_lists import NEWEST_FIRST, counted, filtered_orders
+from orders.search.order_lists import NEWEST_FIRST, capped_count, filtered_orders
 from orders.search.search import search
 from orders.ui.purchases.purchase_tabs import tabs_of
 from tests.support.shops.shop import Shop, open_shop
@@ -218,7 +218,7 @@ def page_queries(shop: Shop) -> dict[str, Callable[[], Any]]:
         scope = rows if merchant_id else Order.objects.all()
         found = filtered_orders(scope, merchant_id=merchant_id, **filters)
         queries[name] = lambda: list(found.order_by(*NEWEST_FIRST)[:51])
-        queries[f"{name}, counted"] = lambda: counted(found)
+        queries[f"{name}, counted"] = lambda: capped_count(found)
 
     add_list("list")
     add_list("list of all merchants", None)
@@ -248,14 +248,16 @@ def page_queries(shop: Shop) -> dict[str, Callable[[], Any]]:
             add_purchases(
                 queries, f"{flag}{scope}", PurchaseFilters(merchants=merchants, state=flag)
             )
-    queries["tabs"] = planned_for_a_page()(lambda: tabs_of(PurchaseFilters(merchants=[shop.id])))
-    queries["tabs of all"] = planned_for_a_page()(lambda: tabs_of(PurchaseFilters(merchants=None)))
+    queries["tabs"] = page_query_plan()(lambda: tabs_of(PurchaseFilters(merchants=[shop.id])))
+    queries["tabs of all"] = page_query_plan()(lambda: tabs_of(PurchaseFilters(merchants=None)))
     queries["timeline"] = lambda: purchase_timeline(order.checkout)
     queries["money"] = lambda: money_position(order)
     queries["verdict on the key"] = lambda: key_verdict(shop.id, order.idempotency_key)
     queries["verdict on the checkout"] = lambda: checkout_verdict(order.checkout)
     queries["verdict on the buyer"] = lambda: buyer_verdict(order)
-    queries["request_status"] = lambda: what_happened(order.payment_reference, merchant_id=shop.id)
+    queries["request_status"] = lambda: get_request_status(
+        order.payment_reference, merchant_id=shop.id
+    )
     queries["anomalies"] = lambda: anomalies(shop.id, now=timezone.now(), limit=21)
     queries["attention"] = lambda: needs_attention(shop.id, now=timezone.now())
     queries["attention everywhere"] = lambda: needs_attention(now=timezone.now())
@@ -275,11 +277,11 @@ def add_purchases(
 ) -> None:
     """Add the queries for a page of purchases and for their count."""
 
-    @planned_for_a_page()
+    @page_query_plan()
     def page() -> None:
         purchases_page(filters, order=order, size=50)
 
-    @planned_for_a_page()
+    @page_query_plan()
     def count() -> None:
         count_purchases(filters, at_most=200)
 

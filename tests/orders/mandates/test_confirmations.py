@@ -9,7 +9,7 @@ from django.db.models import F
 from django.utils import timezone
 
 from orders.errors import NotFound
-from orders.mandates.confirmations import CannotDecide, NotAPerson
+from orders.mandates.confirmations import CannotDecide, UserRequired
 from orders.models import ConfirmationIntent, Mandate
 from tests.support.database.threads import at_once
 from tests.support.shops.shop import new_key
@@ -120,7 +120,7 @@ class TestDecision:
 
         for actor in ("merchant:default", "agent:anna@pages", "system:command"):
             for decision in ("approve", "reject"):
-                with pytest.raises(NotAPerson):
+                with pytest.raises(UserRequired):
                     decide(acme, intent_id, decision, actor=actor)
         with pytest.raises(NotFound):
             decide(rival, intent_id, "approve")
@@ -242,7 +242,7 @@ class TestUse:
     def test_is_undone_when_the_request_fails(self, shop, monkeypatch):
         header = approved(shop, "create_mandate", body=TERMS)
         with monkeypatch.context() as patch:  # after the intent was written, before the commit
-            patch.setattr("orders.payments.retries.keys.answered", lambda *_: 1 / 0)
+            patch.setattr("orders.payments.retries.keys.set_response", lambda *_: 1 / 0)
             assert post_mandate(shop, headers=header, **TERMS).status == 500
 
         assert read_intent(shop, header[HEADER])["status"] == "approved"

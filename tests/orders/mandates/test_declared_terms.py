@@ -17,7 +17,7 @@ from orders.base.mandate_terms import (
     Terms,
     terms_in,
 )
-from orders.core.rules.mandate_rules import MandateScopeMismatch, Spend, refuse_out_of_scope
+from orders.core.rules.mandate_rules import MandateScopeMismatch, Spend, check_mandate_scope
 from orders.core.spending.mandate_usage import PER_PURCHASE, limits_of, read_usage, usage_within
 from orders.models import LimitChange, Mandate, MandateDay
 from tests.orders.models.mandates import NOW, a_mandate
@@ -63,9 +63,9 @@ def test_every_scope_term_is_enforced(name):
     spend, *values = SCOPE_CASES[name]
     allowing, denying = (Mandate(currency="usd", **{name: value}) for value in values)
 
-    refuse_out_of_scope(allowing, spend, currency="usd", handler="stripe")
+    check_mandate_scope(allowing, spend, currency="usd", handler="stripe")
     with pytest.raises(MandateScopeMismatch):
-        refuse_out_of_scope(denying, spend, currency="usd", handler="stripe")
+        check_mandate_scope(denying, spend, currency="usd", handler="stripe")
 
 
 @pytest.mark.parametrize("name", PERIODIC_LIMITS)

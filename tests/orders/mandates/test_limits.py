@@ -235,7 +235,7 @@ class TestScope:
 class TestRequiredMandate:
     def require(self, shop):
         ApiKey.objects.filter(merchant=shop.id, role="agent").update(requires_mandate=True)
-        authentication.forget()
+        authentication.clear_cache()
 
     @pytest.mark.parametrize("basket", [{}, FREE])
     def test_binds_only_that_key(self, acme, basket):

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 from django.db.models import F
 
-from orders.mandates.confirmations import CannotDecide, NotAPerson
+from orders.mandates.confirmations import CannotDecide, UserRequired
 from orders.models import CheckoutSession, ConfirmationIntent, Mandate
 from tests.orders.api.late_money import fail_as_not_sent, post_cancel
 from tests.orders.erasure.scans import erase
@@ -127,7 +127,7 @@ class TestPayout:
     def test_cannot_be_approved_or_invented_with_an_api_key(self, acme, payee):
         intent_id = payee.pay().json()["confirmation_intent_id"]
 
-        with pytest.raises(NotAPerson):
+        with pytest.raises(UserRequired):
             decide(acme, intent_id, "approve", actor="agent:default")
         assert post_intent(acme, "payout").status == 400
 

@@ -150,7 +150,7 @@ class TestResume:
         change_mandate(acme, mandate, "resume")
         assert buy().json()["status"] == "cancelled"
 
-        monkeypatch.setattr(keyless, "SAME_TRY", timedelta(0))
+        monkeypatch.setattr(keyless, "DECLINE_REPLAY_WINDOW", timedelta(0))
 
         assert buy().json()["object"] == "order"
 

@@ -33,10 +33,10 @@ def test_it_takes_no_payment_until_it_is_enabled(acme, entry_point):
 
     assert agent.complete(checkout, key="same").code != "paid"
     assert acme.provider().payments() == []
-    caches.forget()
+    caches.clear_all()
     assert b"stripe" not in agent.read(checkout).response.content
     manager.do(f"{STRIPE}/enable")
-    caches.forget()
+    caches.clear_all()
     assert agent.complete(checkout, key="same").code == "paid"
 
 

@@ -28,7 +28,7 @@ from orders.stores.catalogue.entries import update_entry
 from orders.stores.catalogue.product_import.importer import import_products
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
-from orders.tasks import write_down_anomalies
+from orders.tasks import record_anomalies
 from tests.orders.stores.woocommerce.samples import ADDRESS, new_buyer
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.support.providers.modes import go_live
@@ -266,7 +266,7 @@ class TestEarlierReleases:
     def test_a_live_key_written_to_the_merchants_column_is_noticed(self, alone, acme):
         acme.set_stripe_key("sk_live_0123456789")
 
-        write_down_anomalies()
+        record_anomalies()
 
         assert is_live(acme)
 

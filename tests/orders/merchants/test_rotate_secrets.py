@@ -16,7 +16,7 @@ from django.contrib.sessions.models import Session
 from django.core.management import CommandError, call_command
 from django.utils import timezone
 
-from audit.prune import prune_trail
+from audit.prune import prune_audit_log
 from audit.verify import findings
 from orders.models import ApiKey, Merchant, ProviderCredential, Store
 from orders.models.secrets import SecretUnreadable, _derived
@@ -89,7 +89,7 @@ class TestANewSecretKey:
 
     def test_verifies_a_log_pruned_under_an_old_key(self, monkeypatch: pytest.MonkeyPatch) -> None:
         rotate()
-        prune_trail(before=days_ago(-1), actor="system:test", now=days_ago(0))
+        prune_audit_log(before=days_ago(-1), actor="system:test", now=days_ago(0))
         monkeypatch.setattr(
             settings, "SECRET_KEY_FALLBACKS", [settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS]
         )

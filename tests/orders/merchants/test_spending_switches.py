@@ -7,7 +7,7 @@ import pytest
 from django.core.exceptions import ValidationError
 from django.core.management import CommandError, call_command
 
-from orders.api.authentication import forget
+from orders.api.authentication import clear_cache
 from orders.api.protocols.platforms import principal_of_platform
 from orders.models import Platform
 from tests.orders.mandates.test_limits import FREE
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.slow
 def run(*arguments):
     output = StringIO()
     call_command(*arguments, stdout=output)
-    forget()
+    clear_cache()
     return output.getvalue()
 
 

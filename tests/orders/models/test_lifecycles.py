@@ -43,7 +43,7 @@ TRANSITIONS: dict[str, dict[str, tuple[TransitionMethod, str, dict[str, int]]]] 
         "begin": (Operation.begin, "submitting", {}),
         "succeed": (Operation.succeed, "succeeded", {}),
         "fail": (Operation.fail, "failed", {}),
-        "lose_sight": (Operation.lose_sight, "indeterminate", {}),
+        "mark_indeterminate": (Operation.mark_indeterminate, "indeterminate", {}),
         "cancel": (Operation.cancel, "cancelled", {}),
     },
     CHECKOUTS: {
@@ -116,7 +116,7 @@ class TestRace:
             (an_operation, "accepted", "begin", "cancel"),
             (an_operation, "accepted", "cancel", "begin"),
             (an_operation, "submitting", "succeed", "fail"),
-            (an_operation, "submitting", "lose_sight", "succeed"),
+            (an_operation, "submitting", "mark_indeterminate", "succeed"),
             (an_operation, "indeterminate", "fail", "succeed"),
             (a_checkout, "open", "begin", "begin"),
             (a_checkout, "open", "cancel", "begin"),
@@ -139,7 +139,7 @@ class TestRace:
     def test_does_not_affect_a_copy_loaded_after_the_first_save(self) -> None:
         with rolled_back():
             row = advance_to(an_operation(), "submitting")
-            apply_transition(row, "lose_sight")
+            apply_transition(row, "mark_indeterminate")
             apply_transition(type(row).objects.get(pk=row.pk), "succeed")
 
             row.refresh_from_db()

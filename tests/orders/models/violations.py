@@ -146,7 +146,7 @@ def fail_without_timestamp() -> None:
 
 def indeterminate_without_look_up() -> None:
     operation = advance_to(an_operation(), "submitting")
-    operation.lose_sight()
+    operation.mark_indeterminate()
     operation.save(update_fields=["status"])
 
 

@@ -7,7 +7,7 @@ import socket
 import pytest
 from django.conf import settings
 
-from orders.outbound.address_guard import AddressRefused, checked_url, is_public
+from orders.outbound.address_guard import AddressRejected, checked_url, is_public
 from orders.webhooks.post import post
 
 
@@ -61,7 +61,7 @@ class TestCheckedUrl:
         ],
     )
     def test_rejects_an_invalid_or_private_url(self, url: str) -> None:
-        with pytest.raises(AddressRefused):
+        with pytest.raises(AddressRejected):
             checked_url(url)
 
 

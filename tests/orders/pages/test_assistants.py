@@ -44,7 +44,7 @@ def test_both_pages_show_the_url_and_the_steps(shop, settings):
 def test_the_shown_urls_work_once_guests_are_allowed(shop, settings):
     settings.SARVEX_DEFAULT_MERCHANT = shop.id
     page = member_of(shop, "manager").do(ACCESS, guests="on")
-    caches.forget()
+    caches.clear_all()
     params = {"name": "find_products", "arguments": {}}
     call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
 
@@ -91,7 +91,7 @@ def test_only_opening_access_needs_the_password(shop):
     page = manager.send(ACCESS, {"intent": "a" * 32, "guests": "on", "buyers": "on"}).text
     manager.send(ACCESS, form)  # the Back button
 
-    caches.forget()
+    caches.clear_all()
     saved = shop_of(shop.id)
     assert saved.accepts_guests
     assert Merchant.objects.get(id=shop.id).accepts_buyers

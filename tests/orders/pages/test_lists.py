@@ -48,7 +48,7 @@ def link_query(match: re.Match[str] | None) -> str:
 class TestPagination:
     @pytest.fixture(autouse=True)
     def small_pages(self, monkeypatch):
-        monkeypatch.setattr(purchase_list, "AT_ONCE", PAGE_SIZE)
+        monkeypatch.setattr(purchase_list, "PAGE_SIZE", PAGE_SIZE)
 
     def test_is_stable_in_both_directions_while_orders_arrive(
         self, acme: Shop, viewer: Client

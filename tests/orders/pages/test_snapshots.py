@@ -5,8 +5,8 @@ from __future__ import annotations
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-from audit.snapshot import one_moment
-from orders.base.inline import planned_for_a_page
+from audit.snapshot import consistent_snapshot
+from orders.base.inline import page_query_plan
 from tests.support.shops.users import member_of, staff_of
 
 DISPLAYED_TABLES = (
@@ -44,8 +44,8 @@ def test_a_page_reads_everything_in_one_repeatable_read_transaction(acme):
 
 
 def test_planner_settings_end_with_their_block():
-    with one_moment(), connection.cursor() as cursor:
-        with planned_for_a_page():
+    with consistent_snapshot(), connection.cursor() as cursor:
+        with page_query_plan():
             pass
         cursor.execute("SHOW enable_seqscan")
         assert cursor.fetchone() == ("on",)

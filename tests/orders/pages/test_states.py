@@ -6,7 +6,7 @@ import pytest
 from django.test import Client
 
 from orders.models import Operation
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.purchases.verdicts import key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver
@@ -45,7 +45,7 @@ class TestRefundInProgress:
 
         page = manager.get(f"/orders/{order_id}").content.decode()
         list_page = manager.get("/orders/").content.decode()
-        sentences = what_happened(order_id, merchant_id=acme.id).sentences
+        sentences = get_request_status(order_id, merchant_id=acme.id).sentences
 
         assert acme.order(order_id)["status"] == "confirmed"
         assert (state in page, state in list_page) == (True, True)
@@ -93,7 +93,7 @@ class TestReversedRefund:
         acme.post_events(stripe, "refund.failed")
 
         page = manager.get(f"/orders/{order_id}").content.decode()
-        sentences = what_happened(order_id, merchant_id=acme.id).sentences
+        sentences = get_request_status(order_id, merchant_id=acme.id).sentences
 
         assert "Refunded: 35.00 USD." in before
         assert "Refunded: 35.00 USD." not in page
@@ -273,7 +273,7 @@ class TestPartialCapture:
         acme.post_events(stripe, "payment_intent.succeeded")
 
         page = manager.get(f"/orders/{order_id}").content.decode()
-        headline = what_happened(order_id, merchant_id=acme.id).headline
+        headline = get_request_status(order_id, merchant_id=acme.id).headline
 
         assert "Paid: 30.00 USD, of an order of 35.00 USD." in page
         assert headline.startswith(f"Charged once: 35.00 USD as {payment}")

@@ -32,7 +32,7 @@ def test_a_corrected_capture_must_cover_our_finished_and_pending_refunds(capture
         amount_refund_pending=500,
     )
 
-    assert balance.may_take_over(order, captured) is is_adopted
+    assert balance.can_sync_captured(order, captured) is is_adopted
 
 
 @pytest.mark.parametrize(
@@ -52,7 +52,7 @@ def test_an_external_refund_overlaps_money_that_is_already_returned(monkeypatch,
 
 @pytest.mark.parametrize(
     ("error_code", "is_contradicted"),
-    [("not_sent", True), (late_outcomes.BY_HAND, True), ("refund_failed", False)],
+    [("not_sent", True), (late_outcomes.SETTLED_MANUALLY, True), ("refund_failed", False)],
 )
 def test_a_late_success_contradicts_a_refund_unless_the_provider_failed_it(
     error_code, is_contradicted
@@ -67,7 +67,7 @@ def test_a_late_success_contradicts_a_refund_unless_the_provider_failed_it(
 def test_an_empty_look_up_does_not_release_a_key_that_another_request_used(error_code):
     charge = Operation(type="charge", error_code=error_code)
 
-    outcome = lost_requests.held_for_another(charge, lost_requests.NOT_HERE)
+    outcome = lost_requests.held_for_another(charge, lost_requests.ABSENT)
 
     assert (outcome.result, outcome.code) == (Result.UNKNOWN, lost_requests.KEY_TAKEN_ELSEWHERE)
 
@@ -92,7 +92,7 @@ class TestAnEmptyLookUp:
 
     @pytest.mark.parametrize("operation_type", ["charge", "payout"])
     def test_proves_nothing_in_another_account(self, monkeypatch, operation_type):
-        monkeypatch.setattr(absences, "doubt_of_account", lambda *_: "other_account")
+        monkeypatch.setattr(absences, "account_mismatch_code", lambda *_: "other_account")
 
         assert (
             self.inconclusive_reason(operation_type, our_age=60, providers_age=60)

@@ -7,8 +7,8 @@ from orders.errors import ServiceUnavailable
 from orders.handlers.base import ProviderPayment
 from orders.models import Merchant, OrphanCharge
 from orders.models.orders import request_digits
-from orders.payments.orphans import MoneyStillThere, release_orphan
-from orders.reconciliation.compare_payment import compare_payment
+from orders.payments.orphans import PaymentNotReturned, release_orphan
+from orders.reconciliation.compare_payment import reconcile_payment
 from tests.orders.api.intents import charge_at
 from tests.orders.payouts.steps import staff_claim
 from tests.support.shops.shop import new_key
@@ -24,7 +24,7 @@ def find(shop, checkout_id, *, key="lost", reference="", **state):
         request_digits=request_digits(merchant=shop.id, key=key, generation=0),
         **{"status": "captured", "captured_amount": 3500, **state},
     )
-    compare_payment(Merchant.objects.get(id=shop.id), "stripe", payment, actor="system:tests")
+    reconcile_payment(Merchant.objects.get(id=shop.id), "stripe", payment, actor="system:tests")
     return OrphanCharge.held().filter(reference=payment.reference).first()
 
 
@@ -50,7 +50,7 @@ def test_cannot_be_released_while_the_provider_has_its_money(acme, stripe):
     orphan = find(acme, acme.checkout(), reference=charge_at(stripe, acme))
     claim = staff_claim(acme, orphan.reference)
 
-    with pytest.raises(MoneyStillThere):
+    with pytest.raises(PaymentNotReturned):
         release_orphan(orphan_id=orphan.id, claim=claim, reason="Refunded.", now=database_now())
 
 

@@ -11,7 +11,7 @@ from orders.core.events import ORDER_INTENT
 from orders.models import Merchant
 from orders.payouts.reconcile import reconcile_payouts
 from orders.reconciliation.resolve_operation import resolve_operation
-from orders.subscribers.recovery import guard_intention
+from orders.subscribers.recovery import recover_operation
 from tests.support.database.databases import switch_timeline
 from tests.support.shops.shop import new_key
 from tests.support.spending.payouts import connect
@@ -38,7 +38,7 @@ def run_recovery(shop):
     events, delivered = OutboxEvent.objects.filter(merchant=shop.id, topic=ORDER_INTENT), []
     while event := events.exclude(id__in=delivered).order_by("id").first():
         delivered.append(event.id)
-        guard_intention(event)
+        recover_operation(event)
 
 
 def reconcile(shop):

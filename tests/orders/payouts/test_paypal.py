@@ -13,7 +13,7 @@ from orders.merchants.credentials import save_credentials
 from orders.models import Merchant
 from orders.payouts.reconcile import reconcile_payouts
 from orders.payouts.repeat_payout import NotRepeatable, repeat_payout
-from orders.reconciliation.possible_verdicts import ProviderSaysOtherwise
+from orders.reconciliation.possible_verdicts import VerdictConflict
 from tests.orders.payouts.steps import look_up, reconcile, resolve, run_recovery, staff_claim
 from tests.support.shops.shop import new_key, open_shop
 from tests.support.spending.mandates import change_mandate
@@ -184,7 +184,7 @@ class TestMarkingAsFailed:
         operation_id = payee.pay().json()["id"]
         shop.provider().fault("error_before", kind="read", status=503, times=None)
 
-        with pytest.raises(ProviderSaysOtherwise, match="cannot be read"):
+        with pytest.raises(VerdictConflict, match="cannot be read"):
             resolve(shop, operation_id, "failed")
 
         assert payee.spent_and_held() == (0, 2500)

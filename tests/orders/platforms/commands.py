@@ -13,7 +13,7 @@ def run(*arguments, stdin=b""):
     output = StringIO()
     with patch("sys.stdin", BytesIO(stdin)):
         call_command(*arguments, stdout=output, stderr=output)
-    caches.forget()
+    caches.clear_all()
     return output.getvalue()
 
 

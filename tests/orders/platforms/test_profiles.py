@@ -76,7 +76,7 @@ def wait(monkeypatch):
     with time_machine.travel(timezone.now(), tick=False) as traveller:
         monkeypatch.setattr(caches, "monotonic", lambda: timezone.now().timestamp())
         yield lambda **duration: traveller.shift(timedelta(**duration))
-    caches.forget()
+    caches.clear_all()
 
 
 @pytest.fixture
@@ -95,7 +95,7 @@ class TestFetchedProfile:
         monkeypatch.setattr(guarded_http, "request", observed)
 
         assert at_once(*[get] * 50) == [profile()] * 50
-        caches.forget()  # as in another process
+        caches.clear_all()  # as in another process
         assert get() == profile()
         assert (len(host.requests), connections) == (1, [None])
 

@@ -46,7 +46,7 @@ class TestHost:
         assert shop_of(rival.id).links == {}
         assert [merchant_at(f"{host}:8443"), merchant_at("other.example")] == [acme.id, None]
         with override_settings(SARVEX_DEFAULT_MERCHANT=rival.id):
-            caches.forget()
+            caches.clear_all()
             hosts = (host, "other.example", "not-allowed.test")
             assert [*map(merchant_at, hosts)] == [acme.id, rival.id, None]
         run("set_agent_settings", acme.id, f"--remove-host={host}")
@@ -110,12 +110,12 @@ class TestPublicSettings:
         run("set_agent_settings", demo.MERCHANT, "--returns=")
         seed_agent_settings(simulates_stripe=True)
         seed_public_keys(stripe, ["stripe"])
-        caches.forget()
+        caches.clear_all()
 
         assert shop_of(demo.MERCHANT).accepts_guests
         run("set_agent_settings", demo.MERCHANT, "--guests=off")
         seed_agent_settings(simulates_stripe=True)
-        caches.forget()
+        caches.clear_all()
         assert not shop_of(demo.MERCHANT).accepts_guests
         assert set(shop_of(demo.MERCHANT).links) == {"terms", "privacy", "withdrawal", "imprint"}
         assert shop_of(demo.MERCHANT).handlers["stripe"].publishable_key == "pk_test_demo"
@@ -169,12 +169,12 @@ class TestPlatform:
         run("set_platform", acme.id, "default", "--disable")
 
         with pytest.raises(platforms.PlatformDisabled):
-            platforms.refuse_if_disabled(agent_of(acme))
+            platforms.require_enabled_platform(agent_of(acme))
         with pytest.raises(platforms.PlatformDisabled):
             platforms.principal_of_platform(platforms.platform_with_profile(acme.id, PROFILE))
-        platforms.refuse_if_disabled(agent_of(rival))
+        platforms.require_enabled_platform(agent_of(rival))
         run("set_platform", acme.id, "default", "--remove")
-        platforms.refuse_if_disabled(agent_of(acme))
+        platforms.require_enabled_platform(agent_of(acme))
         states = [entry["after"]["is_enabled"] for entry in audited(acme, "set_platform")]
         assert states == [True, False]
 

@@ -17,7 +17,7 @@ FORM, CHALLENGE = "/orders/agents/profile", "/.well-known/openai-apps-challenge"
 
 def set_profile(shop, **values):
     run("set_agent_settings", shop.id, *(f"--profile={name}={values[name]}" for name in values))
-    caches.forget()
+    caches.clear_all()
 
 
 def test_guest_reads_the_policies_that_a_manager_entered(acme, rival):

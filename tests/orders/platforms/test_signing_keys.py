@@ -11,7 +11,7 @@ from django.utils import timezone
 from orders.base.public_keys import from_jwk
 from orders.merchants.rotate_secrets import rotate_secrets
 from orders.models import SigningKey
-from orders.models.secrets import needs_former_key
+from orders.models.secrets import needs_fallback_key
 from orders.platforms.signing_keys import current_key, published_jwks
 from tests.orders.platforms.commands import audited, run
 from tests.support.database.threads import at_once
@@ -60,5 +60,5 @@ class TestSigningKey:
         with override_settings(SARVEX_ENCRYPTION_KEYS=[Fernet.generate_key().decode()]):
             rotate_secrets(actor="system:test", now=timezone.now())
 
-            assert not needs_former_key(SigningKey.objects.get().private_key_sealed)
+            assert not needs_fallback_key(SigningKey.objects.get().private_key_sealed)
             assert current_key(acme.id).private_key.public_key() == before.private_key.public_key()

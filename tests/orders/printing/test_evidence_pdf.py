@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from audit.signed_archives import open_sealed
+from audit.signed_archives import open_signed_archive
 from orders.models import Order
 from tests.orders.printing.reading import page_count, pdf_text, text_of
 from tests.support.shops.users import member_of, staff_of
@@ -14,7 +14,7 @@ pytestmark = pytest.mark.slow
 
 
 def archive(shop, order_id):
-    return open_sealed(shop.get(f"{{m}}/orders/{order_id}/evidence").content).members
+    return open_signed_archive(shop.get(f"{{m}}/orders/{order_id}/evidence").content).members
 
 
 def test_a_disputed_order_offers_a_pdf_with_the_same_content_as_the_page(acme, stripe):

@@ -14,8 +14,8 @@ from django.utils import timezone
 from orders.anomalies import matching_orders, watch_anomalies
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
-from orders.anomalies.likely_duplicates import repeated_lately, unresolved_duplicates
-from orders.base.inline import planned_for_a_page
+from orders.anomalies.likely_duplicates import recent_repeats, unresolved_duplicates
+from orders.base.inline import page_query_plan
 from orders.checkouts.repeats import AGENT, Repeat, find_repeat
 from orders.models import CheckoutSession, Finding, Operation, Order
 from orders.purchases.purchase_lists import PurchaseFilters
@@ -95,7 +95,7 @@ def test_each_order_is_read_a_few_times(acme: Shop, carts: int) -> None:
         lambda: anomalies(acme.id, now=now, kinds=(LIKELY_DUPLICATE,), limit=ORDERS, anew=True)
     )
     recent, read_recent = with_rows_read(
-        lambda: list(repeated_lately(since=now - timedelta(hours=1), merchant_id=acme.id))
+        lambda: list(recent_repeats(since=now - timedelta(hours=1), merchant_id=acme.id))
     )
     duplicates, read_duplicates = with_rows_read(lambda: unresolved_duplicates(orders))
 
@@ -106,26 +106,26 @@ def test_each_order_is_read_a_few_times(acme: Shop, carts: int) -> None:
 
 
 def test_the_watcher_records_every_batch_and_the_tab_stops_counting(acme, monkeypatch):
-    monkeypatch.setattr(watch_anomalies, "PAGE", 4)
-    monkeypatch.setattr(purchase_tabs, "COUNTED", 5)
+    monkeypatch.setattr(watch_anomalies, "PAGE_SIZE", 4)
+    monkeypatch.setattr(purchase_tabs, "MAX_COUNT", 5)
     create_orders(acme, 10, carts=1)
 
     assert watch_anomalies.watch_anomalies() == []
 
     findings = Finding.still_open().filter(merchant=acme.id, kind=LIKELY_DUPLICATE)
     assert {finding.subject for finding in findings} == {o.id for o in newest_first(acme)[:-1]}
-    with planned_for_a_page():
+    with page_query_plan():
         tabs = purchase_tabs.tabs_of(PurchaseFilters(merchants=[acme.id]))
     assert [tab.count.brief for tab in tabs if tab.words == "Likely duplicates"] == ["5+"]
 
 
 @pytest.mark.parametrize(("carts", "repeats"), [(1, 6), (5, 6), (400, 0)])
 def test_many_new_orders_are_matched_with_the_whole_day(acme, monkeypatch, carts, repeats):
-    monkeypatch.setattr(matching_orders, "CROWD", 2)
+    monkeypatch.setattr(matching_orders, "BUSY_THRESHOLD", 2)
     create_orders(acme, 20, carts=carts, interval="4 minutes")
     orders = newest_first(acme)
 
-    recent = repeated_lately(since=orders[6].created_at, merchant_id=acme.id)
+    recent = recent_repeats(since=orders[6].created_at, merchant_id=acme.id)
 
     expected = {orders[n].id: orders[n + carts].id for n in range(repeats)}
     assert {order.id: order.before_id for order in recent} == expected

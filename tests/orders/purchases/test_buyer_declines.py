@@ -6,7 +6,7 @@ from orders.base.decline_codes import CONFIDENTIAL_CODES, FINAL_CODES, GENERIC_C
 from orders.base.locales import use_locale
 from orders.core.messages.operation_messages import CAUSES
 from orders.handlers.adyen import cards as adyen
-from orders.handlers.base import BY_HAND, KEY_SPENT
+from orders.handlers.base import KEY_SPENT, SETTLED_MANUALLY
 from orders.handlers.braintree import outcomes as braintree
 from orders.handlers.paypal import errors as paypal
 from orders.handlers.paypal.outcomes import PROCESSOR_DECLINES
@@ -36,7 +36,7 @@ def test_every_code_that_a_handler_maps_has_its_own_reason():
 
 
 def test_every_code_addresses_the_buyer_in_every_language():
-    for code in {*MAPPED, *REASONS, *FINAL_CODES, BY_HAND, KEY_SPENT, "new_code", ""}:
+    for code in {*MAPPED, *REASONS, *FINAL_CODES, SETTLED_MANUALLY, KEY_SPENT, "new_code", ""}:
         assert "buyer" not in text(code)
         assert len({text(code, locale) for locale in ("en", "de", "fr", "es", "it", "nl")}) == 6
 
@@ -51,6 +51,6 @@ def test_a_fraud_reason_reads_as_any_other_decline(handler, noun):
 
 
 def test_other_failures_are_not_called_declines():
-    assert "may still complete" in text(BY_HAND, may_complete_late=True)
+    assert "may still complete" in text(SETTLED_MANUALLY, may_complete_late=True)
     assert "setup" in text("not_sent", misconfigured=True)
-    assert text(BY_HAND, mismatch_amount=1) == "The payment could not be completed."
+    assert text(SETTLED_MANUALLY, mismatch_amount=1) == "The payment could not be completed."

@@ -201,7 +201,9 @@ class TestAWrongAmount:
 def test_a_wrong_currency_is_named(acme: Shop, stripe: SandboxControl) -> None:
     checkout = acme.checkout()
     charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
-    outcome = replace(reconcile.ask(Operation.objects.get(id=charge["id"])), currency="eur")
+    outcome = replace(
+        reconcile.fetch_outcome(Operation.objects.get(id=charge["id"])), currency="eur"
+    )
 
     settle(charge["id"], outcome, actor="system:test", now=database_now())
 

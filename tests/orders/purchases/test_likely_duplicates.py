@@ -11,9 +11,9 @@ from django.utils import timezone
 
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.confirm_repeat import confirm_repeat
-from orders.anomalies.likely_duplicates import repeated_lately, unresolved_duplicates
+from orders.anomalies.likely_duplicates import recent_repeats, unresolved_duplicates
 from orders.models import Order
-from orders.purchases.charged_twice import Answer, was_charged_twice
+from orders.purchases.charged_twice import DoubleChargeResult, was_charged_twice
 from orders.purchases.purchases import purchases_of
 from orders.sandbox.client import SandboxControl
 from tests.orders.purchases.histories import History
@@ -63,7 +63,7 @@ def buy(shop: Shop, purchase: dict[str, Any] = ZOE, **changes: Any) -> Order:
     return Order.objects.get(id=shop.bought(**purchase | changes))
 
 
-def double_charge_check(order: Order) -> Answer:
+def double_charge_check(order: Order) -> DoubleChargeResult:
     order.checkout.refresh_from_db()
     return was_charged_twice(purchases_of([order.checkout])[0])
 
@@ -78,7 +78,7 @@ def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
     with CaptureQueriesContext(connection) as queries:
         duplicates = unresolved_duplicates(order for pair in pairs.values() for order in pair)
     listed = [anomaly.order_ids for anomaly in anomalies(acme.id, now=timezone.now())]
-    recent = list(repeated_lately(since=start).filter(merchant=acme.id))
+    recent = list(recent_repeats(since=start).filter(merchant=acme.id))
 
     assert len(queries) == 4
     for name, (first, second) in pairs.items():
@@ -133,14 +133,15 @@ class TestARefundedDuplicate:
         acme.order_action(second.id, "refund", {"amount": 1000})
         assert double_charge_check(first).sentence.startswith("Possibly")
         assert (
-            f"10.00 USD of order {second.name} was refunded." in double_charge_check(first).besides
+            f"10.00 USD of order {second.name} was refunded."
+            in double_charge_check(first).more_details
         )
 
         acme.refund_in_dashboard(stripe, second.id)
         acme.post_events(stripe, "charge.refunded")
         for order, nth in ((first, "first"), (second, "second")):
             assert double_charge_check(order).sentence == "Yes; the second charge was refunded."
-            assert double_charge_check(order).besides.startswith(f"This order is the {nth}; ")
+            assert double_charge_check(order).more_details.startswith(f"This order is the {nth}; ")
         assert unresolved_duplicates([first, second]) == {}
 
         acme.order_action(first.id, "refund")

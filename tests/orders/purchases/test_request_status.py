@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from orders.models import Operation
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.sandbox.client import SandboxControl
 from tests.orders.purchases.orders import order_of
 from tests.support.shops.shop import Shop, new_key
@@ -22,7 +22,7 @@ class TestRequestLookUp:
         operation = Operation.objects.get(order=order)
 
         for text in (key, order.id, order.checkout_id, order.payment_reference, operation.id):
-            verdict = what_happened(f" {text} ", merchant_id=acme.id)
+            verdict = get_request_status(f" {text} ", merchant_id=acme.id)
             assert verdict.is_known
             assert verdict.headline.startswith(
                 f"Charged once: 35.00 USD as {order.payment_reference}"
@@ -32,12 +32,12 @@ class TestRequestLookUp:
             assert verdict.checkout is not None
             assert (verdict.checkout.id, verdict.key) == (order.checkout_id, key)
             assert verdict.sentences[-2:] == ["Paid: 35.00 USD.", "Ship the order."]
-            assert not what_happened(text, merchant_id=rival.id).is_known
+            assert not get_request_status(text, merchant_id=rival.id).is_known
 
     def test_reports_an_unpaid_checkout(self, acme: Shop) -> None:
         checkout = acme.checkout()
 
-        verdict = what_happened(checkout, merchant_id=acme.id)
+        verdict = get_request_status(checkout, merchant_id=acme.id)
 
         assert verdict.is_known
         assert verdict.headline == "No payment was attempted."
@@ -56,7 +56,7 @@ class TestRequestLookUp:
         acme.complete(acme.checkout(), new_key(), buyer={"email": email})
 
         for text in (order_number, order_number.lower(), email, email.upper(), f"x{email}"):
-            purchase = what_happened(text, merchant_id=acme.id)
+            purchase = get_request_status(text, merchant_id=acme.id)
 
             assert "35.00 USD may have moved money" in purchase.headline, text
             assert purchase.checkout is not None
@@ -71,13 +71,13 @@ class TestRequestLookUp:
         stripe.dispute(order.payment_reference, account=acme.account)
         acme.post_events(stripe, "charge.dispute.created")
 
-        sentences = what_happened(order.id, merchant_id=acme.id).sentences
+        sentences = get_request_status(order.id, merchant_id=acme.id).sentences
 
         assert sentences[-1].startswith("Do not ship the order. Respond to the dispute")
 
     @pytest.mark.parametrize("text", ["never-seen", "a@example.com", "\0", "two words", "x" * 5000])
     def test_no_match_is_not_proof_that_no_money_moved(self, acme: Shop, text: str) -> None:
-        purchase = what_happened(text, merchant_id=acme.id)
+        purchase = get_request_status(text, merchant_id=acme.id)
 
         assert not purchase.is_known
         assert "money may have moved under a different ID" in purchase.sentences[-1]

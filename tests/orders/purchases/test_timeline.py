@@ -206,7 +206,7 @@ class TestAttention:
 
         attention = needs_attention(acme.id, now=timezone.now())
 
-        assert attention.is_calm
+        assert attention.is_clear
         assert (attention.indeterminate.count, attention.outbox_lag_seconds) == (0, 0.0)
 
     def test_reports_the_size_and_age_of_each_backlog(self, acme: Shop, rival: Shop) -> None:
@@ -223,7 +223,7 @@ class TestAttention:
 
         attention = needs_attention(acme.id, now=now)
 
-        assert not attention.is_calm
+        assert not attention.is_clear
         assert (attention.indeterminate.count, attention.indeterminate.oldest_at) == (
             1,
             unknown.submitted_at,
@@ -231,7 +231,7 @@ class TestAttention:
         assert (attention.accepted.count, attention.accepted.oldest_at) == (1, waiting.created_at)
         assert (attention.parked.count, attention.parked.oldest_at) == (1, now - 2 * hour)
         assert (attention.overdue.count, attention.outbox_lag_seconds) == (1, 3 * 3600.0)
-        assert needs_attention(rival.id, now=now).is_calm
+        assert needs_attention(rival.id, now=now).is_clear
         overall = needs_attention(now=now)
         assert overall.indeterminate.count >= 1
         assert overall.parked.count >= 1

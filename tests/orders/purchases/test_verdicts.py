@@ -11,7 +11,7 @@ from idempotency import request_log as arrivals
 from orders.core import request_log
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases import verdicts
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import backdate_responses
@@ -116,7 +116,7 @@ class TestKeyVerdict:
         assert "35.00 USD may have moved money" in verdict.sentence
         assert "No money" not in verdict.sentence
         assert verdict_of_checkout(checkout).verdict == "not_known"
-        assert what_happened(key, merchant_id=acme.id).headline == verdict.sentence
+        assert get_request_status(key, merchant_id=acme.id).headline == verdict.sentence
 
     def test_accepted_charge_is_not_sent_yet(self, acme: Shop) -> None:
         key = new_key()
@@ -194,8 +194,8 @@ class TestKeyVerdict:
     def test_counts_requests_beyond_the_display_limit(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(request_log, "MOST", 2)
-        monkeypatch.setattr(verdicts, "MOST", 2)
+        monkeypatch.setattr(request_log, "MAX_REQUESTS", 2)
+        monkeypatch.setattr(verdicts, "MAX_ROWS", 2)
         checkout, key = acme.checkout(), new_key()
         acme.complete(checkout, key)
         for _ in range(4):

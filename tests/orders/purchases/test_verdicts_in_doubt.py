@@ -13,7 +13,7 @@ from orders.clock import database_now
 from orders.models import CheckoutSession, Merchant, Operation, Order
 from orders.purchases import request_status
 from orders.purchases.purchase_facts import states_of_orders
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.purchases.verdicts import buyer_verdict, checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import backdate_responses
@@ -122,7 +122,7 @@ class TestAVerdict:
         acme.post_events(stripe, "payment_intent.succeeded")
 
         order = Order.objects.get(id=order_id)
-        verdict = what_happened(order_id, merchant_id=acme.id)
+        verdict = get_request_status(order_id, merchant_id=acme.id)
 
         assert order.status == "cancelled"
         assert verdict.verdict == "once"
@@ -145,7 +145,7 @@ class TestAVerdict:
         deliver(acme, key)
         [order] = acme.orders(checkout_session_id=checkout)
 
-        verdict = what_happened(key, merchant_id=acme.id)
+        verdict = get_request_status(key, merchant_id=acme.id)
 
         assert f"for order {order['order_id']}" in verdict.headline
         assert verdict.order is not None
@@ -159,10 +159,10 @@ class TestAKeyThatChargedNothing:
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         acme.complete(checkout, key, "pm_card_chargeDeclined")
-        assert what_happened(key, merchant_id=acme.id).verdict == "not_at_all"
+        assert get_request_status(key, merchant_id=acme.id).verdict == "not_at_all"
         acme.complete(checkout, new_key(), UNKNOWN)
 
-        verdict = what_happened(key, merchant_id=acme.id)
+        verdict = get_request_status(key, merchant_id=acme.id)
 
         assert verdict.verdict == "not_known"
         assert "may have moved money" in verdict.headline
@@ -180,7 +180,7 @@ class TestAKeyThatChargedOnce:
         reconciled(acme)
 
         for name in (key, recorded_payment):
-            verdict = what_happened(name, merchant_id=acme.id)
+            verdict = get_request_status(name, merchant_id=acme.id)
 
             assert verdict.verdict == "more_than_once"
             assert lost_payment in verdict.headline
@@ -190,19 +190,20 @@ class TestBuyerWithManyPurchases:
     def test_warns_that_results_are_incomplete(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(request_status, "MOST", 2)
+        monkeypatch.setattr(request_status, "MAX_PURCHASES", 2)
         buyer = {"email": f"{new_key()}@example.com"}
         for _ in range(2):
             acme.checkout(buyer=buyer)
         assert (
-            request_status.NOT_ALL
-            not in what_happened(buyer["email"], merchant_id=acme.id).sentences
+            request_status.TOO_MANY_MATCHES
+            not in get_request_status(buyer["email"], merchant_id=acme.id).sentences
         )
 
         acme.checkout(buyer=buyer)
 
         assert (
-            request_status.NOT_ALL in what_happened(buyer["email"], merchant_id=acme.id).sentences
+            request_status.TOO_MANY_MATCHES
+            in get_request_status(buyer["email"], merchant_id=acme.id).sentences
         )
 
 
@@ -215,7 +216,7 @@ class TestRejectedKey:
         assert acme.complete(checkout, key).status == 409
         request_log.flush_and_wait()
 
-        verdict = what_happened(key, merchant_id=acme.id)
+        verdict = get_request_status(key, merchant_id=acme.id)
 
         assert "may have moved money" in verdict.headline
         assert verdict.checkout is not None
@@ -264,6 +265,6 @@ class TestAVerdictAfterARestore:
 
         for since, verdict in ((None, "not_at_all"), (database_now(), "not_known")):
             closed.update(restored_since=since, compared_until=since, closed_at=since)
-            assert what_happened(key, merchant_id=acme.id).verdict == verdict
+            assert get_request_status(key, merchant_id=acme.id).verdict == verdict
             buyer_result = buyer_verdict(Order.objects.get(id=order_id)).verdict
             assert buyer_result == ("not_known" if since else "alone")

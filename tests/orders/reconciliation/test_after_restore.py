@@ -15,7 +15,7 @@ from orders.models import Merchant
 from orders.models.orders import request_digits
 from orders.payments import look_up
 from orders.payments.restore import lost_requests
-from orders.reconciliation.after_restore import close_merchants, compare_merchant
+from orders.reconciliation.after_restore import close_merchants, reconcile_merchant
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at, make_intent
 from tests.orders.api.late_money import deliver, let_days_pass, post_cancel
@@ -91,7 +91,7 @@ class TestAMerchantStaysClosed:
             since = database_now() - timedelta(hours=1)
             close_merchants(since, actor="system:test", now=timezone.now())
             shift_clock(timedelta(hours=-5))
-            list(compare_merchant(Merchant.objects.get(id=acme.id), actor="system:test"))
+            list(reconcile_merchant(Merchant.objects.get(id=acme.id), actor="system:test"))
 
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
         assert stripe.summary(acme.account).charges == 1
@@ -127,7 +127,7 @@ class TestOrderFromBeforeTheLostPeriod:
 
         tomorrow = database_now() + timedelta(days=1)
         close_merchants(tomorrow, actor="system:test", now=timezone.now())
-        list(compare_merchant(Merchant.objects.get(id=acme.id), actor="system:test"))
+        list(reconcile_merchant(Merchant.objects.get(id=acme.id), actor="system:test"))
 
         assert acme.order(authorised)["payment"]["status"] == "captured"
         assert acme.order(disputed)["amount_disputed"] == 0
@@ -280,7 +280,7 @@ class TestLostPurchaseRetriedBeforeReconciliation:
     ) -> None:
         checkout, key, order = bought(acme)
         lose_purchase(checkout)
-        monkeypatch.setattr(lost_requests, "MOST_READ", 2)
+        monkeypatch.setattr(lost_requests, "MAX_READ", 2)
         for _ in range(3):
             make_intent(stripe, acme, "")
         assert acme.complete(checkout, key).json()["error"]["code"] == "key_taken"

@@ -21,7 +21,7 @@ class TestScheduledReconciliation:
     @pytest.fixture(autouse=True)
     def time_for_every_merchant(self, monkeypatch: pytest.MonkeyPatch) -> None:
         """Give one run of the task enough time for every merchant, even on a busy machine."""
-        monkeypatch.setattr(tasks, "A_WHILE", timedelta(hours=1))
+        monkeypatch.setattr(tasks, "TIME_LIMIT", timedelta(hours=1))
 
     def test_syncs_the_previous_days_missed_changes_for_every_merchant(
         self, acme: Shop, stripe: SandboxControl

@@ -8,8 +8,8 @@ from orders.handlers.balance import BalanceCoverage
 from orders.handlers.base import Handler, ProviderUnreadable
 from orders.handlers.stripe import StripeHandler
 from orders.models import BalanceReading, Merchant, ProviderComparison
-from orders.reconciliation.compare_day import NotListedYet, compare_day, run_of
-from orders.reconciliation.compare_providers import compare_what_is_due
+from orders.reconciliation.compare_day import NotListedYet, reconcile_day, run_of
+from orders.reconciliation.compare_providers import reconcile_due_providers
 from orders.reconciliation.read_balances import read_balance
 
 pytestmark = pytest.mark.slow
@@ -39,7 +39,7 @@ def test_the_schedule_never_passes_the_end_of_the_lists(merchant):
         merchant=merchant, handler="stripe", compared_until=begin, due_at=begin
     )
 
-    compare_what_is_due(actor="system:tests", now=now, at_most=timedelta(minutes=1))
+    reconcile_due_providers(actor="system:tests", now=now, at_most=timedelta(minutes=1))
 
     cursor.refresh_from_db()
     assert begin < cursor.compared_until <= datetime.now(UTC) - LAG
@@ -49,7 +49,7 @@ def test_a_day_that_is_not_fully_listed_is_not_marked_reconciled(merchant):
     run = run_of(merchant=merchant, handler="stripe", begin=midnight(datetime.now(UTC) - LAG))
 
     with pytest.raises(NotListedYet, match="Stripe has only listed payments up to"):
-        list(compare_day(run, actor="system:tests"))
+        list(reconcile_day(run, actor="system:tests"))
 
     assert run.compared_until <= datetime.now(UTC) - LAG
 

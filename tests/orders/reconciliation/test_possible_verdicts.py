@@ -7,7 +7,7 @@ from django.utils import timezone
 
 from orders.handlers.base import PROVIDER, Outcome, Result
 from orders.models import Operation
-from orders.reconciliation.possible_verdicts import FAILED, why_not
+from orders.reconciliation.possible_verdicts import FAILED, verdict_error
 from orders.reconciliation.resolve_operation import _is_unconfirmed_release
 
 
@@ -23,7 +23,7 @@ def test_a_refund_that_can_still_succeed_cannot_be_marked_failed(age, outcome, e
     submitted_at = timezone.now() - timedelta(seconds=age)
     refund = Operation(type="refund", handler="stripe", submitted_at=submitted_at)
 
-    assert error in why_not(refund, FAILED, Outcome(result=Result.UNKNOWN, **outcome)).detail
+    assert error in verdict_error(refund, FAILED, Outcome(result=Result.UNKNOWN, **outcome)).detail
 
 
 @pytest.mark.parametrize(

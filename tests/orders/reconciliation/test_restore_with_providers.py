@@ -14,7 +14,7 @@ from orders.handlers.stripe import StripeHandler
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, ProviderCredential
 from orders.payments.outcomes.accounts import account_of
-from orders.reconciliation.after_restore import NotComparable, compare_merchant
+from orders.reconciliation.after_restore import ReconciliationIncomplete, reconcile_merchant
 from tests.orders.merchants.test_set_provider import run, shop_without_provider
 from tests.support.database.restores import after_restore, bought, lose_purchase
 from tests.support.shops.shop import new_key, open_shop
@@ -103,8 +103,8 @@ def test_adyens_account_is_checked_at_adyen_and_not_in_the_stored_events(monkeyp
     merchant = close(shop)
 
     def reason():
-        with pytest.raises(NotComparable) as error:
-            list(compare_merchant(merchant.get(), actor="system:tests"))
+        with pytest.raises(ReconciliationIncomplete) as error:
+            list(reconcile_merchant(merchant.get(), actor="system:tests"))
         return str(error.value)
 
     account_of(handler_for("adyen", merchant.get()))

@@ -8,7 +8,7 @@ import pytest
 from django.utils import timezone
 
 from orders.models import Merchant
-from orders.reconciliation.after_restore import close_merchants, compare_merchant
+from orders.reconciliation.after_restore import close_merchants, reconcile_merchant
 from orders.sandbox.client import SandboxControl
 from tests.support.database.restores import after_restore, bought, close_all, lose_purchase
 from tests.support.shops.shop import Shop, new_key
@@ -21,7 +21,7 @@ COLUMNS = ("restored_since", "compared_until", "closed_at")
 class TestMerchantClosedAtTheRestorePoint:
     def test_has_all_later_sales_reconciled(self, acme: Shop, stripe: SandboxControl) -> None:
         close_all()
-        reconciling = compare_merchant(Merchant.objects.get(id=acme.id), actor="system:test")
+        reconciling = reconcile_merchant(Merchant.objects.get(id=acme.id), actor="system:test")
         while next(reconciling).until < timezone.now():
             pass
         merchant = Merchant.objects.filter(id=acme.id)

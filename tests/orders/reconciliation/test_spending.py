@@ -21,9 +21,9 @@ from orders.models import (
     Reservation,
 )
 from orders.payments.look_up import look_up
-from orders.reconciliation.compare_providers import compare_what_is_due
-from orders.reconciliation.discrepancies import Comparison
-from orders.reconciliation.record_comparison import record_comparison
+from orders.reconciliation.compare_providers import reconcile_due_providers
+from orders.reconciliation.discrepancies import ReconciliationCounts
+from orders.reconciliation.record_comparison import record_reconciliation
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.support.database.restores import after_restore, close_all
 from tests.support.shops.shop import open_shop
@@ -47,7 +47,7 @@ def spending_calls(shop, stripe):
 
 def run_nightly(stripe):
     """Run the scheduled reconciliation now, and again when the current period is due."""
-    run = partial(compare_what_is_due, actor="system:test", at_most=timedelta(minutes=1))
+    run = partial(reconcile_due_providers, actor="system:test", at_most=timedelta(minutes=1))
     run(now=timezone.now())
     stripe.shift_clock(86_400)
     with time_machine.travel(timezone.now() + timedelta(days=1)):
@@ -128,12 +128,12 @@ class TestReconciliation:
         # A later period does not list the payout, so it is read on its own.
         period = {"begin": now + timedelta(hours=3), "end": now + timedelta(hours=4)}
         list(
-            record_comparison(
+            record_reconciliation(
                 merchant=merchant,
                 handler="paypal",
                 **period,
                 actor="system:test",
-                counts=Comparison(),
+                counts=ReconciliationCounts(),
             )
         )
         assert kinds(shop) == ["not_compared"]

@@ -14,7 +14,7 @@ from django.utils import timezone
 from idempotency.redis_client import redis_client
 from orders.models import Finding, Merchant, Order, Store, StoreOrder
 from orders.reconciliation import store_schedule
-from orders.reconciliation.after_restore import compare_merchant
+from orders.reconciliation.after_restore import reconcile_merchant
 from orders.stores.connect import set_store
 from orders.stores.registry import connector_for
 from orders.stores.retry import retry_store_order
@@ -321,7 +321,7 @@ def test_a_restore_does_not_duplicate_an_order_that_the_store_already_has(acme, 
     close_all()
     assert StoreOrder.objects.get(pk=lost.pk).may_exist_since == lost.order.created_at
     Merchant.objects.update(closed_at=F("closed_at") - timedelta(minutes=5))
-    list(compare_merchant(Merchant.objects.get(id=acme.id), actor="system:test"))
+    list(reconcile_merchant(Merchant.objects.get(id=acme.id), actor="system:test"))
     sync_due()
 
     assert len(woo.orders()) == 2

@@ -24,7 +24,7 @@ def test_a_refund_that_awaits_its_webhook_cannot_be_marked_failed(stripe):
     shop.let_time_pass(3600)
     operation = Operation.objects.get(id=refund["id"])
 
-    verdicts = impossible_verdicts(operation, look_up.ask(operation))
+    verdicts = impossible_verdicts(operation, look_up.fetch_outcome(operation))
 
     assert "has accepted this request" in verdicts[FAILED]
 
@@ -39,7 +39,7 @@ def test_an_authentication_that_cannot_be_cancelled_is_left_to_staff_after_its_d
         operation = Operation.objects.get(id=charge["id"])
         assert operation.waiting_for == "buyer"
         assert may_still_complete(operation)
-        return set(impossible_verdicts(operation, look_up.ask(operation)))
+        return set(impossible_verdicts(operation, look_up.fetch_outcome(operation)))
 
     shop.let_time_pass(120)
     before = impossible()

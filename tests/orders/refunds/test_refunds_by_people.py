@@ -15,8 +15,12 @@ from orders.order_requests.acceptance import Options
 from orders.refunds.approve_refund import OwnRequest, approve_refund
 from orders.refunds.record_offline_refund import record_offline_refund
 from orders.refunds.refund_by_user import AboveLimit, left_within_limit
-from orders.refunds.refund_request_rules import AlreadyDecided, PaidMeanwhile, Seen
-from orders.refunds.reject_refund import refuse_refund
+from orders.refunds.refund_request_rules import (
+    AlreadyDecided,
+    AlreadyRefundedOffline,
+    RefundTotalsSnapshot,
+)
+from orders.refunds.reject_refund import reject_refund
 from orders.refunds.request_refund import AlreadyRequested, request_refund
 from tests.orders.admin.conftest import set_support_limit
 from tests.orders.api.late_money import post_cancel
@@ -25,7 +29,7 @@ from tests.orders.ui.purchases.test_refunds_owed import fail, refund
 from tests.support.buyers.order_requests import requested
 from tests.support.shops.shop import new_key
 
-NO_REFUNDS = Seen(refunded=0, pending=0)
+NO_REFUNDS = RefundTotalsSnapshot(refunded=0, pending=0)
 QUEUED = {"Prefer": "respond-async"}
 
 
@@ -47,7 +51,7 @@ def approve(shop, request, actor="staff:finance"):
 
 def reject(shop, request):
     finance = claim(shop, request.order_id)
-    refuse_refund(request_id=request.id, claim=finance, note="No.", now=timezone.now())
+    reject_refund(request_id=request.id, claim=finance, note="No.", now=timezone.now())
 
 
 def pay_another_way(shop, order_id, amount):
@@ -96,7 +100,7 @@ class TestARefundRequest:
             approve(acme, request)
         pay_another_way(acme, order_id, 1000)
 
-        with pytest.raises(PaidMeanwhile):
+        with pytest.raises(AlreadyRefundedOffline):
             request_approval(acme, order_id)
 
 
@@ -146,7 +150,7 @@ def test_a_request_that_support_accepts_stays_within_its_limit_and_counts(acme):
     set_support_limit(acme, 3500)
     with pytest.raises(AmountRefundedChanged):
         accept(expected_amount=0)
-    with pytest.raises(PaidMeanwhile):
+    with pytest.raises(AlreadyRefundedOffline):
         accept(seen=replace(NO_REFUNDS, offline=1))
 
     assert accept().status == 200

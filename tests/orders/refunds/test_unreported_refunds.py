@@ -53,7 +53,7 @@ class TestUnreportedDashboardRefund:
         order_id = acme.bought()
         payment = f"/v1/payment_intents/{acme.order(order_id)['payment']['reference']}"
         stripe.fault("drop_before", account=acme.account, method="GET", times=None)
-        monkeypatch.setattr(clock_at(stripe.base_url), "_last_answer", None)
+        monkeypatch.setattr(clock_at(stripe.base_url), "_last_response", None)
 
         response = acme.order_action(
             order_id, "refund", {"amount": 1000, "expected_amount_refunded": 0}

@@ -17,8 +17,8 @@ from django.core.management import CommandError, call_command
 from django.test import Client
 from django.utils import timezone
 
-from audit.signed_archives import open_sealed, own_keys, seal
-from audit.verify import unsealed_lines
+from audit.signed_archives import open_signed_archive, own_public_keys, sign_archive
+from audit.verify import count_unsealed
 from orders.models import Order
 from orders.reports.purchase_evidence import purchase_evidence
 from orders.sandbox.client import SandboxControl
@@ -112,7 +112,7 @@ class TestTheEvidence:
         after = evidence_in(download_evidence(acme, order_id))["trail"]
 
         assert after == before
-        assert unsealed_lines() > 0
+        assert count_unsealed() > 0
 
     def test_notes_webhooks_deleted_by_retention(self, acme: Shop, order_id: str) -> None:
         order, later = Order.objects.get(id=order_id), timezone.now() + timedelta(days=31)
@@ -143,7 +143,7 @@ class TestTheEvidence:
 
         assert result.returncode == 0, result.stderr
         assert f"Unchanged: order {order_id} of {acme.id}" in result.stdout
-        assert f"{own_keys()[0]}. This installation has a different key" in result.stdout
+        assert f"{own_public_keys()[0]}. This installation has a different key" in result.stdout
 
     def test_does_not_verify_after_one_changed_byte(
         self, acme: Shop, order_id: str, tmp_path: Path
@@ -168,11 +168,11 @@ class TestTheEvidence:
         self, acme: Shop, order_id: str, tmp_path: Path
     ) -> None:
         """A forger can edit another installation's audit log and sign it with their own key."""
-        files = open_sealed(download_evidence(acme, order_id)).members
+        files = open_signed_archive(download_evidence(acme, order_id)).members
         evidence = orjson.loads(files["evidence.json"])
         evidence["trail"]["lines"][0]["line"]["actor"] = "agent:nobody"
         file = tmp_path / "evidence.zip"
-        file.write_bytes(seal({**files, "evidence.json": orjson.dumps(evidence)}))
+        file.write_bytes(sign_archive({**files, "evidence.json": orjson.dumps(evidence)}))
 
         with pytest.raises(CommandError, match="was changed after it was sealed"):
             run_verify(file)
@@ -181,7 +181,7 @@ class TestTheEvidence:
         file = tmp_path / "evidence.zip"
         file.write_bytes(download_evidence(acme, order_id))
 
-        assert "matches --key" in run_verify(file, key=own_keys()[0])
+        assert "matches --key" in run_verify(file, key=own_public_keys()[0])
         with pytest.raises(CommandError, match="signed with a different key"):
             run_verify(file, key="0" * 64)
 

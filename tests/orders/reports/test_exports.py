@@ -17,7 +17,7 @@ from orders.models import Operation, Order
 from orders.reports import exports
 from orders.reports.exports import (
     PLAIN,
-    Spelling,
+    CsvFormat,
     csv_lines,
     mutation_rows,
     operation_rows,
@@ -30,7 +30,7 @@ from tests.support.shops.shop import Shop, new_key
 pytestmark = pytest.mark.slow
 
 
-def exported(shop: Shop, spelling: Spelling = PLAIN) -> list[dict[str, str]]:
+def exported(shop: Shop, spelling: CsvFormat = PLAIN) -> list[dict[str, str]]:
     """Export a merchant's orders, and return the parsed rows."""
     rows = order_rows(Order.objects.filter(merchant_id=shop.id), spelling=spelling)
     text = b"".join(csv_lines(rows, separator=spelling.separator)).decode("utf-8-sig")
@@ -122,7 +122,7 @@ class TestMoney:
     def test_supports_a_decimal_comma(self, acme: Shop) -> None:
         create_order(acme, amount_total=123456, amount_captured=123456)
 
-        [row] = exported(acme, Spelling(has_decimal_comma=True))
+        [row] = exported(acme, CsvFormat(has_decimal_comma=True))
 
         assert row["amount_total"] == "1234,56"
 
@@ -159,7 +159,7 @@ class TestAFile:
         create_order(acme, created_at=datetime(2026, 6, 1, 22, 30, tzinfo=UTC))
 
         assert exported(acme)[0]["created_at"] == "2026-06-01T22:30:00+00:00"
-        [row] = exported(acme, Spelling(zone=ZoneInfo("Europe/Copenhagen")))
+        [row] = exported(acme, CsvFormat(zone=ZoneInfo("Europe/Copenhagen")))
         assert row["created_at"] == "2026-06-02T00:30:00+02:00"
 
     def test_has_each_row_once_across_batches(
@@ -168,7 +168,7 @@ class TestAFile:
         moment = datetime(2026, 6, 1, tzinfo=UTC)
         ids = {create_order(acme, created_at=moment).id for _ in range(7)}
         create_order(rival)
-        monkeypatch.setattr(exports, "AT_ONCE", 3)
+        monkeypatch.setattr(exports, "BATCH_SIZE", 3)
 
         with CaptureQueriesContext(connection) as captured:
             rows = [row["order_id"].lstrip("'") for row in exported(acme)]

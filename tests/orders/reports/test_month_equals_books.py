@@ -65,13 +65,13 @@ def books_of(shop, stripe, handler):
 
 
 def test_the_report_equals_each_providers_books(stripe, monkeypatch):
-    monkeypatch.setattr(charges, "POLL_PAUSES", (0, 0))
+    monkeypatch.setattr(charges, "POLL_DELAYS", (0, 0))
     shop, now = open_shop("acme", handlers=HANDLERS), timezone.now()
     Merchant.objects.filter(id=shop.id).update(created_at=now - LATEST_REPORT)
     stripe.shift_clock(-LATEST_REPORT.total_seconds())
     for handler in HANDLERS:
         trade(shop, stripe, handler)
-    stripe.right_clock()
+    stripe.reset_clock()
 
     # The providers' dates are a week before Sarvex's, which can be in the month before.
     months, viewer = {f"{at:%Y-%m}" for at in (now - LATEST_REPORT, now)}, member_of(shop, "viewer")

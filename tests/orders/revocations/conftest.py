@@ -23,8 +23,8 @@ class Backup(Snapshot):
         self.load()
         output, error = after_restore(*options)
         assert not error, output
-        authentication.forget()
-        caches.forget()
+        authentication.clear_cache()
+        caches.clear_all()
         return output
 
 

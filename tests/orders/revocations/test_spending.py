@@ -9,17 +9,17 @@ from django.utils import timezone
 from orders import tasks
 from orders.buyers.budgets import claim_of
 from orders.cards.sync import sync_due
-from orders.checkouts.recover_charge import take_up_orphan
+from orders.checkouts.recover_charge import recover_orphan
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.spending.budget_pauses import FINAL_DECLINE, MERCHANT
 from orders.models import Mandate, Merchant, Operation, Order, OrphanCharge
 from orders.payments import accept
 from orders.payments.look_up import look_up
 from orders.payments.orphans import release_orphan
-from orders.reconciliation.after_restore import compare_merchant
+from orders.reconciliation.after_restore import reconcile_merchant
 from orders.reconciliation.check_mandates import check_mandates
-from orders.reconciliation.discrepancies import Comparison
-from orders.reconciliation.record_comparison import record_comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
+from orders.reconciliation.record_comparison import record_reconciliation
 from sarvex.doctor.examine import _check_restore
 from tests.orders.buyers.test_budgets import code_of
 from tests.orders.buyers.test_pauses import PAID, PAUSED, buy, buyer
@@ -80,11 +80,11 @@ def test_a_lost_payment_counts_once_towards_its_own_mandate(stripe, handler):
         period = {"begin": timezone.now() - HOUR, "end": timezone.now() + HOUR}
         merchant = Merchant.objects.get()
         list(
-            record_comparison(
+            record_reconciliation(
                 merchant=merchant,
                 handler=handler,
                 actor="system:test",
-                counts=Comparison(),
+                counts=ReconciliationCounts(),
                 **period,
             )
         )
@@ -110,7 +110,7 @@ def test_an_order_that_staff_recover_stays_counted(acme):
     backup.recover()
 
     claim, orphan = claim_of(acme.id, "staff:sam"), OrphanCharge.objects.get()
-    assert take_up_orphan(orphan_id=orphan.id, claim=claim, now=timezone.now()).status == 200
+    assert recover_orphan(orphan_id=orphan.id, claim=claim, now=timezone.now()).status == 200
 
     assert spent_and_held(acme, mandate) == (3500, 0)
 
@@ -322,7 +322,7 @@ class TestAnUnreadProvider:
         mandate, checkout, backup = new_mandate(acme), acme.checkout(), Backup()
         acme.complete(checkout, new_key(), mandate=mandate)
         backup.load()
-        next(compare_merchant(Merchant.objects.get(), actor="system:test", skip={"stripe"}))
+        next(reconcile_merchant(Merchant.objects.get(), actor="system:test", skip={"stripe"}))
 
         assert after_restore()[1] == ""
 
@@ -354,7 +354,7 @@ class TestAnUnreadProvider:
         _, _, order = bought(acme, capture="manual")
         backup = Backup()
         stripe.expire(order["payment"]["reference"])  # in no list of the lost period
-        stripe.right_clock()
+        stripe.reset_clock()
         skip(backup)
         stripe.clear_faults()
 

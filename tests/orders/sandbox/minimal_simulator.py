@@ -59,5 +59,5 @@ class MinimalSimulator(Simulator):
 if __name__ == "__main__":
     sys.modules["orders.sandbox.minimal.simulator"] = sys.modules[__name__]
     world.simulator_names = lambda: ["minimal", "stripe"]
-    journal.COMPACT_BEYOND = 0
+    journal.COMPACTION_THRESHOLD = 0
     asyncio.run(app.run(host="127.0.0.1", port=int(sys.argv[1]), state=Path(sys.argv[2])))

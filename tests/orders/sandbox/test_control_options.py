@@ -8,7 +8,7 @@ import pytest
 import requests
 import stripe
 
-from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.sandbox.client import SandboxControl, SandboxError
 from tests.orders.sandbox.receiver import SECRET, receiver
 from tests.orders.sandbox.server import error_of
 
@@ -34,7 +34,7 @@ def test_summary_counts_keys_replays_and_conflicts(stripe_account, rival, contro
 
 def test_key_retention_can_be_shortened(stripe_account, control):
     control.settings(idempotency_keep_s=600)
-    with pytest.raises(SandboxRefused, match="number of seconds"):
+    with pytest.raises(SandboxError, match="number of seconds"):
         control.settings(idempotency_keep_s=None)
     first = stripe_account.pay(key="k")
 
@@ -137,9 +137,9 @@ class TestForgedEvent:
             merchant.events()
 
     def test_needs_a_url_if_the_account_has_no_endpoint(self, rival, control, merchant):
-        with pytest.raises(SandboxRefused, match="no webhook endpoint"):
+        with pytest.raises(SandboxError, match="no webhook endpoint"):
             control.forge_event(account=rival.key)
-        with pytest.raises(SandboxRefused, match="could not be delivered"):
+        with pytest.raises(SandboxError, match="could not be delivered"):
             control.forge_event(url="/relative")
 
         assert control.forge_event(account=rival.key, url=merchant.url, secret=SECRET) == 200

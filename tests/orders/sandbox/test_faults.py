@@ -10,7 +10,7 @@ import pytest
 import requests
 import stripe
 
-from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.sandbox.client import SandboxControl, SandboxError
 from tests.orders.sandbox.server import StripeAccount, error_body
 from tests.support.providers.client_timeout import client_timeout
 from tests.support.runner.timeouts import TEST_TIMEOUT
@@ -291,9 +291,9 @@ class TestControlApi:
         assert (summary.charges, summary.amount_captured, summary.amount_refunded) == (1, 3500, 300)
 
     def test_rejects_unknown_ids_routes_and_settings(self, control: SandboxControl) -> None:
-        with pytest.raises(SandboxRefused, match="404"):
+        with pytest.raises(SandboxError, match="404"):
             control.expire("pi_nobody")
-        with pytest.raises(SandboxRefused, match="404"):
+        with pytest.raises(SandboxError, match="404"):
             control._call("POST", "nonsense")
-        with pytest.raises(SandboxRefused, match="400"):
+        with pytest.raises(SandboxError, match="400"):
             control.settings(nonsense=1)

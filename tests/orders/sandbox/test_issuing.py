@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from orders.sandbox.client import SandboxRefused
+from orders.sandbox.client import SandboxError
 from tests.orders.sandbox.server import error_of, issue_card, outcome
 
 APPROVED, OVER_LIMIT = (True, "card_active"), (False, "spending_controls")
@@ -146,7 +146,7 @@ class TestAuthorizations:
         assert issuing.capture(held, 1200)["transactions"][0]["amount"] == -1200
 
     def test_reversal_lowers_the_amount(self, issuing, held):
-        with pytest.raises(SandboxRefused, match="Only 1000"):
+        with pytest.raises(SandboxError, match="Only 1000"):
             issuing.reverse(held, 1001)
         reversals = [issuing.reverse(held, 300), issuing.reverse(held)]
         assert [(s["status"], s["amount"]) for s in reversals] == [
@@ -169,7 +169,7 @@ class TestAuthorizations:
     def test_refunds_and_forced_captures(self, stripe_account, issuing, held):
         [capture] = issuing.capture(held)["transactions"]
         issuing.refund(capture["id"], 400)
-        with pytest.raises(SandboxRefused, match="Only 600"):
+        with pytest.raises(SandboxError, match="Only 600"):
             issuing.refund(capture["id"], 601)
         issuing.force_capture(capture["card"], 70)
         issuing.unlinked_refund(capture["card"], 20)

@@ -4,7 +4,7 @@ import pytest
 import requests
 import stripe
 
-from orders.sandbox.client import SandboxRefused
+from orders.sandbox.client import SandboxError
 from orders.sandbox.discovery import simulator_names
 from orders.sandbox.summary import Payment
 from tests.orders.sandbox.server import StripeAccount
@@ -40,7 +40,7 @@ class TestEveryPaymentSimulator:
         ],
     )
     def test_rejects_an_action_on_an_unknown_id(self, control, handler, action, arguments):
-        with pytest.raises(SandboxRefused, match=r": 40[04] .*(unknown-1|has this ID)"):
+        with pytest.raises(SandboxError, match=r": 40[04] .*(unknown-1|has this ID)"):
             control.provider(handler, "acme").act(action, **arguments)
 
 

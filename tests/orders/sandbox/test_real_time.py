@@ -11,7 +11,7 @@ from threading import Barrier, Event
 import pytest
 import stripe
 
-from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.sandbox.client import SandboxControl, SandboxError
 from tests.orders.sandbox.receiver import SECRET, receiver
 from tests.orders.sandbox.server import at_once, issue_card, outcome, running_sandbox
 from tests.support.deployment.processes import free_port
@@ -124,7 +124,7 @@ def test_manual_delivery_waits_for_a_decision(issuing, card, approved, reason):
 
     assert outcome(issuing.decide(authorization, approved=approved)) == (bool(approved), reason)
 
-    with pytest.raises(SandboxRefused, match="not waiting"):
+    with pytest.raises(SandboxError, match="not waiting"):
         issuing.decide(authorization, approved=True)
 
 

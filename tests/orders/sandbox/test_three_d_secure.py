@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 import requests
 
-from orders.sandbox.client import SandboxRefused
+from orders.sandbox.client import SandboxError
 from tests.orders.sandbox.server import (
     RETURN_URL,
     error_of,
@@ -47,7 +47,7 @@ class TestChallenge:
 
         assert (error["code"], error["decline_code"]) == ("authentication_required", decline_code)
         assert error["payment_intent"]["status"] == "requires_payment_method"
-        with pytest.raises(SandboxRefused, match="no challenge"):
+        with pytest.raises(SandboxError, match="no challenge"):
             control.authenticate(error["payment_intent"]["id"])
 
     @pytest.mark.parametrize(
@@ -57,7 +57,7 @@ class TestChallenge:
         intent = control.authenticate(stripe_account.challenge(capture_method=capture)["id"])
 
         assert (intent["status"], intent["next_action"]) == (status, None)
-        with pytest.raises(SandboxRefused, match=status):
+        with pytest.raises(SandboxError, match=status):
             control.authenticate(intent["id"])
         assert control.summary(stripe_account.key).charges == 1
 
@@ -88,7 +88,7 @@ class TestChallenge:
         )
 
         assert (canceled["cancellation_reason"], canceled["next_action"]) == ("abandoned", None)
-        with pytest.raises(SandboxRefused, match="canceled"):
+        with pytest.raises(SandboxError, match="canceled"):
             control.authenticate(intent["id"])
         assert submit(page_url(intent), "complete").status_code == 303
         assert "has ended" in requests.get(page_url(intent), timeout=30).text

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 import pytest
 import requests
 
-from orders.sandbox.client import SandboxRefused
+from orders.sandbox.client import SandboxError
 
 BUYER = {"first_name": "Ada", "email": "ada@buyer.example", "country": "US", "state": "CA"}
 
@@ -286,5 +286,5 @@ class TestStaff:
         ],
     )
     def test_get_an_error_message_for_invalid_input(self, woo, mug, call, message):
-        with pytest.raises(SandboxRefused, match=f"400 .*{message}"):
+        with pytest.raises(SandboxError, match=f"400 .*{message}"):
             call(woo)

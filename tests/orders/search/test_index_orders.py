@@ -100,7 +100,7 @@ class TestAPurchase:
         self, acme: Shop, rival: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(unindexed, "MAX_MATCHED", 1)
-        monkeypatch.setattr(indexer, "PORTION", 1)
+        monkeypatch.setattr(indexer, "BATCH_SIZE", 1)
         for _ in range(2):
             acme.bought(buyer=XENIA)
 
@@ -121,7 +121,7 @@ class TestTheIndexer:
         self, acme: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(unindexed, "MAX_MATCHED", 1)
-        monkeypatch.setattr(tasks, "A_MOMENT", TIME_LIMIT)
+        monkeypatch.setattr(tasks, "URGENT_TIME_LIMIT", TIME_LIMIT)
 
         for backlog in (1, 0):
             acme.bought(buyer=XENIA)

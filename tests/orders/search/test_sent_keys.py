@@ -8,10 +8,10 @@ from django.utils import timezone
 from idempotency import request_log
 from idempotency.models import IdempotencyRecord
 from orders.anomalies.anomalies import anomalies
-from orders.base.inline import planned_for_a_page
+from orders.base.inline import page_query_plan
 from orders.core.sent_keys import uses_of
 from orders.models import Order
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.reports.purchase_evidence import purchase_evidence
 from orders.search.search import search
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
@@ -59,7 +59,7 @@ class TestSentKey:
         assert [order["order_id"] for order in acme.orders(idempotency_key=key)] == [order_id]
         assert len(acme.operations(idempotency_key=key)) == 1
         assert order_id in {entry["order_id"] for entry in acme.mutations(idempotency_key=key)}
-        assert what_happened(key, merchant_id=acme.id).verdict == "once"
+        assert get_request_status(key, merchant_id=acme.id).verdict == "once"
         attempt = acme.get(f"/checkout/{checkout}").json()["complete_attempts"][0]
         evidence = purchase_evidence(Order.objects.get(id=order_id), now=timezone.now())
         for request in (attempt, evidence["requests"][0]):
@@ -72,7 +72,7 @@ class TestSentKey:
         bob.complete(bob.open(key=key), DECLINED, key=key)
         assert acme.complete(acme.checkout(), key, DECLINED).status == 402
 
-        status = what_happened(key, merchant_id=acme.id)
+        status = get_request_status(key, merchant_id=acme.id)
 
         assert (status.verdict, status.order.id, len(status.others)) == ("once", order_id, 2)
         assert look_up(acme, key, role="merchant").json()["order_id"] == order_id
@@ -89,7 +89,7 @@ class TestSentKey:
         assert "rejected (checkout_already_completed)" in detail
         assert checkout in detail
         assert found(key, acme) == [checkout]
-        assert what_happened(key, merchant_id=acme.id).verdict == "once"
+        assert get_request_status(key, merchant_id=acme.id).verdict == "once"
 
     def test_finds_the_order_by_the_new_key_of_a_retry(self, acme, ada):
         mcp, first, second = Mcp(acme), new_key(), new_key()
@@ -113,13 +113,16 @@ class TestSentKey:
 
         assert "has a payment for checkout" in look_up(acme, key, role="merchant").json()["detail"]
         assert "were lost" in look_up(acme, other_key, role="merchant").json()["detail"]
-        assert what_happened(key, merchant_id=acme.id).verdict not in ("no_money", "not_at_all")
+        assert get_request_status(key, merchant_id=acme.id).verdict not in (
+            "no_money",
+            "not_at_all",
+        )
 
     def test_is_looked_up_by_its_indexes_whatever_the_value(self):
         with CaptureQueriesContext(connection) as queries:
             uses_of("any", merchants=None)
         [query] = queries
-        with planned_for_a_page(), connection.cursor() as cursor:
+        with page_query_plan(), connection.cursor() as cursor:
             cursor.execute(f"EXPLAIN (GENERIC_PLAN) {query['sql']}".replace("'any'", "$1"))
             plan = str(cursor.fetchall())
 

@@ -5,8 +5,8 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
 from orders.models import Beneficiary, Card
-from orders.purchases.request_status import what_happened
-from orders.search.lookups import Named
+from orders.purchases.request_status import get_request_status
+from orders.search.lookups import IdMatches
 from orders.search.search import search
 from orders.search.spending import spending_matches
 from tests.support.shops.shop import new_key, open_shop
@@ -62,7 +62,7 @@ def test_finds_a_paypal_payout_by_its_batch_and_its_beneficiary_by_email(stripe)
 
 def test_adds_one_query_to_other_searches(acme):
     with CaptureQueriesContext(connection) as queries:
-        assert spending_matches("4242", Named(), merchants=[acme.id]) == []
+        assert spending_matches("4242", IdMatches(), merchants=[acme.id]) == []
 
     assert len(queries) == 1
 
@@ -70,7 +70,7 @@ def test_adds_one_query_to_other_searches(acme):
 def test_the_request_status_recognises_a_mandate(acme):
     mandate = new_mandate(acme)
 
-    assert f"the mandate {mandate}" in what_happened(mandate, merchant_id=acme.id).headline
+    assert f"the mandate {mandate}" in get_request_status(mandate, merchant_id=acme.id).headline
 
 
 class TestThePage:

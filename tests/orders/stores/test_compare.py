@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from orders.stores.compare import differences, unrecorded_refunds
+from orders.stores.compare import find_discrepancies, unrecorded_refunds
 from orders.stores.quotes import Quote
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
 
@@ -59,7 +59,7 @@ def a_copy(**changes):
     ],
 )
 def test_differences(order, copy, fragment):
-    sentences = differences(an_order(**order), a_copy(**copy))
+    sentences = find_discrepancies(an_order(**order), a_copy(**copy))
 
     assert [fragment in sentence for sentence in sentences] == ([True] if fragment else [])
 

@@ -6,7 +6,7 @@ import pytest
 from django.db.models.functions import Now
 
 from orders.models import Finding, Order, Store, StoreOrder
-from orders.reconciliation.compare_store import compare_store
+from orders.reconciliation.compare_store import reconcile_store
 from orders.stores.sender import sync_due
 from tests.orders.reconciliation.test_stores import reconcile
 from tests.orders.stores.test_following import buy, shop, sync  # noqa: F401
@@ -24,7 +24,7 @@ def row(shop):  # noqa: F811
 
 
 def count_syncs(row):
-    list(compare_store(row.store))
+    list(reconcile_store(row.store))
     return sync_due()
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from orders.models import Order
-from orders.stores.compare import differences
+from orders.stores.compare import find_discrepancies
 from orders.stores.registry import connector_for
 from orders.stores.snapshots import snapshot_of
 from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401
@@ -31,7 +31,7 @@ def test_a_removal_that_was_paid_another_way_agrees_without_its_lines(sale, mana
 
     listed = connector_for(sale.row.store).read_order(sale.id, sale.row.stored_id)
 
-    assert differences(snapshot_of(sale.row.order), listed) == []
+    assert find_discrepancies(snapshot_of(sale.row.order), listed) == []
 
 
 def test_a_corrected_entry_keeps_its_payment(woo, sale, manager):

@@ -5,7 +5,7 @@ from django.core.management import call_command
 
 from orders.accounting.refund_records import read_account
 from orders.models import Merchant, Order, RefundRequest, StoreOrder
-from orders.refunds.refund_from_store import StoreRefund, _difference
+from orders.refunds.refund_from_store import StoreRefund, _describe_discrepancy
 from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401
 from tests.orders.stores.test_following import parcels
 from tests.orders.stores.woocommerce.samples import BUYER
@@ -95,8 +95,10 @@ def test_a_payment_made_another_way_stops_only_its_repeat_in_the_plugin():
     order = Order(currency="usd", line_items=[], **paid)
     form = {"quantities": {}, "amounts": [], "restock": False, "reason": ""}
 
-    assert not _difference(order, StoreRefund(amount=1500, total=7700, refunded=0, **form))
-    assert _difference(order, StoreRefund(amount=2000, total=7700, refunded=0, **form))
+    assert not _describe_discrepancy(
+        order, StoreRefund(amount=1500, total=7700, refunded=0, **form)
+    )
+    assert _describe_discrepancy(order, StoreRefund(amount=2000, total=7700, refunded=0, **form))
 
 
 def test_a_swapped_unit_ships(woo, sale):

@@ -4,7 +4,7 @@ import pytest
 from django.db.models.functions import Now
 
 from orders.models import Order, ShippingCorrection, Store, StoreOrder
-from orders.reconciliation.compare_store import compare_store
+from orders.reconciliation.compare_store import reconcile_store
 from orders.stores.sender import sync_due
 from tests.orders.erasure.scans import erase
 from tests.orders.stores.test_following import MOVED, ONE, buy, do, parcels, shop, sync  # noqa: F401
@@ -88,7 +88,7 @@ class TestFulfilments:
         poll(row)
         woo.fulfil(row.stored_id, {0: 3}, tracking_number="A")
         woo.fulfil(row.stored_id, {1: 1}, tracking_number="B")
-        list(compare_store(row.store))
+        list(reconcile_store(row.store))
         sync_due()
 
         assert parcels(acme, row.order_id) == [([3, 1], "A"), ([], "B")]
@@ -97,7 +97,7 @@ class TestFulfilments:
     @pytest.mark.parametrize(("remedy", "number"), [("turn on", "A"), ("complete", None)])
     def test_are_reported_while_they_cannot_be_read(self, acme, woo, row, remedy, number):
         def reconcile():
-            list(compare_store(row.store))
+            list(reconcile_store(row.store))
             sync_due()
             row.refresh_from_db()
             return row.state
@@ -171,6 +171,6 @@ class TestAnEditedAddress:
 def test_reconciliation_does_not_sync_an_earlier_releases_order_again(row):
     rows = StoreOrder.objects.filter(pk=row.pk)
     rows.update(shipping_digest="")
-    list(compare_store(row.store))
+    list(reconcile_store(row.store))
 
     assert rows.get().due_at is None

@@ -3,7 +3,7 @@
 from django.template.loader import render_to_string
 from django.utils import timezone
 
-from orders.admin.home import concerns
+from orders.admin.home import attention_items
 from orders.mails.receipts import receipt
 from orders.models import Operation, Order
 from sarvex.metrics.installation import QUEUES
@@ -45,7 +45,7 @@ def hand_off(shop, **checkout_fields):
 
 def concern_titles(shop):
     """Return a merchant's alerts on the back office's home page, except outbox delays."""
-    titles = [concern.words for concern in concerns(shop.id, now=timezone.now())]
+    titles = [concern.words for concern in attention_items(shop.id, now=timezone.now())]
     return [title for title in titles if not title.startswith("notifications")]
 
 

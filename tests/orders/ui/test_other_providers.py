@@ -14,7 +14,7 @@ from orders.handlers.base import Handler
 from orders.handlers.registry import configured_handlers, label_of
 from orders.merchants.credentials import schemas
 from orders.models import Merchant, ProviderComparison, ProviderEvent
-from orders.reconciliation.compare_providers import compare_what_is_due
+from orders.reconciliation.compare_providers import reconcile_due_providers
 from orders.search.search import search
 from sarvex.metrics.installation import _reconciliations
 from tests.orders.admin.test_provider_credentials import form_path, provider_admin
@@ -37,7 +37,7 @@ def buy_hours_ago(shop, sandbox):
     """Buy early enough for the provider's lists to show it."""
     sandbox.shift_clock(-5 * 3600)
     order = shop.order(shop.buy())
-    sandbox.right_clock()
+    sandbox.reset_clock()
     shop.provider().settle()
     return order
 
@@ -129,7 +129,7 @@ def test_reconciliation_is_scheduled_and_its_lag_is_reported(shop, stripe):
     shop.buy()
     shop.catch_up()
     now, label = timezone.now(), label_of(shop.handler)
-    compare_what_is_due(actor="system:test", now=now, at_most=timedelta(minutes=1))
+    reconcile_due_providers(actor="system:test", now=now, at_most=timedelta(minutes=1))
     cursor = ProviderComparison.objects.filter(merchant=shop.id)
     assert cursor.get().handler == shop.handler
 
@@ -141,7 +141,7 @@ def test_reconciliation_is_scheduled_and_its_lag_is_reported(shop, stripe):
     assert [name for name, lag in lags.items() if lag > 2 * 86400] == [shop.handler]
     assert f"{shop.id} at {label}" in staff_of("support").see(f"/admin/?merchant={shop.id}")
 
-    compare_what_is_due(actor="system:test", now=now, at_most=timedelta(minutes=1))
+    reconcile_due_providers(actor="system:test", now=now, at_most=timedelta(minutes=1))
     assert cursor.get().compared_until > now - timedelta(days=2)
 
     output = StringIO()

@@ -12,7 +12,7 @@ from django.utils import timezone
 
 from idempotency import request_log
 from orders.sandbox.client import SandboxControl
-from orders.ui.purchases.search_page import AT_ONCE
+from orders.ui.purchases.search_page import PAGE_SIZE
 from tests.orders.admin.conftest import set_support_limit
 from tests.orders.admin.test_manual_resolution import EVIDENCE, resolve_path, unknown_operation
 from tests.orders.api.payments import payment_of
@@ -97,13 +97,13 @@ def test_search_by_amount_reports_truncated_results(
     acme: Shop, merchant_view: MerchantView
 ) -> None:
     shipping = 1_000_000 + secrets.randbelow(9_000_000)  # unique to this test
-    for _ in range(AT_ONCE + 1):
+    for _ in range(PAGE_SIZE + 1):
         acme.checkout(shipping_amount=shipping)
     amount = f"{(3000 + shipping) / 100:.2f}"
 
     for text in (amount, amount.replace(".", ","), f"{amount} {timezone.now():%d %b}"):
         page = merchant_view.see("search", q=text)
-        assert f"Showing {AT_ONCE} of {AT_ONCE + 1} purchases." in page, text
+        assert f"Showing {PAGE_SIZE} of {PAGE_SIZE + 1} purchases." in page, text
 
 
 @in_both_uis

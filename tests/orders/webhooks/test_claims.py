@@ -15,8 +15,8 @@ from django.utils import timezone
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.webhooks.claims import claim_due
 from orders.webhooks.publish import publish_events
-from orders.webhooks.retry_schedule import AFTER_TRIES
-from orders.webhooks.send import AT_ONCE, send
+from orders.webhooks.retry_schedule import RETRY_DELAYS
+from orders.webhooks.send import MAX_ACTIVE, send
 from orders.webhooks.webhook_endpoints import delete_endpoint, enable_endpoint
 from tests.audit.rules import rows_read, sql
 from tests.orders.models.rows import a_merchant
@@ -45,7 +45,7 @@ class TestAMerchantWithManyEndpoints:
         publish_events()
 
         claimed: Counter[str] = Counter()
-        while batch := claim_due(failing=False, at_most=AT_ONCE - claimed.total()):
+        while batch := claim_due(failing=False, at_most=MAX_ACTIVE - claimed.total()):
             claimed.update(delivery.merchant_id for delivery in batch)
 
         assert claimed == {large.id: 16, small.id: 8}
@@ -57,7 +57,7 @@ class TestADelivery:
             endpoint = an_endpoint(url=shop.url)
             emit_events(endpoint.merchant)
             publish_events()
-            for _ in range(len(AFTER_TRIES) + 1):
+            for _ in range(len(RETRY_DELAYS) + 1):
                 assert len(claim_due(failing=False, at_most=1)) == 1
                 let_time_pass(endpoint, 61)
 

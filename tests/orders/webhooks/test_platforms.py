@@ -135,7 +135,7 @@ class TestUcp:
 
         def move_to(url):
             Ucp.of(acme, profile(webhook_url=url), url=ucp.profile_url)
-            caches.forget()
+            caches.clear_all()
             buy(ucp)
             send_due()
             return WebhookEndpoint.objects.get(merchant=acme.id)
@@ -173,7 +173,7 @@ class TestUcp:
 
     def test_subscribes_once_and_within_the_agents_own_limit(self, acme, platform, monkeypatch):
         monkeypatch.setattr(platform_endpoints, "MAX_PER_ACTOR", 1)
-        monkeypatch.setattr(webhook_endpoints, "MOST_ENDPOINTS", 1)
+        monkeypatch.setattr(webhook_endpoints, "MAX_ENDPOINTS", 1)
 
         def subscribe_as(label):
             subscription = Subscription(

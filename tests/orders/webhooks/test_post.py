@@ -86,7 +86,7 @@ class TestAnEndpoint:
         with receiver(status=500, body=b"x" * 5_000_000) as shop:
             outcome = post(shop.url, b"{}", {})
 
-        assert (outcome.status, outcome.body) == (500, "x" * posting.MOST_READ)
+        assert (outcome.status, outcome.body) == (500, "x" * posting.MAX_LOGGED_BYTES)
         assert not outcome.is_delivered
 
     @pytest.mark.parametrize(

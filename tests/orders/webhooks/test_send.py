@@ -17,7 +17,7 @@ from audit.models import MutationAttempt
 from idempotency.models import OutboxEvent
 from orders.models import Merchant, MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhooks import retry_schedule
-from orders.webhooks.claims import SHARE, claim_due
+from orders.webhooks.claims import MAX_PER_ENDPOINT, claim_due
 from orders.webhooks.publish import publish_events
 from orders.webhooks.send import BATCH_DELAY, IDLE, Sender
 from orders.webhooks.webhook_endpoints import enable_endpoint, rotate_secret
@@ -132,14 +132,14 @@ class TestAnEndpoint:
 def schedule(monkeypatch):
     """Return the retry schedule, with a first backoff that outlasts the test."""
     monkeypatch.setattr(
-        retry_schedule, "AFTER_TRIES", [timedelta(minutes=4), *retry_schedule.AFTER_TRIES[1:]]
+        retry_schedule, "RETRY_DELAYS", [timedelta(minutes=4), *retry_schedule.RETRY_DELAYS[1:]]
     )
-    return retry_schedule.AFTER_TRIES
+    return retry_schedule.RETRY_DELAYS
 
 
 class TestAnEndpointThatFails:
     def test_is_first_retried_after_five_seconds(self) -> None:
-        first = [retry_schedule.next_pause(tries=1, random=Random(seed)) for seed in range(100)]
+        first = [retry_schedule.next_backoff(tries=1, random=Random(seed)) for seed in range(100)]
 
         assert all(4.75 <= backoff.total_seconds() <= 5.25 for backoff in first)
 
@@ -311,7 +311,7 @@ class TestSlowEndpoints:
             slow.released.set()
 
 
-@pytest.mark.parametrize("events", [1, 3 * SHARE + 1])
+@pytest.mark.parametrize("events", [1, 3 * MAX_PER_ENDPOINT + 1])
 def test_the_sender_waits_for_more_events_only_once_its_backlog_is_sent(events):
     waits = []
 

@@ -31,7 +31,7 @@ ADDRESS = {
 def add_public_keys(shop):
     keys = {handler: shop.provider(handler).act("public_keys") for handler in shop.handlers}
     AgentSettings.objects.update_or_create(merchant_id=shop.id, defaults={"payment": keys})
-    caches.forget()
+    caches.clear_all()
 
 
 class Tab:

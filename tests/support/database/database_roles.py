@@ -16,7 +16,7 @@ from django.db import connection
 
 from sarvex.database import privileges
 from sarvex.dev import postgres
-from sarvex.dev.places import places_of
+from sarvex.dev.places import server_paths
 from sarvex.dev.servers import CHECKOUT
 from tests.support.database.databases import database_url_of, own_database
 
@@ -106,7 +106,7 @@ def _connected_as(user: str, password: str) -> Iterator[None]:
 
 def superuser_url() -> str:
     """On a server that the environment names, the tests' own role must be a superuser."""
-    paths, url = places_of(Path(os.environ["SARVEX_HOME"])), os.environ["DATABASE_URL"]
+    paths, url = server_paths(Path(os.environ["SARVEX_HOME"])), os.environ["DATABASE_URL"]
     if not postgres.running(paths):
         return url
     return _with_credentials(url, postgres.OWNER, postgres._passwords(paths)[postgres.OWNER])

@@ -144,7 +144,7 @@ def switch_timeline() -> None:
         path = sql.SQL("ALTER DATABASE {} SET search_path = public, timelines, pg_catalog")
         connection.execute(path.format(sql.Identifier(name)))
     _connect_to(name)
-    timeline.forget()
+    timeline.expire_cache()
 
 
 def forget_database() -> None:
@@ -153,10 +153,10 @@ def forget_database() -> None:
     from idempotency import request_log
     from orders.search import similar_names
 
-    request_log._writer.write_out()
+    request_log._writer.flush()
     similar_names.write_names()
-    similar_names._note_name.cache_clear()
-    similar_names._note_word.cache_clear()
+    similar_names._queue_name.cache_clear()
+    similar_names._queue_word.cache_clear()
     timeline._cached = ("", 0.0)
 
 

@@ -17,7 +17,7 @@ from django.test import override_settings
 
 from sarvex.config.database import database_settings
 from sarvex.dev import postgres
-from sarvex.dev.places import Places, places_of
+from sarvex.dev.places import ServerPaths, server_paths
 from sarvex.dev.programs import postgres_programs
 from tests.support.database.databases import connect_cheaply, database_url_of
 from tests.support.runner.timeouts import eventually
@@ -27,7 +27,7 @@ IDLE = {psutil.STATUS_STOPPED, psutil.STATUS_ZOMBIE}
 
 @dataclass
 class Server:
-    paths: Places
+    paths: ServerPaths
     running: postgres.RunningPostgres
 
     @property
@@ -78,7 +78,7 @@ def _stop(process: psutil.Process) -> None:
 @contextmanager
 def own_postgres(home: Path) -> Iterator[Server]:
     """Run a server with a copy of this process's database, which is faster than migrating."""
-    paths = places_of(home)
+    paths = server_paths(home)
     with patch.dict(postgres.SETTINGS, fsync="off"):
         server = Server(paths, postgres.start(paths, tethered=True))
         try:

@@ -43,8 +43,8 @@ def client_timeout(
             if is_delayed(connection):
                 connection.timeout = SHORT_TIMEOUT
                 # Sarvex's sessions have a deadline for the whole response, which takes precedence.
-                if getattr(connections._of_thread, "response_until", None):
-                    connections._of_thread.response_until = time.monotonic() + SHORT_TIMEOUT
+                if getattr(connections._thread_local, "response_until", None):
+                    connections._thread_local.response_until = time.monotonic() + SHORT_TIMEOUT
             else:
                 is_watching = True
         return get_response(connection)

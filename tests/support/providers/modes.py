@@ -11,4 +11,4 @@ def go_live(shop, handler="paypal"):
         shop.provider(handler).configure(test_mode=False)
     values = shop.provider(handler).credentials() | VARIANTS[handler].live
     save_credentials(merchant_id=shop.id, handler=handler, values=values)
-    caches.forget()
+    caches.clear_all()

@@ -24,7 +24,7 @@ from xdist.remote import Producer
 
 from sarvex.config.garbage_collection import collect_less_often
 from sarvex.dev import postgres, servers
-from sarvex.dev.errors import Refused
+from sarvex.dev.errors import DevError
 from sarvex.home import metrics_folder
 from tests.crashes import selection
 from tests.support.database import databases
@@ -143,7 +143,7 @@ def _prepare_run() -> None:
                     database=not configured["DATABASE_URL"],
                     redis=not configured["REDIS_URL"],
                 )
-        except Refused as error:
+        except DevError as error:
             raise pytest.UsageError(f"the tests' servers: {error}") from None
         if not configured["DATABASE_URL"]:
             databases.connect_cheaply(endpoints.database_url)

@@ -23,7 +23,7 @@ from orders.merchants.credentials import save_credentials
 from orders.merchants.merchants import create_api_key, create_merchant
 from orders.models import Merchant, ProviderEvent
 from orders.models.secrets import encrypt
-from orders.reconciliation.receive_event import take_up_due_events
+from orders.reconciliation.receive_event import recover_due_events
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.provider_client import ProviderControl, SignedEvent
 from orders.sandbox.stripe.signatures import signature
@@ -291,7 +291,7 @@ class Shop:
         """Make the deferred provider events due, and apply them as a worker would."""
         waiting = ProviderEvent.objects.filter(merchant=self.id, processed_at=None)
         waiting.update(due_at=database_now() - timedelta(days=1))
-        take_up_due_events(at_most=timedelta(minutes=5))
+        recover_due_events(at_most=timedelta(minutes=5))
 
     def another_key(self, role: str, name: str = "") -> str:
         """Create and return another API key for the merchant."""

@@ -13,7 +13,7 @@ from orders.clock import database_now
 from orders.models import Card, CardAuthorization
 from orders.reconciliation.resolve_operation import resolve_operation
 from orders.sandbox.client import SandboxControl
-from orders.subscribers.recovery import guard_intention
+from orders.subscribers.recovery import recover_operation
 from tests.support.shops.shop import Shop, new_key
 from tests.support.spending.mandates import new_mandate, spent_and_held
 
@@ -49,7 +49,7 @@ def run_outbox(shop):
         event = pending.filter(due_at__lte=database_now()).order_by("due_at").first()
         if event is None:
             return
-        guard_intention(event)
+        recover_operation(event)
         pending.filter(id=event.id).update(delivered_at=database_now())
     raise AssertionError("the outbox never drains")
 

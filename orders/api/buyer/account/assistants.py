@@ -24,7 +24,7 @@ from orders.models import Buyer, Connection, Consent, Mandate, Merchant, Operati
 
 Status = Operation.Status
 # How long the page mentions a purchase that went through at about the time of a stop.
-MENTION_FOR = timedelta(days=1)
+NOTICE_PERIOD = timedelta(days=1)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -124,7 +124,7 @@ def _despite_stop(mandate: Mandate, *, now: datetime) -> Iterator[str]:
     """Yield a sentence for each payment that pausing or revoking the budget did not prevent."""
     if mandate.status == Mandate.Status.ACTIVE:
         return
-    since = max(mandate.updated_at - RECENT, now - MENTION_FOR)
+    since = max(mandate.updated_at - RECENT, now - NOTICE_PERIOD)
     has_spent = Q(spent__gt=0) | Q(late__gt=0)
     reservations = mandate.reservations.filter(Q(held__gt=0) | Q(has_spent, spent_at__gte=since))
     for reservation in reservations.select_related("operation").order_by("operation_id"):

@@ -13,7 +13,7 @@ from django.utils.crypto import constant_time_compare, salted_hmac
 from orders.api.buyer.account.pages import is_from_other_origin
 from orders.api.buyer.account.sessions import FORM_TOKEN
 from orders.api.public_url import optional_public_url
-from orders.base.client_address import client_address
+from orders.base.client_address import get_client_ip
 from orders.base.text import single_line
 from orders.core.buyers.buyer_links import account_path
 from orders.handlers.payment_forms import Browser
@@ -28,7 +28,7 @@ MAX_USER_AGENT_LENGTH = 500
 def browser_of(request: HttpRequest) -> Browser:
     return Browser(
         origin=optional_public_url(request),
-        ip_address=client_address(request) or "",
+        ip_address=get_client_ip(request) or "",
         user_agent=single_line(request.headers.get("User-Agent"))[:MAX_USER_AGENT_LENGTH],
     )
 

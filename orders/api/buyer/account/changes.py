@@ -14,7 +14,7 @@ from orders.buyers import budgets
 from orders.buyers.connections import disconnect
 from orders.buyers.consents import raise_budget
 from orders.buyers.shared_orders import set_sharing
-from orders.currencies import AmountUnreadable
+from orders.currencies import InvalidAmount
 from orders.errors import Invalid, NotFound
 from orders.handlers.payment_forms import Browser
 from orders.models import Buyer, Connection, Mandate
@@ -78,7 +78,7 @@ def _change_budget(
             SWITCHES[action](connection.id, mandate.id, now=now)
     except BadSignature as error:
         raise Invalid(_("Tick the box to agree to the new limit.")) from error
-    except AmountUnreadable as error:
+    except InvalidAmount as error:
         raise Invalid(str(error)) from error
     except NotFound as error:
         if action != "remove":

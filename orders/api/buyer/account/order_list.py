@@ -45,7 +45,7 @@ def order_page(buyer: Buyer, merchant: Merchant, cursor: str) -> tuple[list[Orde
         (own | orders_of_email(buyer)).prefetch_related("checkout"),
         order=("-created_at", "-id"),
         size=PAGE_SIZE,
-        after=paging.read_cursor(LIST_NAME, cursor) if cursor else (),
+        after=paging.decode_cursor(LIST_NAME, cursor) if cursor else (),
     )
     facts, zone = facts_of_orders(orders), ZoneInfo(merchant.time_zone)
     own_ids = set(own.filter(id__in=list(facts)).values_list("id", flat=True))
@@ -65,4 +65,4 @@ def order_page(buyer: Buyer, merchant: Merchant, cursor: str) -> tuple[list[Orde
         )
         for order in orders
     ]
-    return rows, paging.spell_cursor(LIST_NAME, position) if position else ""
+    return rows, paging.encode_cursor(LIST_NAME, position) if position else ""

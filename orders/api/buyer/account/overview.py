@@ -8,7 +8,7 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.utils.translation import gettext as _
 
-from audit.snapshot import one_moment
+from audit.snapshot import consistent_snapshot
 from orders.api.buyer.account import sessions
 from orders.api.buyer.account.assistants import assistants_of
 from orders.api.buyer.account.browsers import browser_of
@@ -83,7 +83,7 @@ def _submit(request: HttpRequest, merchant: Merchant, buyer: Buyer) -> HttpRespo
 def _page(
     merchant: Merchant, buyer: Buyer, *, cursor: str = "", status: int = 200, **context: Any
 ) -> HttpResponse:
-    with one_moment():
+    with consistent_snapshot():
         orders, next_cursor = order_page(buyer, merchant, cursor)
         assistants = assistants_of(buyer, merchant, now=timezone.now())
     context |= {

@@ -19,12 +19,12 @@ from orders.api.buyer.account import browsers, sessions
 from orders.api.buyer.account.languages import remember_language
 from orders.api.buyer.account.pages import account_page, merchant_view
 from orders.api.buyer.buyer_responses import redirect
-from orders.base.client_address import counted_address
+from orders.base.client_address import rate_limit_ip
 from orders.base.emails import canonical_email
 from orders.base.locales import active_formats
 from orders.buyers import sign_in
 from orders.core.buyers.buyer_links import account_path
-from orders.core.rate_counters import REFUSED
+from orders.core.rate_counters import RATE_LIMITED
 from orders.models import Merchant
 
 # In the code page's query: the code was sent only if the address has an account.
@@ -52,7 +52,7 @@ def email_step(request: HttpRequest, merchant: Merchant) -> HttpResponse:
         return _page(request, merchant, "email", email=typed, error=message, status=400)
     requester = sign_in.Requester(
         browser=browsers.secret_of(request),
-        ip_address=counted_address(request) or "unknown",
+        ip_address=rate_limit_ip(request) or "unknown",
         is_known=browsers.is_known(request, merchant.id, email),
     )
     try:
@@ -103,7 +103,7 @@ def _enter_code(request: HttpRequest, merchant: Merchant) -> HttpResponse:
 def _too_many_codes(
     request: HttpRequest, merchant: Merchant, email: str, wait: timedelta
 ) -> HttpResponse:
-    REFUSED.labels("sign_in_codes").inc()
+    RATE_LIMITED.labels("sign_in_codes").inc()
     minutes = round(wait / timedelta(minutes=1)) or 1
     count = minutes if minutes <= 60 else ceil(minutes / 60)
     if minutes <= 60:

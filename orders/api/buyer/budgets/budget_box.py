@@ -28,7 +28,7 @@ from orders.buyers.inherited_limits import inherited_limits, used_up_limits
 from orders.buyers.succession import KEEP_OTHERS, Succession
 from orders.clock import database_now
 from orders.core.spending.mandate_usage import used_this_month
-from orders.currencies import AmountUnreadable, local_amount
+from orders.currencies import InvalidAmount, local_amount
 from orders.handlers.registry import handler_for, label_of
 from orders.models import CheckoutSession, Connection, Consent, Operation
 
@@ -94,7 +94,7 @@ def read_consent(
         return read_terms(connection, shown, attempt["budget"], purchase.checkout.currency)
     except signing.BadSignature as error:
         raise BudgetInvalid(_(SIGN_IN_AGAIN)) from error
-    except AmountUnreadable as error:
+    except InvalidAmount as error:
         raise BudgetInvalid(str(error)) from error
 
 

@@ -10,7 +10,7 @@ from django.utils.translation import gettext as _
 
 from orders.base.locales import active_formats, active_locale, use_locale
 from orders.buyers.consents import wording_of
-from orders.currencies import AmountUnreadable, decimal_text, format_amount, read_amount, row_of
+from orders.currencies import InvalidAmount, decimal_text, format_amount, get_currency, read_amount
 from orders.models import Connection, Merchant
 
 MAX_LIMIT = 10**12
@@ -29,10 +29,10 @@ def agreed_limit(amount: int, currency: str) -> str:
 
 
 def read_monthly_limit(text: str, currency: str) -> int:
-    """Parse a typed limit into minor units. Raises `AmountUnreadable` with a translated message."""
-    row, text = row_of(currency), _NO_CENTS.sub("", text)
+    """Parse a typed limit into minor units. Raises `InvalidAmount` with a translated message."""
+    row, text = get_currency(currency), _NO_CENTS.sub("", text)
     example = limit_text(1234 * 10**row.exponent, currency)
-    unreadable = AmountUnreadable(
+    unreadable = InvalidAmount(
         _("Write the amount in %(currency)s in digits, such as %(example)s.")
         % {"currency": currency.upper(), "example": example}
     )
@@ -43,7 +43,7 @@ def read_monthly_limit(text: str, currency: str) -> int:
             raise unreadable  # one zero too many in "100,000" must not grant a thousand times more
     try:
         return read_amount(text, currency)
-    except AmountUnreadable as error:
+    except InvalidAmount as error:
         raise unreadable from error
 
 
@@ -64,19 +64,19 @@ def read_terms(connection: Connection, signed: str, typed: str, currency: str) -
     """Return the limit and the wording, both in the locale that the page had.
 
     Raises:
-        BadSignature, AmountUnreadable
+        BadSignature, InvalidAmount
     """
     locale, wording = _signer(connection).unsign_object(signed)
     with use_locale(locale):
         try:
             limit = read_monthly_limit(typed, currency)
-        except AmountUnreadable as error:
+        except InvalidAmount as error:
             advice = _("Check the monthly limit.")
-            raise AmountUnreadable(f"{advice} {error}") from error
+            raise InvalidAmount(f"{advice} {error}") from error
         if limit < 1:
-            raise AmountUnreadable(_("The monthly limit is too low."))
+            raise InvalidAmount(_("The monthly limit is too low."))
         if limit > MAX_LIMIT:
-            raise AmountUnreadable(_("The monthly limit is too high."))
+            raise InvalidAmount(_("The monthly limit is too high."))
         return limit, wording.replace("\0", agreed_limit(limit, currency))
 
 

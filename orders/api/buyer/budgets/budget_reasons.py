@@ -70,8 +70,8 @@ def _against_budget(purchase: OpenPurchase, budget: Mandate) -> Iterator[str]:
     spend, total = rules.Spend(skus=checkout.skus), checkout.amount_total
     try:
         rules.usable_mandate(budget, actor=purchase.principal.actor, now=now)
-        rules.refuse_out_of_scope(budget, spend, currency=checkout.currency, handler="")
-        rules.refuse_over_limit(budget, read_usage(budget.id, now=now), spend, amount=total)
+        rules.check_mandate_scope(budget, spend, currency=checkout.currency, handler="")
+        rules.check_mandate_limits(budget, read_usage(budget.id, now=now), spend, amount=total)
     except rules.MandateLimitExceeded as error:
         limit_type = error.members["limit_type"]
         yield _(LIMITS.get(limit_type, NOT_COVERED))

@@ -29,7 +29,7 @@ from orders.core.buyers.buyer_links import BuyerLink, read_link
 from orders.errors import Invalid
 from orders.models import CheckoutSession, Order, OrderRequest
 from orders.order_requests.create_request import NewRequest, TooManyUnits, create_request
-from orders.order_requests.records import RequestRefused
+from orders.order_requests.records import OrderRequestError
 from orders.payments.retries.keys import KeyReused
 from orders.purchases.purchases import order_of_checkout
 
@@ -89,7 +89,7 @@ def _send(request: HttpRequest, order: Order, link: BuyerLink) -> HttpResponse:
             _add_address_errors(form, error)
         except TooManyUnits as error:
             form.add_error(None, _(error.template) % error.values)
-        except RequestRefused as error:
+        except OrderRequestError as error:
             form.add_error(None, _(error.detail))
         except KeyReused:
             form.add_error(None, _(STALE))

@@ -22,7 +22,7 @@ from orders.core.rules.withdrawal_rules import leaves_nothing
 from orders.mails.withdrawal_mails import statement_lines
 from orders.models import Mail, Order, OrderRequest
 from orders.order_requests.receive_withdrawal import receive_withdrawal, withdrawals_of
-from orders.order_requests.records import RequestRefused
+from orders.order_requests.records import OrderRequestError
 
 BEING_SENT = gettext_noop("An acknowledgement to %(email)s is waiting to be sent.")
 MAIL_STATES: dict[str, str] = {
@@ -49,7 +49,7 @@ def _respond(request: HttpRequest, order: Order, link: BuyerLink) -> HttpRespons
         try:
             origin = buyer_origin(request)
             receive_withdrawal(order_id=order.id, statement=form.statement(), origin=origin)
-        except RequestRefused as error:
+        except OrderRequestError as error:
             form.add_error(None, _(error.detail))
         else:
             return redirect(f"{link.path}/withdrawal?received")

@@ -26,7 +26,7 @@ from orders.api.buyer.budgets.budget_box import (
 from orders.api.buyer.payment.buy_again import confirm_repeat, purchaser_of
 from orders.api.buyer.payment.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.payment.open_purchases import OpenPurchase
-from orders.api.buyer.payment.payment_choices import refuse_unoffered_card
+from orders.api.buyer.payment.payment_choices import reject_unoffered_card
 from orders.api.buyer.payment.tickets import Ticket, new_ticket
 from orders.api.capacity import slow_request
 from orders.api.protocols.pay import FromPage, PaymentRequest
@@ -42,16 +42,16 @@ from orders.api.validation.inputs import (
     Text,
     validated,
 )
-from orders.base.client_address import client_address
+from orders.base.client_address import get_client_ip
 from orders.base.locales import active_locale
 from orders.buyers.consents import record_consent
 from orders.checkouts.saved_payment import BuyerRequired
-from orders.checkouts.seen_totals import Seen
-from orders.checkouts.terms import refuse_other_total
+from orders.checkouts.seen_totals import TotalSnapshot
+from orders.checkouts.terms import check_expected_total
 from orders.core.charge_details import SAVED
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.core.rules.checkout_rules import CheckoutNotReady
-from orders.core.rules.decline_limits import refuse_declined_address
+from orders.core.rules.decline_limits import check_ip_decline_limit
 from orders.handlers.payment_forms import Browser, FormUnavailable, RedirectForm
 from orders.handlers.registry import default_method_of
 from orders.handlers.vaults import SavedMethod
@@ -117,10 +117,10 @@ def complete_attempt(
     elif checkout.amount_total:
         if (form := purchase.forms.get(handler)) is None:
             raise FormUnavailable("The handler is not offered.")
-        refuse_unoffered_card(purchase, ticket, attempt)
+        reject_unoffered_card(purchase, ticket, attempt)
         payment = {"handler": handler, "token": token, "method": default_method_of(handler)}
         fields |= validated(CompleteInput, {"payment": payment})
-        refuse_declined_address(checkout.merchant_id, page.browser.ip_address)
+        check_ip_decline_limit(checkout.merchant_id, page.browser.ip_address)
         approval = attempt.get(APPROVAL) or _approval(request, purchase, attempt, key=key)
         consent = Consent.objects.get(id=approval["consent"]) if approval["consent"] else None
         visit = purchase.visit(ticket, saves_method=consent is not None)
@@ -171,7 +171,7 @@ def start_redirect(
     _confirm_total(purchase, attempt)
     purchaser = purchaser_of(purchase, attempt.get("repeat_of", ""))
     confirm_repeat(purchase, purchaser)
-    refuse_declined_address(purchase.checkout.merchant_id, client_address(request) or "")
+    check_ip_decline_limit(purchase.checkout.merchant_id, get_client_ip(request) or "")
     ticket = new_ticket(ticket.link, now=timezone.now())
     url, email = public_url(request) + ticket.path, attempt["email"]
     # Decided now, because the provider's app can send the buyer back in another browser.
@@ -193,7 +193,7 @@ def start_redirect(
     names = attempt.keys() & {"total", "version", "handler", "repeat_of"}
     stored = {name: attempt[name] for name in names}
     stored |= {"key": ticket.id, "token": redirect.token, APPROVAL: approval}
-    change = keys.Change(answer=done(stored))
+    change = keys.Change(answer=success_response(stored))
     keys.change_once(_storage(request, purchase, ticket), lambda key: change, now=timezone.now())
     return redirect.url
 
@@ -218,7 +218,7 @@ def _saved_payment(
     consent, merchant_id = purchase.saved_method, purchase.checkout.merchant_id
     if consent is None or consent.id != attempt.get("consent"):
         raise _method_changed()
-    refuse_declined_address(merchant_id, page.browser.ip_address)
+    check_ip_decline_limit(merchant_id, page.browser.ip_address)
     handler, method = consent.handler, SavedMethod(token=consent.token, customer=consent.customer)
     connection.close()
     with slow_request(merchant_id):
@@ -277,10 +277,10 @@ def _storage(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Cl
     return replace(claim, subject="", sent_key="")
 
 
-def _confirm_total(purchase: OpenPurchase, attempt: dict[str, Any]) -> Seen:
+def _confirm_total(purchase: OpenPurchase, attempt: dict[str, Any]) -> TotalSnapshot:
     """Fail before calling a provider. The completion checks again, under its lock."""
-    snapshot = Seen(attempt["total"], attempt["version"])
-    refuse_other_total(
+    snapshot = TotalSnapshot(attempt["total"], attempt["version"])
+    check_expected_total(
         purchase.checkout, actor=purchase.principal.actor, expected=None, seen=snapshot
     )
     if purchase.needs_recipient:

@@ -15,7 +15,7 @@ from orders.api.buyer.payment.open_purchases import OpenPurchase
 from orders.api.protocols import guest_limits
 from orders.api.validation.cart_inputs import MAX_CODES
 from orders.base.cart_texts import cart_text
-from orders.core.responses import done
+from orders.core.responses import success_response
 from orders.models import CheckoutSession
 from orders.stores.quotes import (
     CODE_NEEDS_EMAIL,
@@ -65,7 +65,7 @@ def apply_code(request: HttpRequest, purchase: OpenPurchase, typed: str) -> None
         if message := _rejection(priced, code) or _worse_swap(purchase.checkout, priced, code):
             needs_email = message.message.endswith(CODE_NEEDS_EMAIL)
             raise CodeRejected(problem_text(message), needs_email=needs_email)  # rolls back
-        return done({})
+        return success_response({})
 
     change_purchase(request, purchase, {"discount_codes": codes}, respond=accept)
 

@@ -54,7 +54,7 @@ def hand_off(request: HttpRequest, link: str, returning: str = "") -> HttpRespon
 def _hand_off(charge: Operation, *, returning: bool) -> HttpResponse:
     with suppress(ServiceUnavailable), slow_request(charge.merchant_id):
         if not returning and hand_offs.is_open(charge, now=database_now()):
-            outcome = look_up.ask(charge)
+            outcome = look_up.fetch_outcome(charge)
             url = outcome.action_url
             if outcome.result is Result.UNKNOWN and charge.waiting_for != PROVIDER:
                 url = url or decrypt(charge.action_url_sealed)

@@ -26,9 +26,9 @@ def falls_back_to_mandate(purchase: OpenPurchase, handler: str, *, now: datetime
     spend = rules.Spend(skus=checkout.skus)
     try:
         mandate = rules.usable_mandate(default, actor=principal.actor, now=now)
-        rules.refuse_out_of_scope(mandate, spend, currency=checkout.currency, handler=handler)
+        rules.check_mandate_scope(mandate, spend, currency=checkout.currency, handler=handler)
         usage = read_usage(mandate.id, now=now)
-        rules.refuse_over_limit(mandate, usage, spend, amount=checkout.amount_total)
+        rules.check_mandate_limits(mandate, usage, spend, amount=checkout.amount_total)
     except rules.MandateError:
         return False
     if mandate.approval_above is None or checkout.amount_total <= mandate.approval_above:

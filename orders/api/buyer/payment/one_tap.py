@@ -15,7 +15,7 @@ from orders.api.buyer.payment.card_fields import fields_context
 from orders.api.buyer.payment.open_purchases import OpenPurchase
 from orders.api.buyer.payment.tickets import Ticket
 from orders.api.capacity import slow_request
-from orders.base.client_address import client_address
+from orders.base.client_address import get_client_ip
 from orders.core.buyers.address_books import read_book
 from orders.core.charge_details import SAVED
 from orders.core.messages.operation_messages import saved_method_name
@@ -50,7 +50,7 @@ def tap_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) ->
         "is_gift": purchase.has_other_email(),
         "is_new_address": address and book.id_of(address) not in book.entries,
     }
-    ip_address = client_address(request) or ""
+    ip_address = get_client_ip(request) or ""
     visit = replace(purchase.visit(ticket), ip_address=ip_address, customer=consent.customer)
     connection.close()
     try:

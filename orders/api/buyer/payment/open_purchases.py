@@ -10,12 +10,12 @@ from datetime import datetime
 from django.http import HttpRequest
 from django.utils.functional import cached_property
 
-from audit.snapshot import one_moment
+from audit.snapshot import consistent_snapshot
 from idempotency.responses import Claim
 from orders.api.buyer.payment.tickets import Ticket
 from orders.api.protocols.calls import Call
 from orders.api.protocols.shops import shop_of
-from orders.base.actor_names import PEOPLE, connection_id_of, is_guest
+from orders.base.actor_names import USER_SUFFIX, connection_id_of, is_guest
 from orders.base.emails import is_same_email
 from orders.checkouts.approved_payment import is_approvable
 from orders.checkouts.delivery import lacks_recipient
@@ -25,7 +25,7 @@ from orders.core.access import Principal
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.buyers.connection_buyers import buyer_id_of
 from orders.core.charge_details import Payment, order_details, shipping_details
-from orders.core.rules.checkout_rules import refuse_unsupported_payment
+from orders.core.rules.checkout_rules import require_supported_payment
 from orders.core.spending.mandate_requirement import is_required
 from orders.errors import Invalid
 from orders.handlers.payment_forms import CardForm, PaymentForm, Visit
@@ -141,7 +141,7 @@ class OpenPurchase:
 
 def read_open_purchase(link: BuyerLink, *, now: datetime) -> OpenPurchase | None:
     """Return None if the link can only show the purchase."""
-    with one_moment():
+    with consistent_snapshot():
         checkouts = CheckoutSession.objects.select_related("merchant")
         checkout = checkouts.filter(id=link.checkout_id, status=CheckoutSession.Status.OPEN).first()
         if checkout is None or not (status := buyer_status(checkout, link, now=now)).is_open:
@@ -199,7 +199,7 @@ def _keyless_actors(checkout: CheckoutSession) -> set[str]:
 def _actors(merchant: Merchant) -> set[str]:
     keys = merchant.api_keys.filter(revoked_at=None).exclude(role=ApiKey.Role.OPERATOR)
     members = Member.objects.filter(merchant=merchant).values_list("user__username", flat=True)
-    actors = {key.actor for key in keys} | {f"merchant:{name}{PEOPLE}" for name in members}
+    actors = {key.actor for key in keys} | {f"merchant:{name}{USER_SUFFIX}" for name in members}
     for platform in merchant.platforms.all():
         if not platform.is_enabled:
             actors.discard(platform.actor)
@@ -210,13 +210,13 @@ def _actors(merchant: Merchant) -> set[str]:
 
 def _forms(checkout: CheckoutSession, principal: Principal) -> dict[str, PaymentForm]:
     merchant = checkout.merchant
-    is_test_purchase = not principal.is_agent and principal.actor.endswith(PEOPLE)
+    is_test_purchase = not principal.is_agent and principal.actor.endswith(USER_SUFFIX)
     offered = modes_of(merchant).test if is_test_purchase else shop_of(merchant.id).handlers
     usable = []
     for name, form in payment_forms_of(merchant).items():
         with suppress(Invalid):
             payment = Payment(handler=name, token="", method=default_method_of(name))
-            refuse_unsupported_payment(checkout, payment)
+            require_supported_payment(checkout, payment)
             if name in offered:
                 usable.append((name, form))
     usable.sort(key=lambda item: (not isinstance(item[1], CardForm), not item[1].verifies_entry))

@@ -20,7 +20,7 @@ from orders.api.buyer.payment.open_purchases import OpenPurchase
 from orders.api.buyer.payment.tickets import Ticket
 from orders.api.capacity import slow_request
 from orders.api.protocols.shops import shop_of
-from orders.base.client_address import client_address
+from orders.base.client_address import get_client_ip
 from orders.currencies import local_amount
 from orders.errors import ServiceUnavailable
 from orders.handlers.modes import provider_mode
@@ -54,7 +54,7 @@ def payment_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket
     return context | {"handler": handler, "methods": labels} | approval_context(purchase, labels)
 
 
-def refuse_unoffered_card(purchase: OpenPurchase, ticket: Ticket, attempt: dict[str, Any]) -> None:
+def reject_unoffered_card(purchase: OpenPurchase, ticket: Ticket, attempt: dict[str, Any]) -> None:
     """Raise `TokenRejected` for a card at a provider that the buyer chose in live mode.
 
     Fields that this visit showed still pay, even if the page would now show another provider's.
@@ -116,7 +116,7 @@ def _card_context(
     checkout, form = purchase.checkout, cast("CardForm", purchase.forms[handler])
     visit = replace(
         purchase.visit(ticket),
-        ip_address=client_address(request) or "",
+        ip_address=get_client_ip(request) or "",
         takes_wallets=not _needs_proof(purchase, handler),
     )
     connection.close()

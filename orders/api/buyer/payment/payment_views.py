@@ -35,7 +35,7 @@ from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.guest_carts import current_link
 from orders.checkouts.offers import PriceChanged
 from orders.checkouts.repeats import RepeatedPurchase
-from orders.core.rate_counters import REFUSED, Limit, RateCounter
+from orders.core.rate_counters import RATE_LIMITED, Limit, RateCounter
 from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
 from orders.errors import ServiceError, ServiceUnavailable
 from orders.handlers.payment_forms import RedirectForm
@@ -69,7 +69,7 @@ def _while_open(view: View) -> Callable[..., HttpResponse]:
                 return _leave(request, ticket.link.path)
             choose_language(request, purchase.checkout.merchant, purchase.checkout)
             if page_requests.take(checkout_id, REQUEST_LIMIT):
-                REFUSED.labels(page_requests.name).inc()
+                RATE_LIMITED.labels(page_requests.name).inc()
                 return page("unavailable", status=429)
             purchase = replace(purchase, opened_carts=opened_carts(request, checkout_id))
             with guest_limits.limited(request, purchase.principal):

@@ -19,7 +19,7 @@ from orders.stores.cache import StoreCache
 MAX_ORIGINS = 50  # of each source, because hosts put the list into a URL or a header
 # A space, semicolon or asterisk would change the host's content security policy.
 ORIGIN = re.compile(r"https?://[a-z0-9.-]{1,253}(:[0-9]{1,5})?")
-MOST_USED = """
+TOP_ORIGINS = """
 SELECT split_part(image_url, '/', 1) || '//' || split_part(image_url, '/', 3) FROM orders_product
 WHERE merchant_id = %s AND is_active AND image_url <> ''
 GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT %s
@@ -27,7 +27,7 @@ GROUP BY 1 ORDER BY count(*) DESC, 1 LIMIT %s
 
 _store_origins: ExpiringCache[str, list[str]] = ExpiringCache(seconds=60)
 # Spares most searches a request to Redis.
-_noted: ExpiringCache[tuple[str, ...], bool] = ExpiringCache(seconds=60)
+_recorded: ExpiringCache[tuple[str, ...], bool] = ExpiringCache(seconds=60)
 
 
 def picture_origins(principal: Principal) -> list[str]:
@@ -39,8 +39,8 @@ def picture_origins(principal: Principal) -> list[str]:
 def remember_origins(merchant_id: str, products: Iterable[dict[str, Any]]) -> None:
     """Note a search's origins, since a connected store is too slow to list in full."""
     origins = origins_of(product["image_url"] for product in products)
-    if origins and not _noted.get(key := (merchant_id, *origins)):
-        _noted.put(key, True)
+    if origins and not _recorded.get(key := (merchant_id, *origins)):
+        _recorded.put(key, True)
         cache = _searches(merchant_id)
         known = cache.get("origins") or []
         if added := [origin for origin in origins if origin not in known]:
@@ -63,7 +63,7 @@ def _searches(merchant_id: str) -> StoreCache:
 
 def _read_origins(principal: Principal) -> list[str]:
     if Merchant.objects.filter(id=principal.merchant_id, store=None).exists():
-        rows = fetch_all(MOST_USED, [principal.merchant_id, MAX_ORIGINS])
+        rows = fetch_all(TOP_ORIGINS, [principal.merchant_id, MAX_ORIGINS])
         return origins_of(url for [url] in rows)
     try:
         products = product_page(principal, {})["data"]

@@ -14,7 +14,7 @@ from orders import currencies
 from orders.api.buyer.branding import Branding
 from orders.api.mcp.authentication import authenticate
 from orders.api.mcp.cards.picture_hosts import picture_origins
-from orders.api.mcp.cards.words import HAND_OVERS, translated_words
+from orders.api.mcp.cards.words import HAND_OVERS, translated_labels
 from orders.api.mcp_server.servers import Resource
 from orders.api.protocols import guest_limits
 from orders.api.protocols.shops import shop_of
@@ -51,7 +51,7 @@ def _read(request: HttpRequest) -> dict[str, Any]:
         "channel": f"{optional_public_url(request)}/{shop.id}",
         "handOvers": HAND_OVERS,
         "hasPictures": bool(origins),
-        "words": translated_words(),
+        "words": translated_labels(),
         "digits": {code: [row.decimals, row.exponent] for code, row in currencies.TABLE.items()},
     }
     style = STYLE + Branding(shop.logo_url, shop.colour).style

@@ -9,15 +9,15 @@ from orders.api.protocols.buyer_advice import DECLINES, MANDATE_LIMITS
 from orders.base.locales import use_locale
 from orders.checkouts.repeats import RepeatedPurchase
 
-REFUSED = gettext_noop(
+DECLINED = gettext_noop(
     "Your assistant could not pay for it. You can review it and pay at checkout."
 )
 REPEATED = gettext_noop("You may have just bought the same items.")
 # The message for each error of complete_checkout that the buyer can resolve on the page.
-HAND_OVERS = dict.fromkeys((*DECLINES, *MANDATE_LIMITS), REFUSED) | {
+HAND_OVERS = dict.fromkeys((*DECLINES, *MANDATE_LIMITS), DECLINED) | {
     RepeatedPurchase.code: REPEATED
 }
-WORDS = (
+LABELS = (
     gettext_noop("Show all (%(count)s)"),
     gettext_noop("Regular price"),
     gettext_noop("On sale"),
@@ -50,7 +50,7 @@ WORDS = (
     gettext_noop("Total"),
     gettext_noop("Shipping and tax are confirmed at checkout."),
     gettext_noop("This order needs your approval"),
-    REFUSED,
+    DECLINED,
     REPEATED,
     gettext_noop("Go to checkout"),
     gettext_noop("Payment being confirmed"),
@@ -89,9 +89,9 @@ WORDS = (
 )
 
 
-def translated_words() -> dict[str, dict[str, str]]:
+def translated_labels() -> dict[str, dict[str, str]]:
     words = {}
     for language in dict(settings.LANGUAGES):
         with use_locale(language):
-            words[language] = {word: gettext(word) for word in WORDS}
+            words[language] = {word: gettext(word) for word in LABELS}
     return words

@@ -21,7 +21,7 @@ async def serve(world: World, request: web.BaseRequest) -> web.Response:
     """Show the form or record its result. A used or expired link leads to its `refresh_url`."""
     result = (await request.post()).get("result")
     for account in accounts_in(world).by_key.values():
-        link = account.shelves[AccountLink].get(request.path.removeprefix(ONBOARDING_PATH))
+        link = account.tables[AccountLink].get(request.path.removeprefix(ONBOARDING_PATH))
         if link is not None:
             break
     else:

@@ -97,7 +97,7 @@ def list_reversals(call: Call) -> Document:
     only(call.form, lists.COMMON - {"created"})
     transfer = call.account.transfers.require("transfer", call.id)
     return lists.page(
-        call.account.shelves[TransferReversal],
+        call.account.tables[TransferReversal],
         call.form,
         url=f"/v1/transfers/{transfer.id}/reversals",
         show=render,

@@ -74,7 +74,7 @@ def _announce(account: Account, authorization: Authorization) -> bytes:
     """Make the undecided authorization readable, and return the body of its request event."""
     account.save(authorization)
     account.emit(REQUEST_EVENT, authorization)
-    return account.happened[-1].body
+    return account.new_events[-1].body
 
 
 def responded(approved: bool, amount: int | None = None) -> Decision:

@@ -94,7 +94,7 @@ def read_sku(text: str) -> str:
 
 def read_price(text: str, *, currency: str, mark: str) -> int:
     """Return minor units. `mark` is the file's `decimal_mark`."""
-    decimals = currencies.row_of(currency).decimals
+    decimals = currencies.get_currency(currency).decimals
     if name := _LOCAL_NAMES.get(currency):
         text = re.sub(name, currency, text, flags=re.IGNORECASE)
     if len(text) <= MAX_NUMBER_LENGTH and (dash := _DASH.search(text)):
@@ -113,7 +113,7 @@ def read_price(text: str, *, currency: str, mark: str) -> int:
             is_clear = own != mark and bool(mark or not decimals)
         if not is_clear:
             example = currencies.decimal_text(
-                1234 * 10 ** currencies.row_of(currency).exponent, currency
+                1234 * 10 ** currencies.get_currency(currency).exponent, currency
             )
             raise ValueError(
                 f"The {own!r} could separate thousands or decimals. Write the price without a"

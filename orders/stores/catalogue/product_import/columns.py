@@ -157,7 +157,7 @@ def is_currency_name(name: str, currency: str) -> bool:
     """Whether `name` is the currency's code or sign."""
     try:
         currencies.read_amount(f"1 {name}", currency)
-    except currencies.AmountUnreadable:
+    except currencies.InvalidAmount:
         return False
     return not name[0].isdigit()
 

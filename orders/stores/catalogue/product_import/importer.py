@@ -220,7 +220,7 @@ def _apply_batch(
         "created": created,
         "updated": updated,
     }
-    audit_entry = audit_entries.noted
+    audit_entry = audit_entries.change_entry
     record(
         [audit_entry("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
     )

@@ -16,7 +16,7 @@ from functools import partial
 from itertools import count, islice
 from typing import Any
 
-from orders.core.paging import own_cursors_only
+from orders.core.paging import translate_cursor_errors
 from orders.stores.base import NO_FILTER, ProductFilter, StoreUnavailable
 from orders.stores.quotes import ListedProduct, ProductPage
 from orders.stores.search_terms import Query
@@ -62,7 +62,7 @@ def find(
     filters: ProductFilter = NO_FILTER,
 ) -> ProductPage:
     """Return a page of products. A query that is exactly a SKU finds that product alone."""
-    with own_cursors_only():
+    with translate_cursor_errors():
         position, number, choice = _read_cursor(cursor)
     client.ahead(_currency)
     search, prices = None, _price_range(client, filters)
@@ -82,7 +82,7 @@ def find(
 
     if search:
         return _search_page(search, position, page_from)
-    with own_cursors_only():
+    with translate_cursor_errors():
         offset = int(position or 0)
     return page_from(_parents(client, query.strip(), offset, limit, prices))
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from django.utils.functional import cached_property
 
-from orders.core.paging import own_cursors_only
+from orders.core.paging import translate_cursor_errors
 from orders.stores.search_terms import Document, Matcher, Query, Rank, Term
 from orders.stores.woocommerce.catalogue.listed_products import page_of, term_names
 from orders.stores.woocommerce.catalogue.products import PAGE_SIZE
@@ -69,7 +69,7 @@ class Search:
             sources, typed_ids = self._sources(), {record["id"] for record in found}
         first, *offsets = map(int, position.removeprefix("s").split("-")) if position else [0]
         offsets = offsets or [0] * len(sources)
-        with own_cursors_only():
+        with translate_cursor_errors():
             if len(offsets) != len(sources):
                 raise ValueError("Not a cursor of this query.")
         for _ in range(MAX_BATCHES):

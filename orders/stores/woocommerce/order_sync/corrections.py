@@ -11,7 +11,7 @@ from decimal import Decimal
 from functools import partial
 from typing import Any
 
-from orders.currencies import decimal_text, row_of
+from orders.currencies import decimal_text, get_currency
 from orders.stores.records import OrderSnapshot
 from orders.stores.woocommerce.order_sync import copies
 from orders.stores.woocommerce.order_sync.fee_credits import (
@@ -131,7 +131,7 @@ def _match_quote(order: OrderSnapshot, record: Record) -> Record:
 
 
 def _rounding(order: OrderSnapshot, record: Record) -> Rounding:
-    return Rounding.of(record, unit=major(row_of(order.currency).step, order.currency))
+    return Rounding.of(record, unit=major(get_currency(order.currency).step, order.currency))
 
 
 def _has_quoted_tax(order: OrderSnapshot, record: Record) -> bool:

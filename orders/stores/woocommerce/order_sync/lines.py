@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from orders.accounting.line_items import line_name, line_subtotal
-from orders.currencies import row_of
+from orders.currencies import get_currency
 from orders.stores.quotes import Quote
 from orders.stores.records import OrderSnapshot
 from orders.stores.woocommerce.order_sync.copies import meta_value
@@ -84,7 +84,7 @@ def _merchant_lines(order: OrderSnapshot) -> list[Line]:
     """WooCommerce accepts no tax amount, so the merchant's tax is a fee."""
     subtotals = [line_subtotal(item) for item in order.line_items]
     discount = min(order.discount_amount, sum(subtotals))
-    shares = _allocate(discount, subtotals, step=row_of(order.currency).step)
+    shares = _allocate(discount, subtotals, step=get_currency(order.currency).step)
     lines = [
         Line(
             kind=ITEMS,

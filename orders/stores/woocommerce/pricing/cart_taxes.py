@@ -9,7 +9,7 @@ from decimal import ROUND_HALF_DOWN, ROUND_HALF_UP, Decimal
 from typing import Any
 
 from orders.base.shares import fitting_rates, portion, spread
-from orders.currencies import row_of
+from orders.currencies import get_currency
 from orders.stores.quotes import PERCENTAGE, Quote, QuotedLine, TaxLine
 from orders.stores.woocommerce.values import plain_text
 
@@ -75,7 +75,11 @@ def _tax_line(line: Mapping[str, Any], price: Price) -> TaxLine:
 def _line_taxes(quote: Quote) -> list[int]:
     taxes = [line.tax for line in quote.lines]
     credit = sum(fee.tax for fee in quote.fees if fee.amount < 0)
-    return spread(max(sum(taxes) + credit, 0), taxes, row_of(quote.currency).step) if taxes else []
+    return (
+        spread(max(sum(taxes) + credit, 0), taxes, get_currency(quote.currency).step)
+        if taxes
+        else []
+    )
 
 
 def _with_bases(

@@ -15,7 +15,7 @@ from typing import Any
 from orders.accounting.order_account import RefundPart
 from orders.accounting.store_changes import rounding_of
 from orders.base.shares import portion, spread
-from orders.currencies import row_of
+from orders.currencies import get_currency
 from orders.stores.adjustments import restocks
 from orders.stores.records import OrderSnapshot, Refund
 from orders.stores.woocommerce.order_sync import copies
@@ -71,7 +71,7 @@ class _Line:
 
         The tax is prorated, and `tax` only decides its rounding, unless it `is_exact`.
         """
-        gross, step = self.gross(currency), row_of(currency).step
+        gross, step = self.gross(currency), get_currency(currency).step
         if amount and amount >= gross:
             self.take_all()
         elif amount:
@@ -208,7 +208,7 @@ def _take_amounts(
     refund: Refund, lines: list[_Line], items: dict[int, _Line], currency: str
 ) -> None:
     """Shipping is shared with the fees, except for a fee that represents the order's tax."""
-    step, parts = row_of(currency).step, refund.parts
+    step, parts = get_currency(currency).step, refund.parts
     if refund.amount < sum(part.amount for part in parts):
         # Lines that staff have removed or refunded account for the part that is not recorded.
         left = [items[i].gross(currency) if i in items else 0 for i in range(len(parts) - 1)]

@@ -38,7 +38,7 @@ class TestReplay:
         declined, updated, paid = responses = [request() for request in requests]
         acme.order_action(paid.json()["order"]["id"], "ship")
         AgentSettings.objects.create(merchant_id=acme.id, links={"terms": "https://acme.example"})
-        caches.forget()
+        caches.clear_all()
 
         assert state(declined) == DECLINED
         assert (state(paid), paid.json()["buyer"]) == (["completed"], buyer)

@@ -53,7 +53,7 @@ class TestHeaders:
 
     def test_of_a_disabled_platform_are_refused(self, acp, acme):
         Platform.objects.create(merchant_id=acme.id, name="default", is_enabled=False)
-        caches.forget()
+        caches.clear_all()
 
         assert error(acp.create()) == (403, "forbidden")
 

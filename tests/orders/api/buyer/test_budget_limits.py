@@ -4,7 +4,7 @@ import pytest
 
 from orders.api.buyer.budgets.budget_limits import limit_text, read_monthly_limit
 from orders.base.locales import use_locale
-from orders.currencies import AmountUnreadable
+from orders.currencies import InvalidAmount
 
 
 @pytest.mark.parametrize(
@@ -30,5 +30,5 @@ def test_reads_local_numbers_and_its_own_default(locale, text, currency, amount)
 
 @pytest.mark.parametrize("text", ["100,000", "viel", "-5", "100 USD", ""])
 def test_explains_an_unclear_amount_in_german(text):
-    with use_locale("de"), pytest.raises(AmountUnreadable, match="zum Beispiel 1234,00"):
+    with use_locale("de"), pytest.raises(InvalidAmount, match="zum Beispiel 1234,00"):
         read_monthly_limit(text, "eur")

@@ -16,7 +16,7 @@ from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.states import UTC
 from orders.models import AgentSettings, CheckoutSession, Merchant
 from orders.purchases.buyer_status import buyer_status, order_status
-from orders.purchases.purchase_conditions import ORDER_SIGNS
+from orders.purchases.purchase_conditions import ORDER_FLAGS
 from tests.orders.core.test_purchase_states import PAID
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.protocols.acp import Acp
@@ -159,8 +159,10 @@ class TestPage:
 
 @pytest.mark.fast
 def test_no_order_state_shows_text_meant_for_the_merchant():
-    for flag in ORDER_SIGNS:
-        facts = replace(PAID, signs=frozenset({flag, StatusFlag.SHIPPED}), unknown_verb="refund")
+    for flag in ORDER_FLAGS:
+        facts = replace(
+            PAID, signs=frozenset({flag, StatusFlag.SHIPPED}), unknown_operation_type="refund"
+        )
         status = order_status(facts, UTC)
         text = f"{status.title} {status.message} {status.advice}".lower()
 

@@ -326,7 +326,7 @@ class TestWhoCanPay:
     def test_a_merchants_link_takes_no_test_card_once_the_merchant_is_live(self, shop):
         tab = Tab(shop, shop.checkout(), "merchant:default")
         Merchant.objects.filter(id=shop.id).update(is_live=True)
-        caches.forget()
+        caches.clear_all()
 
         tab.pay(tab.card())
 

@@ -26,7 +26,7 @@ def shop(stripe):
 
 def prefer(shop, handler):
     AgentSettings.objects.filter(merchant_id=shop.id).update(card_handler=handler)
-    caches.forget()
+    caches.clear_all()
 
 
 def shown(tab, method=""):

@@ -194,7 +194,7 @@ def test_nothing_mentions_a_hidden_complete_checkout(assistant, model, stripe):
     waiting = keyed.create()
     keyed.complete(waiting, "key", "pm_card_authenticationRequired")
     AgentSettings.objects.filter(merchant_id=model.shop.id).update(offers_completion=False)
-    caches.forget()
+    caches.clear_all()
 
     checkouts = [cart(model, 1), cart(keyed)]
     results = [

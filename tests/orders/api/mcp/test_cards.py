@@ -10,7 +10,7 @@ from orders.accounting.price_rows import _LABELS
 from orders.api.mcp import prices
 from orders.api.mcp.cards.picture_hosts import origins_of
 from orders.api.mcp.cards.resource import SCRIPT, URI
-from orders.api.mcp.cards.words import HAND_OVERS, WORDS
+from orders.api.mcp.cards.words import HAND_OVERS, LABELS
 from orders.api.mcp.prices import AS_PAID
 from orders.models import Product
 from orders.stores.connect import set_store
@@ -38,7 +38,7 @@ def declared_origins(chat, uri=URI):
 
 def test_the_cards_have_every_word_that_they_show():
     assert set(re.findall(r'\bt\("([^"]+)"', SCRIPT)) | _LABELS | {*HAND_OVERS.values()} == set(
-        WORDS
+        LABELS
     )
 
 

@@ -72,12 +72,12 @@ def test_requests_to_a_store_are_limited_but_retries_are_not(acme, woo, limit):
 
 def test_the_last_concurrency_slots_are_reserved_for_api_keys(acme, limit, monkeypatch):
     add_product(acme)
-    slots = capacity.Places(4)
-    monkeypatch.setattr(capacity, "_places", slots)
+    slots = capacity.SlotPool(4)
+    monkeypatch.setattr(capacity, "_request_slots", slots)
 
     with ExitStack() as stack:
         for owner in ("a", "b", "c"):
-            stack.enter_context(slots.place_for(owner))
+            stack.enter_context(slots.slot_for(owner))
         for chat in (Chat(acme), Assistant.of(acme)):
             assert chat.call("create_checkout", **CART)["error"]["code"] == "service_unavailable"
         assert Mcp(acme).create()

@@ -99,7 +99,7 @@ def test_a_mandate_has_a_next_step(model):
 def test_a_wallet_gets_stripes_network_id(model):
     payment = {"stripe": {"network_id": "profile_123"}}
     AgentSettings.objects.update_or_create(merchant_id=model.shop.id, defaults={"payment": payment})
-    caches.forget()
+    caches.clear_all()
 
     [handler] = model.call("create_checkout", line_items=items(MUG=1))["payment_handlers"]
 

@@ -218,7 +218,7 @@ class TestRetries:
         checkout = model.create()
 
         declines = [model.complete(checkout, key, DECLINED) for key in "ab"]
-        monkeypatch.setattr(keyless, "SAME_TRY", timedelta(0))
+        monkeypatch.setattr(keyless, "DECLINE_REPLAY_WINDOW", timedelta(0))
         declines.append(model.complete(checkout, "a", DECLINED))
 
         assert ([code_of(decline) for decline in declines], charges()) == (

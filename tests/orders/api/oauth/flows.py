@@ -42,8 +42,8 @@ def error_of(response):
 
 
 def let_caches_expire():
-    authentication.forget()
-    caches.forget()
+    authentication.clear_cache()
+    caches.clear_all()
 
 
 @dataclass

@@ -117,7 +117,7 @@ def test_a_ucp_retry_finds_its_payment_after_its_handler_is_withdrawn(shop):
     checkout_id, token = ucp.open(), shop.token("drop_after", amount=3000, method="google_pay")
     ucp.complete(checkout_id, token, key="k", handler="gpay")
     AgentSettings.objects.filter(merchant_id=shop.id).update(payment={})
-    caches.forget()
+    caches.clear_all()
 
     retry = ucp.complete(checkout_id, token, key="k", handler="gpay")
 

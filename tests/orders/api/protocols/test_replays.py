@@ -24,7 +24,7 @@ def test_settings_do_not_change_a_replay(acme, settings, protocol, creator):
     set_network_id(acme, "profile_test_1")
     call_command("set_agent_settings", acme.id, "--terms=https://shop.example/new-terms")
     settings.SARVEX_URL = "https://pay.example"
-    caches.forget()
+    caches.clear_all()
 
     assert first.json()["status"] == "completed"
     assert agent.complete(checkout_id, key="key").response.content == first.content

@@ -208,7 +208,7 @@ class TestListProducts:
 
     def test_limits_only_requests_to_remote_stores(self, acme, rival, http_store, monkeypatch):  # noqa: F811
         http_store.connect(acme)
-        monkeypatch.setattr(capacity, "_places", capacity.Places(0))
+        monkeypatch.setattr(capacity, "_request_slots", capacity.SlotPool(0))
 
         assert acme.get("{m}/products").json()["code"] == "service_unavailable"
         assert rival.get("{m}/products").status == 200

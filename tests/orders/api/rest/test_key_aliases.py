@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from tests.idempotency.rows import backdate_responses
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.support.database.restores import lose_purchase, purchase_of
@@ -46,7 +46,7 @@ class TestTheCheckoutAlias:
         assert [operation["status"] for operation in operations] == ["succeeded", "failed"]
         mutations = shop.mutations(idempotency_key=alias, mutation_type="create")
         assert [mutation["local_status"] for mutation in mutations] == ["failed", "succeeded"]
-        assert what_happened(alias, merchant_id=shop.id).order.id == order_id
+        assert get_request_status(alias, merchant_id=shop.id).order.id == order_id
 
     def test_finds_a_purchase_stored_under_the_alias_itself(self, shop):
         checkout = shop.checkout()
@@ -63,7 +63,7 @@ class TestTheCheckoutAlias:
         order_id = shop.complete(checkout, None).json()["order_id"]
 
         assert look_up(shop, checkout).json()["order_id"] == order_id
-        assert what_happened(f"checkout:{checkout}", merchant_id=shop.id).order.id == order_id
+        assert get_request_status(f"checkout:{checkout}", merchant_id=shop.id).order.id == order_id
 
     @pytest.mark.parametrize("card", ["pm_card_visa", DECLINED])
     def test_is_returned_as_a_key_that_replays_the_attempt(self, shop, card):
@@ -138,4 +138,4 @@ class TestTheCheckoutAlias:
         reconciled(shop)
 
         assert "The provider has a payment" in look_up(shop, checkout).json()["detail"]
-        assert payment in what_happened(f"checkout:{checkout}", merchant_id=shop.id).headline
+        assert payment in get_request_status(f"checkout:{checkout}", merchant_id=shop.id).headline

@@ -298,7 +298,7 @@ class TestAnApiKey:
 
         before = last_uses()
         acme.get("{m}/orders", role="operator")
-        authentication._uses.write_out()
+        authentication._uses.flush()
 
         assert before == {None}
         assert None not in last_uses()
@@ -311,11 +311,11 @@ class TestAnApiKey:
         token = shared_shop.another_key("merchant", "leaked")
         path = f"/merchants/{shared_shop.id}/orders"
         assert shared_shop.call("GET", path, token=token).status == 200
-        cached = authentication._remembered.copy()
+        cached = authentication._clients.copy()
 
         call_command("revoke_api_key", "_".join(token.split("_")[:3]), verbosity=0)
         # Other processes still have the key cached.
-        authentication._remembered.update(cached)
+        authentication._clients.update(cached)
         clock.monotonic = lambda: 1005.0
 
         problem(shared_shop.call("GET", path, token=token), "unauthenticated")

@@ -111,7 +111,7 @@ def test_an_open_platform_needs_no_credentials_until_it_is_disabled(shop):
     assert outcome(response) == (400, "digest_mismatch")
 
     Platform.objects.filter(merchant=shop.id).update(is_enabled=False)
-    caches.forget()
+    caches.clear_all()
     assert outcome(platform.create()) == (403, "forbidden")
 
 

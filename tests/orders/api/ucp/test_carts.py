@@ -159,7 +159,7 @@ def test_a_cart_is_not_found_by_others_or_once_it_is_canceled(acme, rival, ucp, 
 
 def test_a_region_gives_an_estimate_but_is_not_the_checkouts_address(acme, ucp):
     AgentSettings.objects.filter(merchant=acme.id).update(links={"imprint": "https://acme.example"})
-    caches.forget()
+    caches.clear_all()
     only_carts = Ucp.of(acme, profile(LATEST, [CART, DISCOUNT]))
 
     created = only_carts.create_cart(cart() | {"context": {"address_country": "US"}})

@@ -24,7 +24,7 @@ def shop(acme, settings):
 
 
 def advertised(version=LATEST):
-    caches.forget()
+    caches.clear_all()
     return Client().get(f"/.well-known/ucp/{version}").json()["ucp"]["payment_handlers"]
 
 

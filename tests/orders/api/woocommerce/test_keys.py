@@ -37,7 +37,7 @@ def refund(sale, key, order_id=""):
         "answers": [],
         "reason": "",
     }
-    authentication.forget()
+    authentication.clear_cache()
     path = f"/woocommerce/orders/{order_id or sale.id}/refund"
     return sale.merchant.call("POST", path, body, token=key).status
 

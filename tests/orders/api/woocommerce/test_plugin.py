@@ -16,7 +16,7 @@ from idempotency import replay_cache
 from orders.accounting.order_units import units_of
 from orders.core.rules.request_rules import is_open
 from orders.models import Merchant, Order, StoreOrder
-from orders.reconciliation.after_restore import compare_merchant
+from orders.reconciliation.after_restore import reconcile_merchant
 from orders.stores.woocommerce.plugin_archive import plugin_archive
 from tests.orders.api.woocommerce.downloads import download
 from tests.orders.erasure.scans import erase
@@ -278,7 +278,7 @@ def test_a_refund_that_a_restore_lost_is_paid_and_recorded_once(sale, press, str
     if is_recorded:
         sale.sync()
     keys = Order.objects.get(id=sale.id).operations.values_list("idempotency_key", flat=True)
-    replay_cache.forget(merchant=sale.merchant.id, keys=keys)
+    replay_cache.evict(merchant=sale.merchant.id, keys=keys)
     lose_refunds(sale.merchant, sale.id)
     row.update(**backup)
     paused = Merchant.objects.filter(id=sale.merchant.id)
@@ -287,7 +287,7 @@ def test_a_refund_that_a_restore_lost_is_paid_and_recorded_once(sale, press, str
 
     page = sale.in_shop()
     assert not press(page, "16.50", MUG=MUG, form={"reason": "b"}).startswith("refunded")
-    list(compare_merchant(paused.get(), actor="system:test"))
+    list(reconcile_merchant(paused.get(), actor="system:test"))
     if is_recorded:
         assert "refunded once" in press(page, "16.50", MUG=MUG)
         assert "assign it" in press(page, "16.50", AGAIN, MUG=MUG)

@@ -58,7 +58,7 @@ def test_matches_adyens_ledger_after_repeated_reads(stripe, shop, adyen, settlem
     stripe.shift_clock(DAY)
     dispute = adyen.dispute(disputed)
     pay_out(shop)  # a negative balance
-    stripe.right_clock()
+    stripe.reset_clock()
     stripe.shift_clock(-60)
     adyen.end_dispute(dispute, won=True)
     sell(shop)
@@ -77,7 +77,7 @@ def test_is_complete_only_up_to_the_newest_batch(stripe, shop, adyen):
     stripe.shift_clock(-DAY)
     sell(shop)
     pay_out(shop)
-    stripe.right_clock()
+    stripe.reset_clock()
     late = sell(shop)
     assert read(shop, days_ago=2).read_until < timezone.now() - timedelta(hours=23)
 

@@ -255,7 +255,7 @@ class TestUnknownCharge:
 
         assert (operation.status, operation.error_code) == ("indeterminate", "absence_not_proof")
         assert len(cancels(shop)) == 1
-        assert impossible_verdicts(operation, reconcile.ask(operation)) == {}
+        assert impossible_verdicts(operation, reconcile.fetch_outcome(operation)) == {}
 
     def test_a_lost_cancellation_webhook_leaves_the_charge_to_staff(self, shop):
         unknown_charge(shop, capture="manual")

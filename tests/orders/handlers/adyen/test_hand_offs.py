@@ -19,7 +19,7 @@ from orders.handlers.base import ChargeRequest
 from orders.handlers.payment_forms import Browser, OrderDetails
 from orders.merchants.rotate_secrets import rotate_secrets
 from orders.models import Merchant, Operation
-from orders.models.secrets import needs_former_key
+from orders.models.secrets import needs_fallback_key
 from orders.payments import look_up as look_ups
 from orders.payments.outcomes import hand_offs
 from orders.reconciliation.possible_verdicts import impossible_verdicts
@@ -140,7 +140,7 @@ class TestChallenge:
 
         rotate(now=database_now())
 
-        assert not needs_former_key(last_operation(shop).action_url_sealed)
+        assert not needs_fallback_key(last_operation(shop).action_url_sealed)
         assert visit(hand_off.link)["Location"] == hand_off.challenge
 
 
@@ -217,7 +217,7 @@ class TestReturn:
 
     def test_it_stops_a_cancellation_that_an_earlier_look_up_decided(self, shop, stripe, hand_off):
         charge = last_operation(shop)
-        request, found = look_ups.look_up_request_for(charge), look_ups.ask(charge)
+        request, found = look_ups.look_up_request_for(charge), look_ups.fetch_outcome(charge)
         shop.provider().gate(shop.id, path=DETAILS, times=1)
         with Threads(1) as pool:
             returned = pool.submit(visit, hand_off.answer())
@@ -246,7 +246,7 @@ class TestAbandoned:
         shop.deliver_events()
         charge = look_up(shop, after=30 * 24 * 3600)
         assert charge.is_unknown
-        assert impossible_verdicts(charge, look_ups.ask(charge)) == {}
+        assert impossible_verdicts(charge, look_ups.fetch_outcome(charge)) == {}
 
         hand_off.answer() if is_paid else shop.provider().act("close_offers")
         shop.deliver_events()

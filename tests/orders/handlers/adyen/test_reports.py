@@ -12,7 +12,7 @@ from orders.handlers.adyen.report_file import MalformedReport, parse_report
 from orders.handlers.adyen.reports import report_host
 from orders.handlers.base import ProviderUnreadable
 from orders.models import Merchant, Order, ProviderEvent
-from orders.reconciliation.discrepancies import Comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.orders.handlers.adyen.support import (
     PAST_THE_WEBHOOK_DELAY,
@@ -68,7 +68,7 @@ def reconcile(shop):
         begin=end - 5 * DAY,
         end=end,
         actor="system:tests",
-        counts=Comparison(),
+        counts=ReconciliationCounts(),
     )
     return [(discrepancy.kind, discrepancy.mended) for discrepancy in discrepancies]
 

@@ -11,7 +11,7 @@ from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant
 from orders.payments import look_up
-from orders.reconciliation.discrepancies import Comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.support.database.threads import at_once
 
@@ -69,7 +69,7 @@ def discrepancies(shop, begin=-HOUR, end=HOUR):
         begin=now + begin,
         end=now + end,
         actor="system:tests",
-        counts=Comparison(),
+        counts=ReconciliationCounts(),
     )
     return [(discrepancy.kind, discrepancy.mended) for discrepancy in found]
 

@@ -29,7 +29,7 @@ def disbursed(stripe, shop, braintree):
     stripe.shift_clock(-DAYS * DAY)
     payment = sell(shop)
     braintree.act("pay_out")
-    stripe.right_clock()
+    stripe.reset_clock()
     return payment
 
 
@@ -53,7 +53,7 @@ def test_matches_braintrees_ledger_after_repeated_reads(stripe, shop, braintree,
     stripe.shift_clock(DAY)
     braintree.end_dispute(dispute, won=True)
     braintree.act("pay_out")
-    stripe.right_clock()
+    stripe.reset_clock()
 
     assert read(shop, days_ago=DAYS + 2).error == ""
     read(shop, days_ago=DAYS + 2)
@@ -121,7 +121,7 @@ def test_a_report_that_loses_a_fee_changes_nothing(stripe, shop, braintree):
     stripe.shift_clock(-DAYS * DAY)
     first, second = sell(shop), sell(shop)
     braintree.act("pay_out")
-    stripe.right_clock()
+    stripe.reset_clock()
     braintree.configure(fee_report_omits=first)
     read(shop, days_ago=DAYS + 1)
     assert fees(shop) == {(131, True), (0, False)}
@@ -143,7 +143,7 @@ def test_late_fees_can_create_or_cancel_a_payout(stripe, shop, braintree, refund
     braintree.settle()
     braintree.refund_outside(payment, refunded)
     braintree.act("pay_out")
-    stripe.right_clock()
+    stripe.reset_clock()
     reconfigure(shop, fee_report=False)
     read(shop, days_ago=DAYS + 1)
     assert fees(shop) == {(0, False)}
@@ -160,7 +160,7 @@ def test_days_without_fees_do_not_hold_up_older_ones(stripe, shop, braintree):
         sell(shop)
         braintree.act("pay_out")
         stripe.shift_clock(DAY)
-    stripe.right_clock()
+    stripe.reset_clock()
     braintree.configure(fee_report=False)
     read(shop, days_ago=DAYS + 7)
 
@@ -182,7 +182,7 @@ def test_an_account_without_disbursement_details_is_not_complete(stripe, shop, b
     stripe.shift_clock(-DAYS * DAY)
     sell(shop)
     braintree.settle()
-    stripe.right_clock()
+    stripe.reset_clock()
 
     assert_stopped(shop, "no disbursement")
 
@@ -207,7 +207,7 @@ def test_a_new_fee_does_not_wait_for_the_cursor(stripe, shop, braintree):
         sell(shop)
         braintree.act("pay_out")
         stripe.shift_clock(DAY)
-    stripe.right_clock()
+    stripe.reset_clock()
     braintree.configure(fee_report=False)
     read(shop, days_ago=DAYS + 2)
     newest = rows(shop, kind="charge").latest("made_at").made_at

@@ -35,7 +35,7 @@ def test_matches_paypals_ledger_after_repeated_reads(
     paypal.act("charge_fee", amount=300)
     paypal.act("pay_out")
     paypal.act("return_withdrawal")
-    stripe.right_clock()
+    stripe.reset_clock()
 
     assert read(shop, days_ago=2).error == ""
     read(shop, days_ago=1.5)
@@ -49,7 +49,7 @@ def test_matches_paypals_ledger_after_repeated_reads(
 def test_a_payout_to_a_supplier_is_no_bank_payout(stripe, shop, paypal, yesterday):
     payouts_of(shop).send_payout(payout_request(shop, amount=1000))
     paypal.settle()
-    stripe.right_clock()
+    stripe.reset_clock()
 
     read(shop, days_ago=2)
 
@@ -61,7 +61,7 @@ def test_a_suppliers_row_names_its_payee_and_invoice(stripe, shop, paypal, yeste
     for invoice in ("INV-7", "INV-8"):
         assert payee.pay(invoice).status in (200, 201, 202)
     paypal.settle()
-    stripe.right_clock()
+    stripe.reset_clock()
     read(shop, days_ago=2)
 
     days = {"since": "2020-01-01", "until": "2100-01-01"}
@@ -80,7 +80,7 @@ def test_leaves_out_another_merchants_sale(stripe, shop, paypal, yesterday):
     sale = handler_of(shop).charge(charge_request(shop.token(), metadata=metadata))
     paypal.refund_outside(sale.reference, 500)
     paypal.act("charge_fee", amount=300)
-    stripe.right_clock()
+    stripe.reset_clock()
 
     read(shop, days_ago=2)
 
@@ -98,7 +98,7 @@ def test_stays_behind_the_report(shop, paypal):
 
 def test_waits_for_a_pending_payment(stripe, shop, paypal, yesterday):
     payment = handler_of(shop).charge(charge_request(shop.token("pending"))).reference
-    stripe.right_clock()
+    stripe.reset_clock()
     assert read(shop, days_ago=2).read_until <= timezone.now() - timedelta(days=1)
 
     paypal.settle()

@@ -61,7 +61,7 @@ class TestSignature:
     def test_accepts_a_transmission_from_three_days_ago(self, stripe, shop, paypal, event):
         stripe.shift_clock(-3 * 86400)
         [old] = paypal.events()
-        stripe.right_clock()
+        stripe.reset_clock()
 
         assert shop.deliver(old).status == 200
 

@@ -9,7 +9,7 @@ from orders.clock import database_now
 from orders.handlers.base import NO_SUCH_ID, Result
 from orders.handlers.paypal import reports, stored_ids
 from orders.models import Operation
-from orders.payments.look_up import ask, look_up
+from orders.payments.look_up import fetch_outcome, look_up
 from tests.orders.handlers.paypal.calls import handler_of, reference_of
 from tests.orders.handlers.paypal.test_reconciliation import reconcile
 from tests.support.shops.shop import new_key
@@ -145,8 +145,8 @@ def test_staff_can_name_a_refund_of_its_capture(shop, paypal):
     shop.order_action(order_id, "refund", {"amount": 500})
     operation = Operation.objects.get(merchant=shop.id, type="refund")
 
-    assert ask(operation, other).code == NO_SUCH_ID
-    assert ask(operation, paypal.refund_outside(payment, 500)).result is Result.SUCCEEDED
+    assert fetch_outcome(operation, other).code == NO_SUCH_ID
+    assert fetch_outcome(operation, paypal.refund_outside(payment, 500)).result is Result.SUCCEEDED
 
 
 def test_a_won_dispute_does_not_explain_returned_money(stripe, shop, paypal):

@@ -217,7 +217,7 @@ class TestRepeating:
             payouts_of(shop).repeat_payout(request)  # replaces the expired access token
             payouts_of(shop).repeat_payout(request)
             counts.append(len(batches_of(shop)))
-            stripe.right_clock()
+            stripe.reset_clock()
 
         assert counts == [1, 2]
 

@@ -10,7 +10,7 @@ from django.utils import timezone
 from orders.anomalies.anomaly_kinds import NOT_AT_THE_PROVIDER
 from orders.handlers.base import ProviderUnreadable
 from orders.models import Merchant
-from orders.reconciliation.discrepancies import Comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.orders.handlers.paypal.calls import charge_request, handler_of, reference_of
 from tests.support.database.restores import lose_purchase
@@ -31,7 +31,7 @@ def reconcile(stripe, shop):
         begin=now - HOUR,
         end=handler_of(shop).listed_until(now + 5 * HOUR),
         actor="system:tests",
-        counts=Comparison(),
+        counts=ReconciliationCounts(),
     )
     return [(discrepancy.kind, discrepancy.mended) for discrepancy in discrepancies]
 
@@ -63,10 +63,10 @@ def test_a_new_payment_is_not_listed_yet(stripe, shop):
 def test_reads_every_page_and_period_newest_first(stripe, shop, paypal, limit):
     references = []
     for days in (40, 3, 2, 1):
-        stripe.right_clock()
+        stripe.reset_clock()
         stripe.shift_clock(-days * 86400)
         references.insert(0, handler_of(shop).charge(charge_request(shop.token())).reference)
-    stripe.right_clock()
+    stripe.reset_clock()
     paypal.configure(**limit)
 
     assert listed(shop, since=timedelta(days=45)) == references
@@ -128,7 +128,7 @@ def test_syncs_older_payments_whose_events_were_lost(stripe, shop, paypal):
     stripe.shift_clock(-2 * 86400)
     orders = [shop.buy(), shop.buy(), shop.buy(), *(shop.buy(capture="manual") for _ in range(2))]
     refunded, disputed, also_disputed, captured, expired = (reference_of(shop, o) for o in orders)
-    stripe.right_clock()
+    stripe.reset_clock()
     paypal.configure(page_size=1)
     paypal.refund_outside(refunded, 500)
     paypal.dispute(disputed)

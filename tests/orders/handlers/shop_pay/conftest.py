@@ -8,5 +8,5 @@ from tests.support.shops.shop import open_shop
 
 @pytest.fixture
 def shop(stripe, monkeypatch):
-    monkeypatch.setattr(charges, "POLL_PAUSES", (0, 0))
+    monkeypatch.setattr(charges, "POLL_DELAYS", (0, 0))
     return open_shop("acme", handlers=("shop_pay",))

@@ -12,7 +12,7 @@ import pytest
 from orders.handlers.base import EventRequest, ProviderUnreadable
 from orders.handlers.shop_pay import documents
 from orders.models import ExternalMovement, Merchant, ProviderEvent
-from orders.reconciliation.discrepancies import Comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.sandbox.provider_client import SignedEvent
 from tests.orders.handlers.shop_pay.shops import authorize, handler_of, pay, set_credentials
@@ -34,7 +34,7 @@ def with_header(event, name, value):
 
 
 def reconcile(shop):
-    now, counts = datetime.now(UTC), Comparison()
+    now, counts = datetime.now(UTC), ReconciliationCounts()
     discrepancies = reconcile_provider(
         merchant=Merchant.objects.get(id=shop.id),
         handler="shop_pay",

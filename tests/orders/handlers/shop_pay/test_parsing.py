@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from orders.handlers.shop_pay import labels, tokens
-from orders.handlers.shop_pay.client import throttle_pause
+from orders.handlers.shop_pay.client import throttle_delay
 from orders.handlers.shop_pay.errors import ShopifyError, outcome_of_errors, outcome_of_status
 from orders.handlers.shop_pay.payments import dispute_status
 from orders.handlers.shop_pay.records import Order
@@ -120,7 +120,7 @@ def test_invalid_variables_are_declined():
 def test_paging_waits_for_the_rate_limit(available, delay):
     bucket = {"currentlyAvailable": available, "restoreRate": 100.0}
 
-    assert throttle_pause({"requestedQueryCost": 400, "throttleStatus": bucket}) == delay
+    assert throttle_delay({"requestedQueryCost": 400, "throttleStatus": bucket}) == delay
 
 
 @pytest.mark.parametrize(

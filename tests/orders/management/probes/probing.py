@@ -29,7 +29,7 @@ from orders.models import (
     ProbeRun,
     ProviderEvent,
 )
-from orders.reconciliation.discrepancies import Comparison
+from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_provider
 
 
@@ -128,7 +128,7 @@ def assert_left_no_trace(shop):
         begin=now - timedelta(minutes=5),
         end=now + timedelta(minutes=1),
         actor="system:test",
-        counts=Comparison(),
+        counts=ReconciliationCounts(),
     )
     assert list(discrepancies) == []
     for model in (Finding, Operation, OrphanCharge, OrphanPayout):

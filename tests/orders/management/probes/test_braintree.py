@@ -40,7 +40,7 @@ def disburse(shop, **options):
     shop.provider().sandbox.shift_clock(-4 * DAY)
     sell(shop)
     shop.provider().act("pay_out")
-    shop.provider().sandbox.right_clock()
+    shop.provider().sandbox.reset_clock()
 
 
 def error(error_class):

@@ -37,7 +37,7 @@ def hosts_form(shop):
 
 
 def keys_at(host):
-    caches.forget()
+    caches.clear_all()
     return Client().get(PROFILE, headers={"Host": host}).json().get("keys")
 
 
@@ -94,7 +94,7 @@ class Proxy(BaseHTTPRequestHandler):
     """Forwards a request to Sarvex with the server's `host_header`."""
 
     def do_GET(self):
-        caches.forget()
+        caches.clear_all()
         response = Client().get(self.path, headers={"Host": self.server.host_header})
         connection.close()
         self.send_response(response.status_code)
@@ -112,7 +112,7 @@ def proxy(settings):
         yield server
         server.shutdown()
     MerchantHost.objects.filter(host="127.0.0.1").delete()
-    caches.forget()
+    caches.clear_all()
 
 
 def test_the_check_fetches_the_profile_and_compares_its_keys(acme, rival, proxy):

@@ -230,7 +230,7 @@ class TestProcessWithoutTheProvidersTime:
     def test_reads_the_time_before_sending(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(clock_at(stripe.base_url), "_last_answer", None)
+        monkeypatch.setattr(clock_at(stripe.base_url), "_last_response", None)
 
         assert acme.complete(acme.checkout(), new_key()).status == 200
 

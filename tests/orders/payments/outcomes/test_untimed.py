@@ -98,7 +98,7 @@ def test_the_database_clock_alone_does_not_end_the_wait(lose, acme):
 def test_a_charge_is_found_although_the_database_clock_was_fast(lose, acme, stripe, wait):
     stripe.shift_clock(-14 * HOUR)
     send, _ = lose(fault="drop_after")
-    stripe.right_clock()
+    stripe.reset_clock()
     assert unknown_reason(send()) == "time_unknown"
     wait(63)
 

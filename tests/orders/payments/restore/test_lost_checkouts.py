@@ -6,7 +6,7 @@ import pytest
 
 from orders.clock import database_now
 from orders.models import CheckoutSession, OrphanCharge
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.purchases.verdicts import checkout_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
@@ -73,12 +73,12 @@ class TestALostCheckout:
         close_all()
 
         for name in (checkout, key):
-            verdict = what_happened(name, merchant_id=acme.id)
+            verdict = get_request_status(name, merchant_id=acme.id)
             text = " ".join([verdict.headline, *verdict.sentences])
             assert "reconciliation with the provider is still running" in text, name
             assert "can be sent again" not in text
         after_restore()
-        assert what_happened(key, merchant_id=acme.id).headline.startswith("Charged once")
+        assert get_request_status(key, merchant_id=acme.id).headline.startswith("Charged once")
 
     @pytest.mark.fast
     def test_is_reported_as_paid_once_its_payment_is_found(
@@ -160,10 +160,10 @@ class TestALostCheckout:
         after_restore()
 
         for name in (checkout, key, order["order_id"], payment):
-            verdict = what_happened(name, merchant_id=acme.id)
+            verdict = get_request_status(name, merchant_id=acme.id)
             assert verdict.headline.startswith(f"Charged once: 35.00 USD as {payment}"), name
         OrphanCharge.objects.filter(reference=payment).update(released_at=database_now())
-        verdict = what_happened(key, merchant_id=acme.id)
+        verdict = get_request_status(key, merchant_id=acme.id)
         assert "can be sent again" not in " ".join([verdict.headline, *verdict.sentences])
         assert payment in verdict.headline
 

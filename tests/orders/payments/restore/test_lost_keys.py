@@ -8,7 +8,7 @@ import pytest
 
 from orders.api.mcp.advice import NEEDS_REVIEW
 from orders.models import CheckoutSession, OrphanCharge
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.purchases.verdicts import Verdict, checkout_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
@@ -39,7 +39,7 @@ def verdict_of(checkout_id: str) -> Verdict:
 
 def messages_for_key(shop: Shop, key: str) -> str:
     """Return the text that API callers and staff see for a key that has no record."""
-    verdict = what_happened(key, merchant_id=shop.id)
+    verdict = get_request_status(key, merchant_id=shop.id)
     by_api = shop.get(f"{{m}}/idempotency-keys/{key}")
     assert by_api.status == 404
     return " ".join([by_api.json()["detail"], verdict.headline, *verdict.sentences])

@@ -10,7 +10,7 @@ import requests
 from orders.clock import database_now
 from orders.models import OrphanCharge
 from orders.payments import look_up, submit
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.api.late_money import let_days_pass
@@ -139,7 +139,7 @@ class TestLostPurchaseWithoutARetry:
         _, key, order, _ = self.orphan(acme)
 
         for name in (key, order["order_id"], order["payment"]["reference"]):
-            verdict = what_happened(name, merchant_id=acme.id)
+            verdict = get_request_status(name, merchant_id=acme.id)
             assert verdict.headline.startswith("Charged once: 35.00"), name
 
     def test_gets_its_order_from_staff(self, acme: Shop, stripe: SandboxControl) -> None:

@@ -25,16 +25,16 @@ from tests.support.shops.shop import open_shop
 def followers(settings, monkeypatch):
     """Allow eight concurrency slots and a very long wait. Return the waiting duplicates."""
     settings.SARVEX_DUPLICATE_WAIT = timedelta(seconds=TEST_TIMEOUT)
-    monkeypatch.setattr(equal_requests, "MAX_FOLLOW", settings.SARVEX_DUPLICATE_WAIT)
-    monkeypatch.setattr(capacity, "_places", capacity.Places(8))
+    monkeypatch.setattr(equal_requests, "MAX_ORIGINAL_WAIT", settings.SARVEX_DUPLICATE_WAIT)
+    monkeypatch.setattr(capacity, "_request_slots", capacity.SlotPool(8))
     waiting = []
 
     def follow(claim, first, *, now):
         connection.ensure_connection()  # as after looking up the API key
         waiting.append(connections["default"])
-        return equal_requests.follow(claim, first, now=now)
+        return equal_requests.wait_for_original(claim, first, now=now)
 
-    monkeypatch.setattr(accept, "follow", follow)
+    monkeypatch.setattr(accept, "wait_for_original", follow)
     return waiting
 
 

@@ -106,14 +106,14 @@ class TestRanking:
         for sku, name in {"A": "Mug", "B": "Big blue mug", "C": "Pen", "D": "Mug"}.items():
             add(Product, sku=sku, name=name, unit_amount=1)
 
-        assert found(merchant, "mug", cursor=paging.spell_cursor("product", ["A"])) == ["B", "D"]
+        assert found(merchant, "mug", cursor=paging.encode_cursor("product", ["A"])) == ["B", "D"]
 
     @pytest.mark.parametrize(
         "position", [["1", "A"], ["9", "0", "A"], ["1", "9" * 30, "A"], ["1", "0", "\0"]]
     )
     def test_rejects_a_cursor_that_it_did_not_issue(self, merchant, position):
         with pytest.raises(Invalid):
-            found(merchant, "mug", cursor=paging.spell_cursor("product", position))
+            found(merchant, "mug", cursor=paging.encode_cursor("product", position))
 
     def test_finds_the_variants_of_a_shops_sku(self, merchant, add):
         for sku in "ABC":

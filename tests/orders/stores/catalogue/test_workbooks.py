@@ -7,7 +7,7 @@ import pytest
 from orders.base.spreadsheets.spreadsheet import UnreadableFile
 from orders.stores.catalogue.product_import.product_file import read_products
 from orders.stores.catalogue.product_import.questions import Questions
-from orders.ui.purchases.shipment_lines import workbook_text, written_lines
+from orders.ui.purchases.shipment_lines import parse_lines, workbook_text
 from tests.support.shops.workbooks import edited, workbook
 
 HEADER = ["sku", "name", "price"]
@@ -154,7 +154,7 @@ def test_parcels_with_lost_digits_or_results_do_not_ship():
     numbers = [794613123456, 9400111899223344556677, "=A1"]
     rows = [[], ["Monday"], ["Order", "Tracking"], *([1001, number] for number in numbers)]
 
-    intact, rounded, formula = written_lines(workbook_text(workbook(rows), max_size=2**20))
+    intact, rounded, formula = parse_lines(workbook_text(workbook(rows), max_size=2**20))
 
     assert (intact.number, intact.tracking_number, intact.error) == (4, "794613123456", "")
     assert "Format the column as text" in rounded.error

@@ -7,7 +7,7 @@ from decimal import Decimal
 import pytest
 
 from orders.stores.base import WriteUnconfirmed
-from orders.stores.compare import differences
+from orders.stores.compare import find_discrepancies
 from orders.stores.quotes import AppliedDiscount
 from tests.orders.stores.woocommerce.samples import (
     BUYER,
@@ -74,7 +74,7 @@ class TestStorePriced:
                 assert amounts(record, "total_tax") == [(line.tax,) for line in order.quote.lines]
             if not (round_at_subtotal and prices_include_tax and len(record["tax_lines"]) > 1):
                 assert Decimal(record["total_tax"]) * 100 == order.tax_amount
-            assert differences(replace(order, kept=order.total), stored) == []
+            assert find_discrepancies(replace(order, kept=order.total), stored) == []
 
     @pytest.mark.parametrize(("decimals", "price"), [(2, "11.18"), (0, "1118")])
     def test_a_cent_of_included_tax_on_each_line(self, woo, store, decimals, price):
@@ -238,7 +238,7 @@ class TestStorePriced:
         [record] = woo.orders()
         assert stored.total == order.total == 3849
         assert (amounts(record, "total"), fees(record)) == ([(3000,)], [("Tax", "3.50")])
-        [discrepancy] = differences(replace(order, kept=order.total), stored)
+        [discrepancy] = find_discrepancies(replace(order, kept=order.total), stored)
         assert "tax is 0.00 USD, but the buyer was charged 3.50 USD" in discrepancy
 
     def test_a_tax_rate_that_rose_keeps_the_cent_of_rounding(self, woo, store):

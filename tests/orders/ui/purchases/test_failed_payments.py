@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from tests.orders.ui.conftest import in_both_uis
 from tests.orders.ui.purchases.test_purchase_page import headline
 from tests.orders.ui.states import (
@@ -65,7 +65,7 @@ def test_a_confidential_decline_code_is_for_merchants_and_staff_only(acme, reade
     for text in (
         purchase(acme, checkout)["status_message"],
         reader.see(checkout, "/customer"),
-        what_happened(key, merchant_id=acme.id).headline,
+        get_request_status(key, merchant_id=acme.id).headline,
         key_look_up.content.decode(),
     ):
         assert "stolen" not in text

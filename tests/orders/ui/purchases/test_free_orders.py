@@ -3,7 +3,7 @@
 from io import BytesIO
 from zipfile import ZipFile
 
-from orders.purchases.request_status import what_happened
+from orders.purchases.request_status import get_request_status
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_send import deliver
 from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
@@ -36,7 +36,7 @@ class TestAFreeOrder:
         assert findings(acme) == {}
         key = acme.order(order_id)["idempotency_key"]
         assert acme.get(f"{{m}}/idempotency-keys/{key}").json()["order_id"] == order_id
-        assert MESSAGE in what_happened(key, merchant_id=acme.id).sentences
+        assert MESSAGE in get_request_status(key, merchant_id=acme.id).sentences
 
     def test_passes_through_the_work_queues(self, stripe):
         shop = open_shop("manual", confirm="manual")

@@ -16,7 +16,7 @@ from orders.purchases.work_queues import QUEUES
 from orders.sandbox.client import SandboxControl
 from orders.ui.purchases import purchase_list, purchase_tabs
 from orders.ui.purchases.purchase_filters import MOVED_STATES
-from orders.ui.purchases.purchase_list import AT_ONCE
+from orders.ui.purchases.purchase_list import PAGE_SIZE
 from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.models.rows import a_checkout, advance_to, an_operation, an_order
 from tests.orders.purchases.test_purchase_facts import checkouts_without_orders, paid_orders
@@ -82,7 +82,7 @@ class TestAWorkQueue:
             assert set(names(support.see(staff_path))) == id_suffixes(waiting)
 
     def test_is_counted_up_to_a_limit(self, acme, rival, stripe, manager, monkeypatch):
-        monkeypatch.setattr(purchase_tabs, "COUNTED", 2)
+        monkeypatch.setattr(purchase_tabs, "MAX_COUNT", 2)
         for shop in (acme, acme, rival):
             shop.bought()
 
@@ -148,7 +148,7 @@ class TestTheList:
     def test_limits_lost_charges_per_merchant(
         self, acme: Shop, rival: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr("orders.purchases.purchase_lists.FEW", 1)
+        monkeypatch.setattr("orders.purchases.purchase_lists.MAX_COLLECTED_IDS", 1)
         lost = [(shop, shop.checkout()) for shop in (rival, acme)]
         for shop, checkout in lost:
             an_orphan_charge(
@@ -176,7 +176,7 @@ class TestTheList:
     ) -> None:
         at = timezone.now()
         created = set()
-        for number in range(AT_ONCE + 10):
+        for number in range(PAGE_SIZE + 10):
             checkout = a_checkout(merchant_id=acme.id)
             moment = at - timedelta(seconds=number // 3)  # some at the same moment
             if number % 2:
@@ -192,7 +192,7 @@ class TestTheList:
         back = PREVIOUS.search(second)
         assert back is not None
 
-        assert len(names(first)) == AT_ONCE
+        assert len(names(first)) == PAGE_SIZE
         assert set(names(first) + names(second)) == id_suffixes(created)
         assert len(names(first) + names(second)) == len(created)
         assert names(manager.see(f"/orders/?{back[1]}")) == names(first)
@@ -202,8 +202,8 @@ class TestTheList:
     def test_merges_orders_and_declines_by_time_and_counts_them_on_every_page(
         self, acme, manager, monkeypatch, counted, count
     ):
-        monkeypatch.setattr(purchase_list, "AT_ONCE", 2)
-        monkeypatch.setattr(purchase_lists, "COUNTED", counted)
+        monkeypatch.setattr(purchase_list, "PAGE_SIZE", 2)
+        monkeypatch.setattr(purchase_lists, "MAX_COUNT", counted)
         at, created = timezone.now(), []
         for age, kind in enumerate("ddoddddoodod"):
             checkout, moment = a_checkout(merchant_id=acme.id), at - timedelta(seconds=age)

@@ -6,13 +6,13 @@ import pytest
 
 from orders.base.spreadsheets.spreadsheet import UnreadableFile
 from orders.ui.purchases.shipment_columns import UnclearColumns
-from orders.ui.purchases.shipment_lines import WrittenLine, read_table, written_lines
+from orders.ui.purchases.shipment_lines import ParsedLine, parse_lines, read_table
 
 ORDERS = {"A-1001": ["first"], "a" * 24: ["first"], "1002": ["second"]}
 NUMBER = "AB123456785GB"
 
 
-def read(text: str) -> list[WrittenLine]:
+def read(text: str) -> list[ParsedLine]:
     table = read_table(text)
     return table.lines(table.columns(lambda names: ORDERS))
 
@@ -29,12 +29,12 @@ class TestLines:
         ],
     )
     def test_accept_spreadsheet_formats(self, text: str) -> None:
-        [line] = written_lines(text)
+        [line] = parse_lines(text)
 
         assert (line.order, line.tracking_number, line.carrier) == ("W-1", "TRACK", "DHL")
 
     def test_need_only_an_order(self) -> None:
-        assert [line.order for line in written_lines("W-1\nW-2,\n\n…0123abcd")] == [
+        assert [line.order for line in parse_lines("W-1\nW-2,\n\n…0123abcd")] == [
             "W-1",
             "W-2",
             "0123abcd",

@@ -81,7 +81,7 @@ def fees(run: Run) -> str:
         day = timezone.now().date() - timedelta(days=age)
         try:
             found = fee_report.read_fees(client, account, day, api_base=api_base("braintree"))
-        except fee_report.Refused as error:
+        except fee_report.ReportUnavailable as error:
             raise NotEnabled(f"{error} Until then, sales are imported without fees.") from None
         except fee_report.Unusable as error:
             raise Differs(str(error)) from None

@@ -21,7 +21,7 @@ from orders.management.provider_check.run import Run
 
 TEST_CARD = {"number": "4012888888881881", "name": "Test Buyer"}
 # Another number, because the sandbox may keep declining one that it has refused.
-REFUSED_CARD = {"number": "4012000033330026", "name": "CCREJECT-REFUSED"}
+DECLINED_CARD = {"number": "4012000033330026", "name": "CCREJECT-REFUSED"}
 
 
 @contextmanager

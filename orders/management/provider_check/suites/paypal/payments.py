@@ -24,7 +24,7 @@ from orders.management.provider_check.probes import (
 from orders.management.provider_check.run import Run, describe
 from orders.management.provider_check.suites import generic
 from orders.management.provider_check.suites.paypal.calls import (
-    REFUSED_CARD,
+    DECLINED_CARD,
     approved_order,
     calling,
     confirm_card,
@@ -61,7 +61,7 @@ def order_data(run: Run) -> str:
 @suite.probe(Feature.PAYMENTS, "A refused card, or else a forced error, reads as a decline.")
 def decline(run: Run) -> str:
     order_id = new_order(run)
-    if confirm_card(run, order_id, REFUSED_CARD):
+    if confirm_card(run, order_id, DECLINED_CARD):
         outcome = run.declined(run.charge("decline", order_id))
     else:
         outcome = _forced_decline(run)

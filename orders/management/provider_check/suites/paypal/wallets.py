@@ -119,7 +119,7 @@ def _reuse(run: Run, name: str, *, capture: bool, is_present: bool = False) -> A
     """Charge the saved wallet. A rejected field is a Sarvex bug; a missing permission is not."""
     charge = run.charge_saved(name, _wallet(run), capture=capture, is_present=is_present)
     error = charge.outcome.response
-    is_rejected = error.get("issue") in saved_orders.REFUSED_ISSUES - {NOT_ENABLED}
+    is_rejected = error.get("issue") in saved_orders.REJECTED_ISSUES - {NOT_ENABLED}
     if is_rejected or error.get("status") in (400, 404):
         raise Differs(f"PayPal does not take `vault_id` in this request ({error['issue']}).")
     return run.succeeded(charge)

@@ -8,7 +8,7 @@ from typing import Any, cast
 
 from django.conf import settings
 
-from orders.currencies import MOST
+from orders.currencies import DEFAULT_MAXIMUM
 from orders.handlers.base import (
     Outcome,
     Result,
@@ -117,7 +117,7 @@ def card_cancelled(run: Run) -> str:
     Feature.CARDS, "Stripe accepts a limit above its own maximum, and enforces a lowered one."
 )
 def card_limits(run: Run) -> str:
-    with _new_card(run, {"purchase": MOST}) as card:
+    with _new_card(run, {"purchase": DEFAULT_MAXIMUM}) as card:
         cast("AdjustableLimits", issuer_for(run.handler)).set_limits(card, {"day": run.amount})
         purchase = _as_seller(run, card=card, amount=2 * run.amount)
         expect(not purchase.approved, "A purchase above the limit was approved.")

@@ -121,7 +121,7 @@ class TestTheAccountPage:
         assert "Disconnected" in page
         assert "30.00 USD in total" in page
         assert "2 × The mug" in page
-        authentication.forget()  # a process trusts a token for five seconds
+        authentication.clear_cache()  # a process trusts a token for five seconds
         assert assistant.send("list_orders").status == 401
 
     def test_reports_payments_started_before_a_disconnect(self, acme, assistant, stripe):
