@@ -23,7 +23,7 @@ class AuditLogFilters(forms.Form):
     mutation_type = forms.CharField(label="Action code", required=False, max_length=40)
     actor = forms.CharField(label="Actor", required=False, max_length=255)
 
-    def narrow(self, rows: QuerySet[MutationAttempt]) -> QuerySet[MutationAttempt]:
+    def filter_queryset(self, rows: QuerySet[MutationAttempt]) -> QuerySet[MutationAttempt]:
         """Return the entries that match the filters."""
         values = self.cleaned_data
         if values["merchant"]:

@@ -20,7 +20,9 @@ from audit.snapshot import consistent_snapshot
 log = structlog.get_logger(__name__)
 
 
-def carry_over(*, pruned: Link | None, at_most: timedelta | None = None) -> tuple[Link, str] | None:
+def carry_over(
+    *, pruned: Link | None, time_limit: timedelta | None = None
+) -> tuple[Link, str] | None:
     """Carry over the links after `pruned`. Stop at the first broken one; return it with the reason.
 
     Without a time limit, also retry seals that could not be checked before, and re-sign results
@@ -28,7 +30,7 @@ def carry_over(*, pruned: Link | None, at_most: timedelta | None = None) -> tupl
     """
     started = time.monotonic()
     pruned_id = pruned.last_id if pruned else 0
-    pending = _pending(pruned_id, retry=at_most is None)
+    pending = _pending(pruned_id, retry=time_limit is None)
     carried = carried_spans() if pending else {}
     for done, (link, since) in enumerate(pending, start=1):
         with consistent_snapshot():  # the link and the seals must be compared with the same entries
@@ -47,7 +49,7 @@ def carry_over(*, pruned: Link | None, at_most: timedelta | None = None) -> tupl
             defaults={"spans": spans, "key_id": signature.key_id, "signature": signature.value},
         )
         log.info("audit_carried_over", link=link.number, remaining=len(pending) - done)
-        if at_most is not None and time.monotonic() - started > at_most.total_seconds():
+        if time_limit is not None and time.monotonic() - started > time_limit.total_seconds():
             break
     return None
 

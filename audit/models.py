@@ -167,7 +167,7 @@ class Verification(models.Model):
     """The progress of background verification, which compares each link with its entries.
 
     The table has one row. `through` is the last valid link of the current round, and `broken` says
-    why the next one failed. `last_verified_at` is the start of the last complete round: every sealed entry
+    why the next one failed. `whole_at` is the start of the last complete round: every sealed entry
     was intact at that time or later.
     """
 

@@ -21,16 +21,16 @@ ROUND_INTERVAL = timedelta(days=1)  # between the starts of two rounds
 MAX_LINKS = 5000  # per batch, because behind a pooler the whole result is loaded into memory
 
 
-def verify_next_batch(*, at_most: timedelta) -> None:
+def verify_next_batch(*, time_limit: timedelta) -> None:
     """Compare the next links with their entries. A broken link is rechecked until it passes.
 
     Of concurrent callers, only one advances the round.
     """
     pruned = pruned_through()
-    broken = carry_over(pruned=pruned, at_most=at_most)
+    broken = carry_over(pruned=pruned, time_limit=time_limit)
     if broken and pruned != pruned_through():
         return  # a concurrent prune deleted the entries
-    _continue_round(broken[1] if broken else "", time_limit=at_most)
+    _continue_round(broken[1] if broken else "", time_limit=time_limit)
 
 
 @transaction.atomic

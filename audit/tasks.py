@@ -27,7 +27,7 @@ def seal() -> None:
 @shared_task(name="audit.verify_trail", ignore_result=True)
 def verify() -> None:
     """Verify the next batch of links against their entries."""
-    verify_next_batch(at_most=TIME_LIMIT)
+    verify_next_batch(time_limit=TIME_LIMIT)
 
 
 @shared_task(name="audit.hand_over_digests", ignore_result=True)

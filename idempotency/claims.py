@@ -34,12 +34,12 @@ class ClaimedKey:
     first_seen_at: datetime
     snapshot_at: datetime
     fresh: bool = False
-    answer: ActionResponse | None = None
+    response: ActionResponse | None = None
 
     @property
     def is_past_window(self) -> bool:
         """Whether the stored response has expired, and is no longer replayed byte for byte."""
-        expires_at = self.answer.expires_at if self.answer else None
+        expires_at = self.response.expires_at if self.response else None
         return expires_at is not None and expires_at <= self.snapshot_at
 
 
@@ -121,7 +121,7 @@ def _claimed_key(row: tuple[Any, ...]) -> ClaimedKey:
         first_seen_at=first_seen_at,
         snapshot_at=read_at,
         fresh=fresh,
-        answer=response,
+        response=response,
     )
 
 
@@ -244,7 +244,7 @@ def mark_released(key: IdempotencyRecord) -> IdempotencyRecord:
 
 
 def set_response(
-    key: IdempotencyRecord, answer: ActionResponse, result_id: str, window: timedelta
+    key: IdempotencyRecord, result: ActionResponse, result_id: str, window: timedelta
 ) -> IdempotencyRecord:
     """Set a locked key's final response. Write it together with the change that it reports."""
     key.state, key.result_id = State.ANSWERED, result_id
@@ -253,9 +253,9 @@ def set_response(
         write_time(max(window, key.min_window or window)),
     )
     key.answer_status, key.answer_headers, key.answer_body = (
-        answer.status,
-        answer.headers,
-        answer.body,
+        result.status,
+        result.headers,
+        result.body,
     )
     return key
 

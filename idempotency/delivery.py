@@ -69,16 +69,16 @@ class DeliveryCounts:
 
 
 def deliver_due(
-    *, at_most: timedelta, only_one: bool = False, apart: bool | None = None, one: bool = False
+    *, time_limit: timedelta, only_one: bool = False, apart: bool | None = None, one: bool = False
 ) -> DeliveryCounts:
-    """Deliver due events, most overdue first, until none is left or `at_most` has passed.
+    """Deliver due events, most overdue first, until none is left or `time_limit` has passed.
 
     `apart=True` selects only the topics in `OUTBOX_APART`, and `apart=False` only the others.
     `only_one` stops after the first event; `one` is its 0.1.0 name. A failing subscriber delays
     only its own event. Merchants with slow deliveries are served last. `OUTBOX_SWEEP` first clears
     the events that need no work, many at a time.
     """
-    deadline = time.monotonic() + at_most.total_seconds()
+    deadline = time.monotonic() + time_limit.total_seconds()
     delivered = failed = 0
     if not apart and has_relayed_topics():
         import_string(settings.OUTBOX_PUBLISH)()

@@ -15,7 +15,7 @@ class Flight:
     def __init__(self, key: str) -> None:
         self.key = key
         self.ended = Event()
-        self.answer: ActionResponse | None = None
+        self.response: ActionResponse | None = None
 
 
 _flights: dict[tuple[str, str], Flight] = {}

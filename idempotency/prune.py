@@ -21,7 +21,7 @@ class ReapCounts:
     arrivals: int = 0
     events: int = 0
     keys: int = 0
-    answers: int = 0
+    responses: int = 0
 
 
 def reap(*, before: datetime, needed: Q) -> ReapCounts:
@@ -38,7 +38,7 @@ def reap(*, before: datetime, needed: Q) -> ReapCounts:
     counts.keys = _delete(expired.exclude(needed))
     # Check the database clock too: PostgreSQL rejects clearing a body within its replay window.
     successes = expired.filter(expires_at__lt=Now(), answer_status__lt=400)
-    counts.answers = _clear_bodies(successes.exclude(answer_body=None))
+    counts.responses = _clear_bodies(successes.exclude(answer_body=None))
     return counts
 
 

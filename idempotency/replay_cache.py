@@ -144,22 +144,22 @@ def evict_all() -> bool:
 
 
 def put(
-    *, merchant: str, key: str, fingerprint: str, answer: ActionResponse, now: datetime
+    *, merchant: str, key: str, fingerprint: str, result: ActionResponse, now: datetime
 ) -> None:
     """Cache a final response until its replay window ends. A Redis failure is not an error."""
-    if not answer.final or answer.expires_at is None:
+    if not result.final or result.expires_at is None:
         return
-    remaining, timeline_id = answer.expires_at - now, cached_timeline()
+    remaining, timeline_id = result.expires_at - now, cached_timeline()
     if remaining <= timedelta(0) or not timeline_id:
         return
     head = orjson.dumps(
         {
             "fingerprint": fingerprint,
-            "status": answer.status,
-            "headers": answer.headers,
-            "expires_at": answer.expires_at.isoformat(),
+            "status": result.status,
+            "headers": result.headers,
+            "expires_at": result.expires_at.isoformat(),
         }
     )
-    name, content = _cache_key(merchant, key, timeline_id=timeline_id), head + b"\n" + answer.body
+    name, content = _cache_key(merchant, key, timeline_id=timeline_id), head + b"\n" + result.body
     milliseconds = int(remaining.total_seconds() * 1000) or 1
     _try_command(b"SET", name, _mac(name, content) + content, b"PX", milliseconds, b"NX")

@@ -42,7 +42,7 @@ def log_request(claim: Claim, outcome: str, *, now: datetime) -> None:
 
     `outcome` is `replayed`, `waited`, `mismatch`, `in_progress`, `indeterminate`, `refused:CODE`,
     `changed_nothing` (the key stayed unused), `sent_again` (the previous attempt had no effect) or
-    `link_recovered_orphan` (the previous attempt had an effect after all, and was recovered).
+    `taken_up` (the previous attempt had an effect after all, and was recovered).
     """
     _writer.add(
         {

@@ -17,13 +17,13 @@ MAX_INTERVAL = 0.200  # at this interval, fifty waiters make at most 250 queries
 BACKOFF_FACTOR = 1.4
 
 
-def wait_for_owner(claim: Claim, *, at_most: timedelta) -> ClaimedKey | ActionResponse | None:
+def wait_for_owner(claim: Claim, *, time_limit: timedelta) -> ClaimedKey | ActionResponse | None:
     """Return the owning request's response, or the key's record once it is no longer open.
 
-    Returns None if the owner is still running after `at_most`. Each poll reads the replay cache and
-    every second poll reads the database, so an empty or unreachable cache only costs time.
+    Returns None if the owner is still running after `time_limit`. Each poll reads the replay cache
+    and every second poll reads the database, so an empty or unreachable cache only costs time.
     """
-    deadline = time.monotonic() + at_most.total_seconds()
+    deadline = time.monotonic() + time_limit.total_seconds()
     interval, polls = INITIAL_INTERVAL, 0
     while True:
         connection.close()  # return it to the pool, so that waiting blocks no other request

@@ -68,18 +68,21 @@ class Currency:
     exponent: int
     decimals: int
     step: int
-    least: int
-    most: int = DEFAULT_MAXIMUM
+    minimum: int
+    maximum: int = DEFAULT_MAXIMUM
 
-    def refusal(self, amount: int, *, charge: bool) -> str | None:
+    def limit_error(self, amount: int, *, charge: bool) -> str | None:
         """Return why an amount is outside these limits, or None. Only a charge has a minimum."""
-        minimum, maximum = self.least if charge else self.step, self.most - self.most % self.step
+        minimum, maximum = (
+            self.minimum if charge else self.step,
+            self.maximum - self.maximum % self.step,
+        )
         if minimum <= amount <= maximum and not amount % self.step:
             return None
         amount_text, lowest, highest, step = (
             format_amount(units, self.code) for units in (amount, minimum, maximum, self.step)
         )
-        if not minimum <= amount <= self.most:
+        if not minimum <= amount <= self.maximum:
             return f"Must be from {lowest} to {highest}, not {amount_text}."
         return f"Must be a multiple of {step} for card payments, not {amount_text}."
 
@@ -122,7 +125,7 @@ def is_currency(code: str) -> bool:
 
 def amount_limit_error(amount: int, currency: str, *, charge: bool = False) -> str | None:
     """Return why an amount is outside the default limits, or None. Handlers can declare others."""
-    return get_currency(currency).refusal(amount, charge=charge)
+    return get_currency(currency).limit_error(amount, charge=charge)
 
 
 def decimal_text(amount: int, currency: str) -> str:

@@ -46,46 +46,46 @@ def reconcile_operations() -> None:
     Concurrent runs do not repeat each other's look-ups.
     """
     release_stalled_operations()
-    for _ in look_up.look_up_due(actor=ACTOR, at_most=TIME_LIMIT):
+    for _ in look_up.look_up_due(actor=ACTOR, time_limit=TIME_LIMIT):
         pass
-    recover_due_events(at_most=TIME_LIMIT)
+    recover_due_events(time_limit=TIME_LIMIT)
 
 
 @shared_task(name="orders.sync_cards", ignore_result=True)
 def sync_cards() -> None:
     """Read the cards and card authorisations that are due, and retry unsent freezes."""
-    sync_due(at_most=TIME_LIMIT)
+    sync_due(time_limit=TIME_LIMIT)
 
 
 @shared_task(name="orders.sync_saved_methods", ignore_result=True)
 def sync_saved_methods() -> None:
     """Find the methods that buyers have saved, and remove those of ended consents."""
-    saved_methods.sync_due(at_most=TIME_LIMIT)
+    saved_methods.sync_due(time_limit=TIME_LIMIT)
 
 
 @shared_task(name="orders.reconcile_providers", ignore_result=True)
 def reconcile_providers() -> None:
     """Reconcile the batches that are due; `orders.reconciliation.schedule` decides when."""
-    reconcile_due_providers(actor=ACTOR, now=timezone.now(), at_most=TIME_LIMIT)
+    reconcile_due_providers(actor=ACTOR, now=timezone.now(), time_limit=TIME_LIMIT)
 
 
 @shared_task(name="orders.reconcile_stores", ignore_result=True)
 def reconcile_stores() -> None:
     """Reconcile the stores that are due; `orders.reconciliation.store_schedule` decides when."""
-    reconcile_due_stores(at_most=TIME_LIMIT)
+    reconcile_due_stores(time_limit=TIME_LIMIT)
 
 
 @shared_task(name="orders.read_balances", ignore_result=True)
 def read_balances() -> None:
     """Import the due batches of balance transactions, and update the daily rollups."""
-    for merchant in read_due_balances(at_most=TIME_LIMIT):
+    for merchant in read_due_balances(time_limit=TIME_LIMIT):
         roll_up(merchant, now=timezone.now())
 
 
 @shared_task(name="orders.roll_up_attempts", ignore_result=True)
 def roll_up_attempts() -> None:
     """Count the payment attempts and retries of past days for the dashboard."""
-    roll_up_due(now=timezone.now(), at_most=TIME_LIMIT)
+    roll_up_due(now=timezone.now(), time_limit=TIME_LIMIT)
 
 
 @shared_task(name="orders.close_requests", ignore_result=True)
@@ -111,7 +111,7 @@ def finish_restore() -> None:
 @shared_task(name="orders.announce_holds", ignore_result=True)
 def announce_changed_holds() -> None:
     """Send an event for each order whose shipping holds have changed unannounced."""
-    announce_holds(at_most=TIME_LIMIT)
+    announce_holds(time_limit=TIME_LIMIT)
 
 
 @shared_task(name="orders.watch_anomalies", ignore_result=True)
@@ -128,14 +128,14 @@ def record_anomalies() -> None:
 @shared_task(name="orders.index_orders", ignore_result=True)
 def index_new_orders() -> None:
     """Write the search terms of new orders and unpaid checkouts."""
-    if count := index_orders(at_most=TIME_LIMIT):
+    if count := index_orders(time_limit=TIME_LIMIT):
         log.info("orders_indexed", count=count)
 
 
 @shared_task(name="orders.catch_up_index", ignore_result=True)
 def catch_up_index() -> None:
     """Index from the urgent queue if searches are incomplete, as when the long one is busy."""
-    if is_index_behind(None) and (count := index_orders(at_most=URGENT_TIME_LIMIT)):
+    if is_index_behind(None) and (count := index_orders(time_limit=URGENT_TIME_LIMIT)):
         log.info("orders_indexed", count=count)
 
 
@@ -150,7 +150,7 @@ def prune_expired(*, legacy_guest_carts: bool = False) -> PruneCounts:
         arrivals=pruned.rest.arrivals,
         events=pruned.rest.events,
         keys=pruned.rest.keys,
-        answers=pruned.rest.answers,
+        answers=pruned.rest.responses,
         guest_carts=pruned.guest_carts,
         sessions=pruned.sessions,
     )

@@ -32,18 +32,18 @@ class RowAction(Action[Row]):
 class RowActionView:
     """Serve an action form, only for rows in the list's queryset."""
 
-    step: type[Action[Any]]
+    action: type[Action[Any]]
     admin: ReadOnlyModelAdmin
 
     @property
     def writes_on_get(self) -> bool:
         """Whether the page is exempt from the snapshot: no transaction may span a provider call."""
-        return issubclass(self.step, RowAction) and self.step.calls_provider
+        return issubclass(self.action, RowAction) and self.action.calls_provider
 
     def __call__(self, request: HttpRequest, object_id: str) -> HttpResponse:
         row = self.admin.row(request, object_id)
         viewer = viewer_of(request, self.admin.admin_site.each_context(request))
-        return serve(request, self.step(viewer, row))
+        return serve(request, self.action(viewer, row))
 
 
 class ActionModelAdmin(ReadOnlyModelAdmin):
@@ -51,36 +51,36 @@ class ActionModelAdmin(ReadOnlyModelAdmin):
 
     row_actions: ClassVar[Actions]
 
-    def steps(self, name: str) -> list[URLPattern]:
+    def action_urls(self, name: str) -> list[URLPattern]:
         return action_paths(self, self.row_actions)
 
     def detail_context(self, request: HttpRequest, row: Any) -> dict[str, Any]:
         return {"offers": offers(request, row, self.row_actions)}
 
 
-def action_paths(admin: ReadOnlyModelAdmin, steps: Actions) -> list[URLPattern]:
-    """Return a route for each action. The keys of `steps` are the last path segments."""
+def action_paths(admin: ReadOnlyModelAdmin, actions: Actions) -> list[URLPattern]:
+    """Return a route for each action. The keys of `actions` are the last path segments."""
     return [
         path(
             f"<str:object_id>/{slug}/",
             admin.admin_site.admin_view(RowActionView(action_class, admin)),
             name=f"{admin.opts.app_label}_{admin.opts.model_name}_{slug}",
         )
-        for slug, action_class in steps.items()
+        for slug, action_class in actions.items()
     ]
 
 
-def offers(request: HttpRequest, row: Any, steps: Actions) -> list[ActionLink]:
+def offers(request: HttpRequest, row: Any, actions: Actions) -> list[ActionLink]:
     """Return the actions available to the user. The first is the primary action."""
     viewer, name = viewer_of(request), f"{row._meta.app_label}_{row._meta.model_name}"
     available = [
         (slug, action)
-        for slug, action_class in steps.items()
+        for slug, action_class in actions.items()
         if (action := action_class(viewer, row)).is_offered()
     ]
     return [
         ActionLink(
-            words=action.title,
+            label=action.title,
             address=reverse(f"admin:{name}_{slug}", args=[row.pk]),
             is_main=index == 0,
             is_destructive=action.is_destructive,

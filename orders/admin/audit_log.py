@@ -95,7 +95,7 @@ class MutationAttemptAdmin(ReadOnlyModelAdmin):
     filters = AuditLogFilters
     export = "admin:export_mutations"
     row_template = "admin/attempt.html"
-    called = ("attempt in the audit log", "audit log")
+    verbose_names = ("attempt in the audit log", "audit log")
     facts = (
         "entry_id",
         "phase",

@@ -31,8 +31,8 @@ class CheckoutFilters(Filters):
 class CheckoutSessionAdmin(BasePurchaseAdmin):
     columns = ("id", "created", "merchant", "buyer_email", "total", "status_display")
     filters = CheckoutFilters
-    called = ("checkout", "checkouts")
-    joined = ("merchant",)
+    verbose_names = ("checkout", "checkouts")
+    related_fields = ("merchant",)
 
     column = Column[CheckoutSession]
     created = column("Created", lambda row: utc_time(row.created_at))

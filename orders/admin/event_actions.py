@@ -35,7 +35,7 @@ class Redeliver(RowAction[OutboxEvent]):
     def merchant_id(self) -> str:
         return self.row.merchant
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return redeliver_event(event_id=self.row.event_id, claim=claim, now=timezone.now())
 
 

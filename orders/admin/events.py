@@ -36,7 +36,7 @@ class OutboxEventAdmin(ActionModelAdmin):
     filters = EventFilters
     row_actions = EVENT_ACTIONS
     row_template = "admin/event.html"
-    called = ("notification", "notifications")
+    verbose_names = ("notification", "notifications")
     facts = (
         "event_id",
         "merchant_page",

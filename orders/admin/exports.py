@@ -41,7 +41,7 @@ def export_view(
         if not form.is_valid():
             return HttpResponseRedirect(reverse(f"admin:{admin.list_name}"))
         is_incomplete = form.is_search_incomplete()  # first: the indexer may catch up meanwhile
-        _, queryset = admin.narrowed(request)
+        _, queryset = admin.filtered_queryset(request)
         extra = {"external": _made_at_provider(form.given)} if queryset.model is Operation else {}
         return send_file(
             request,

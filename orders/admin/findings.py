@@ -49,7 +49,7 @@ class Close(RowAction[Finding]):
             ("Last seen", utc_time(self.row.last_seen_at)),
         ]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if self.row.kind == LIKELY_DUPLICATE:
             return ["The purchases are permanently marked as not duplicates."]
         return [
@@ -59,7 +59,7 @@ class Close(RowAction[Finding]):
             )
         ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return close_finding(
             finding_id=self.row.id, reason=form_data["reason"], claim=claim, now=timezone.now()
         )
@@ -98,7 +98,7 @@ class FindingAdmin(ActionModelAdmin):
     columns = ("kind_label", "first_seen", "merchant", "detail", "state_display")
     filters = FindingFilters
     row_actions = FINDING_ACTIONS
-    joined = ("merchant",)
+    related_fields = ("merchant",)
     explanation = "The history of anomalies and reconciliation discrepancies."
     facts = (
         "kind_label",

@@ -46,7 +46,7 @@ LATE_WORKER = "Check that a worker is running."
 class AttentionItem:
     """A group of items that need attention, with their count, age, URL and advice."""
 
-    words: str
+    label: str
     count: str
     since: str
     address: str

@@ -35,14 +35,14 @@ class HostsForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        hosts, public_host = self.step.hosts(), self.step.public_host
+        hosts, public_host = self.action.hosts(), self.action.public_host
         self.fields["remove"].widget.choices = [("", "None"), *((host, host) for host in hosts)]
         self.fields["gives_public_host"].help_text = (
             f"Needed only for {public_host}. Agents without an API key would reach this merchant"
             " there, and none of the others."
         )
         self.show_only_if("remove", is_asked=bool(hosts))
-        needs_confirmation = self.step.is_public_host_free() and self.step.has_other_merchants()
+        needs_confirmation = self.action.is_public_host_free() and self.action.has_other_merchants()
         self.show_only_if("gives_public_host", is_asked=needs_confirmation)
 
 
@@ -83,7 +83,7 @@ class SetHosts(RowAction[Merchant]):
         )
         return {"add": self.public_host} if is_suggested else {}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         now, add, remove = timezone.now(), form_data["add"], form_data["remove"]
         if not (add or remove):
             raise Invalid("Enter a host to add, or choose one to remove.")
@@ -101,7 +101,7 @@ class SetHosts(RowAction[Merchant]):
             # Checked afterwards, on the normalised name. An error rolls the change back.
             if not had_public_host and self.public_host in self.hosts():
                 self._check_public_host(is_confirmed=form_data["gives_public_host"])
-            return Change(answer=success_response({}))
+            return Change(response=success_response({}))
 
         return respond_once(claim, change, now=now)
 

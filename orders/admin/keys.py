@@ -63,9 +63,9 @@ class IdempotencyRecordAdmin(ReadOnlyModelAdmin):
     )
     filters = KeyFilters
     # Stored responses are private to the client, so they are never loaded.
-    unread = ("answer_body", "answer_headers")
+    deferred_fields = ("answer_body", "answer_headers")
     row_template = "admin/key.html"
-    called = ("idempotency key", "idempotency keys")
+    verbose_names = ("idempotency key", "idempotency keys")
     facts = (
         "merchant_page",
         "name",
@@ -119,7 +119,7 @@ class IdempotencyRecordAdmin(ReadOnlyModelAdmin):
                     "request_id": code(logged.request_id),
                     "sent_key": code(logged.sent_key) if logged.sent_key else "",
                     "platform": logged.platform,
-                    "words": wording.outcome(logged.outcome),
+                    "label": wording.outcome(logged.outcome),
                 }
                 for logged in logged_requests[:200]
             ],
@@ -135,9 +135,9 @@ class ArrivalFilters(RequestFilters):
 class ArrivalAdmin(ReadOnlyModelAdmin):
     """Logged retries, and requests that were rejected because of their key."""
 
-    columns = ("id", "arrived", "merchant_page", "key_link", "actor_name", "words")
+    columns = ("id", "arrived", "merchant_page", "key_link", "actor_name", "outcome_label")
     filters = ArrivalFilters
-    called = ("retried request", "retried requests")
+    verbose_names = ("retried request", "retried requests")
     facts = (
         "arrived",
         "merchant_page",
@@ -146,7 +146,7 @@ class ArrivalAdmin(ReadOnlyModelAdmin):
         "actor_name",
         "platform",
         "request",
-        "words",
+        "outcome_label",
     )
 
     column = Column[Arrival]
@@ -156,4 +156,4 @@ class ArrivalAdmin(ReadOnlyModelAdmin):
     key_link = column("Key", lambda row: link_to_key(row.sent_key or row.key))
     subject_link = column("Subject", lambda row: link_to_subject(row.subject))
     request = column("Request", lambda row: code(row.request_id))
-    words = column("Outcome", lambda row: wording.outcome(row.outcome))
+    outcome_label = column("Outcome", lambda row: wording.outcome(row.outcome))

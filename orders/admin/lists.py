@@ -51,7 +51,7 @@ class Filters(forms.Form):
     # The condition for each choice of a field. Other fields must equal the column of their name.
     conditions: ClassVar[Mapping[str, Mapping[str, Q]]] = {}
 
-    def narrow(self, rows: QuerySet[Any]) -> QuerySet[Any]:
+    def filter_queryset(self, rows: QuerySet[Any]) -> QuerySet[Any]:
         """Apply the filters to `rows`."""
         values = self.cleaned_data.items()
         return rows.filter(*(self.condition(name, value) for name, value in values if value))
@@ -123,19 +123,21 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
     facts: ClassVar[tuple[str, ...]] = ()
     keyset: ClassVar[tuple[str, ...]] = ("-id",)
     filters: ClassVar[type[Filters]] = Filters
-    joined: ClassVar[tuple[str, ...]] = ()
-    unread: ClassVar[tuple[str, ...]] = ()  # deferred columns: unused or secret
+    related_fields: ClassVar[tuple[str, ...]] = ()
+    deferred_fields: ClassVar[tuple[str, ...]] = ()  # deferred columns: unused or secret
     export: ClassVar[str] = ""  # the URL name of the CSV export
     row_template = "admin/row.html"
     explanation: ClassVar[str] = ""
     # Singular and plural labels that override the model's verbose names.
-    called: ClassVar[tuple[str, str] | None] = None
+    verbose_names: ClassVar[tuple[str, str] | None] = None
     actions = None
     view_on_site = False
 
     @property
     def title(self) -> str:
-        return capfirst(self.called[1] if self.called else str(self.opts.verbose_name_plural))
+        return capfirst(
+            self.verbose_names[1] if self.verbose_names else str(self.opts.verbose_name_plural)
+        )
 
     def name_of(self, row: Any) -> str:
         """Return the title of a row's detail page."""
@@ -158,8 +160,8 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[Any]:
         """Return the rows of all merchants."""
-        rows = super().get_queryset(request).select_related(*self.joined)
-        return rows.defer(*self.unread) if self.unread else rows
+        rows = super().get_queryset(request).select_related(*self.related_fields)
+        return rows.defer(*self.deferred_fields) if self.deferred_fields else rows
 
     def get_urls(self) -> list[URLPattern]:
         """Return the list, action and detail routes, without Django's editing routes."""
@@ -167,11 +169,11 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
         view = self.admin_site.admin_view
         return [
             path("", view(self.changelist_view), name=f"{name}_changelist"),
-            *self.steps(name),
+            *self.action_urls(name),
             path("<path:object_id>/", view(self.change_view), name=f"{name}_change"),
         ]
 
-    def steps(self, name: str) -> list[URLPattern]:
+    def action_urls(self, name: str) -> list[URLPattern]:
         """Return the routes of the row actions."""
         return []
 
@@ -179,11 +181,11 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
         """Return the bulk action as (label, URL), if the list has one."""
         return None
 
-    def narrowed(self, request: HttpRequest) -> tuple[Filters, QuerySet[Any]]:
+    def filtered_queryset(self, request: HttpRequest) -> tuple[Filters, QuerySet[Any]]:
         """Return the bound filter form and the matching rows."""
         form = self.filters(request.GET)
         rows = self.get_queryset(request)
-        return form, form.narrow(rows) if form.is_valid() else rows.none()
+        return form, form.filter_queryset(rows) if form.is_valid() else rows.none()
 
     def changelist_view(
         self, request: HttpRequest, extra_context: dict[str, Any] | None = None
@@ -193,7 +195,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
             raise PermissionDenied
         if request.method not in {"GET", "HEAD"}:
             return HttpResponseNotAllowed(["GET", "HEAD"])
-        form, rows = self.narrowed(request)
+        form, rows = self.filtered_queryset(request)
         count = rows.order_by()[: MAX_COUNT + 1].count()
         after = request.GET.get("after", "")
         cursor = after.split(CURSOR_SEPARATOR, len(self.keyset) - 1) if after else []
@@ -208,7 +210,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
             "form": form,
             "headers": headers,
             "rows": [(row.pk, list(zip(headers, self._cells(row), strict=True))) for row in page],
-            "bulk_action": self.bulk_action(request) if page else None,
+            "for_chosen": self.bulk_action(request) if page else None,
             "count": f"{count:,}" if count <= MAX_COUNT else f"more than {MAX_COUNT:,}",
             "number": count,
             "older": urlencode({**form.given, "after": CURSOR_SEPARATOR.join(next_cursor)})
@@ -263,7 +265,9 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
         list_url = reverse(f"admin:{self.list_name}")
         context = {
             "title": self.name_of(row),
-            "kind": capfirst(self.called[0] if self.called else str(self.opts.verbose_name)),
+            "kind": capfirst(
+                self.verbose_names[0] if self.verbose_names else str(self.opts.verbose_name)
+            ),
             "crumbs": [(self.title, list_url), (self.name_of(row), "")],
             "facts": self._detail_fields(row),
             **self.detail_context(request, row),

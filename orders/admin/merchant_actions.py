@@ -34,7 +34,7 @@ class SetMailSettings(RowAction[Merchant]):
     def initial(self) -> dict[str, Any]:
         return mail_settings(self.row)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         current = mail_settings(self.row)
         changes = {name: form_data[name] for name in current if form_data[name] != current[name]}
         set_merchant(
@@ -83,7 +83,7 @@ class SetRefundLimit(RowAction[Merchant]):
         limit = self.row.support_refund_limits.get(currency, 0)
         return {"currency": currency, "amount": decimal_text(limit, currency)}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return set_refund_limit(
             merchant_id=self.row.id,
             currency=form_data["currency"],
@@ -116,7 +116,7 @@ class RemoveMember(RowAction[Member]):
     def facts(self) -> list[tuple[str, Any]]:
         return [("Username", self.row.user.get_username()), ("Merchant", self.row.merchant_id)]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         ended = end_access(
             username=self.row.user.get_username(),
             keep_keys=form_data["keep_keys"],

@@ -34,7 +34,7 @@ class MerchantAdmin(ActionModelAdmin):
     keyset = ("id",)
     filters = MerchantFilters
     row_actions = MERCHANT_ACTIONS
-    unread = ("stripe_secret_key_sealed", "stripe_webhook_secret_sealed")
+    deferred_fields = ("stripe_secret_key_sealed", "stripe_webhook_secret_sealed")
     row_template = "admin/merchant.html"
     facts = (
         "name",
@@ -57,12 +57,12 @@ class MerchantAdmin(ActionModelAdmin):
     limit = column("Support refund limit", limits_of)
     created = column("Created", lambda row: utc_time(row.created_at))
 
-    def steps(self, name: str) -> list[URLPattern]:
+    def action_urls(self, name: str) -> list[URLPattern]:
         """Return the URLs of the forms for a new merchant, a limit, providers and invitations."""
         view = self.admin_site.admin_view(SetProviderView(self))
         route = "<str:object_id>/providers/<slug:handler>/"
         provider = path(route, view, name="orders_merchant_provider")
-        return [provider, *onboarding_paths(self), *super().steps(name)]
+        return [provider, *onboarding_paths(self), *super().action_urls(name)]
 
     def changelist_view(
         self, request: HttpRequest, extra_context: dict[str, Any] | None = None
@@ -108,8 +108,8 @@ class ApiKeyAdmin(ReadOnlyModelAdmin):
 
     columns = ("prefix", "merchant", "role", "name", "created", "used", "revoked")
     filters = KeyFilters
-    joined = ("merchant",)
-    unread = ("hash",)
+    related_fields = ("merchant",)
+    deferred_fields = ("hash",)
     facts = ("prefix", "merchant", "role", "name", "created", "used", "revoked")
 
     column = Column[ApiKey]
@@ -129,7 +129,7 @@ class MemberAdmin(ActionModelAdmin):
     columns = ("person", "email", "merchant", "role", "active", "seen")
     filters = MemberFilters
     row_actions = MEMBER_ACTIONS
-    joined = ("merchant", "user")
+    related_fields = ("merchant", "user")
     facts = ("person", "email", "merchant", "role", "active", "seen")
 
     column = Column[Member]

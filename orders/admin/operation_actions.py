@@ -46,7 +46,7 @@ class Cancel(OperationAction):
     effects = ["It has not been sent and will not be. Its idempotency key cannot be used again."]
     success_message = "The operation was cancelled before it was sent."
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         """Cancel the operation, unless a worker sends it first."""
         return cancel_operation(operation_id=self.row.id, claim=claim, now=timezone.now())
 

@@ -98,7 +98,7 @@ class OperationAdmin(ActionModelAdmin):
     )
     filters = OperationFilters
     row_actions = ACTIONS
-    joined = ("merchant", "order")
+    related_fields = ("merchant", "order")
     export = "admin:export_operations"
     row_template = "admin/operation.html"
     facts = (
@@ -125,7 +125,7 @@ class OperationAdmin(ActionModelAdmin):
         "settled",
         "status_checks",
         "next_check",
-        "last_answer",
+        "last_result",
         "provider_decline_code",
         "pending_because",
         "buyer_deadline",
@@ -158,7 +158,7 @@ class OperationAdmin(ActionModelAdmin):
     settled = column("Resolved", lambda row: utc_time(row.settled_at))
     buyer_deadline = column("Buyer's deadline", lambda row: utc_time(row.action_expires_at))
     next_check = column("Next status check", lambda row: utc_time(row.next_look_at))
-    last_answer = column("Last result", _last_result)
+    last_result = column("Last result", _last_result)
     provider_decline_code = column(
         "Decline code",
         lambda row: code("" if row.decline_code == SETTLED_MANUALLY else row.decline_code),

@@ -36,7 +36,7 @@ class OrderFilters(Filters):
     created_before = day_field("Before")
     text = forms.CharField(required=False, max_length=460)
 
-    def narrow(self, rows: QuerySet[Order]) -> QuerySet[Order]:
+    def filter_queryset(self, rows: QuerySet[Order]) -> QuerySet[Order]:
         values = self.cleaned_data
         if values["merchant"]:
             rows = rows.filter(merchant_id=values["merchant"])
@@ -66,7 +66,7 @@ class OrderAdmin(BasePurchaseAdmin):
     """Orders, which are shown in the shared purchase list."""
 
     filters = OrderFilters
-    joined = ("merchant",)
+    related_fields = ("merchant",)
 
     def changelist_view(
         self, request: HttpRequest, extra_context: dict[str, Any] | None = None
@@ -79,12 +79,12 @@ class OrderAdmin(BasePurchaseAdmin):
         query = OrderFilters(request.GET).purchase_query()
         return redirect(reverse("admin:purchases", query=query))
 
-    def steps(self, name: str) -> list[URLPattern]:
+    def action_urls(self, name: str) -> list[URLPattern]:
         """Return the evidence route and the legacy action routes."""
         view = self.admin_site.admin_view
         return [
             *(
-                path(f"<str:object_id>/{action.verb}/", view(_redirect_to_action(action.verb)))
+                path(f"<str:object_id>/{action.slug}/", view(_redirect_to_action(action.slug)))
                 for action in ORDER_ACTIONS
             ),
             path("<str:object_id>/evidence/", view(evidence_view(self)), name=f"{name}_evidence"),

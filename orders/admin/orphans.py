@@ -52,7 +52,7 @@ class RecoverOrder(OrphanAction):
         )
         return [*super().obstacles(), *unknown]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return recover_orphan(orphan_id=self.row.id, claim=claim, now=timezone.now())
 
 
@@ -74,7 +74,7 @@ class Release(OrphanAction):
     ]
     success_message = "The checkout is released."
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return release_orphan(
             orphan_id=self.row.id, claim=claim, reason=form_data["reason"], now=timezone.now()
         )
@@ -97,8 +97,8 @@ class OrphanChargeAdmin(ActionModelAdmin):
     columns = ("reference", "found", "merchant", "amount_text", "state_display")
     filters = OrphanFilters
     row_actions = ORPHAN_ACTIONS
-    joined = ("merchant",)
-    called = ("lost purchase", "lost purchases")
+    related_fields = ("merchant",)
+    verbose_names = ("lost purchase", "lost purchases")
     explanation = "Charges at a provider whose purchases are missing from the database."
     facts = (
         "reference",

@@ -22,7 +22,7 @@ class SetProvider(CredentialsAction, RowAction[Merchant]):
     def facts(self) -> list[tuple[str, Any]]:
         return [("Merchant", self.row.name)]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [
             (
                 f"These credentials decide which {self.label} account gets the merchant's money."

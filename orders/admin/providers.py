@@ -34,7 +34,7 @@ class ProviderEventAdmin(ReadOnlyModelAdmin):
 
     columns = ("event_id", "received", "merchant", "type", "provider_id", "effect")
     filters = EventFilters
-    joined = ("merchant",)
+    related_fields = ("merchant",)
     facts = (
         "event_id",
         "merchant",
@@ -80,8 +80,8 @@ class ExternalMovementAdmin(ReadOnlyModelAdmin):
         "doubled",
     )
     filters = MovementFilters
-    called = ("external refund or dispute", "external refunds and disputes")
-    joined = ("merchant", "order")
+    verbose_names = ("external refund or dispute", "external refunds and disputes")
+    related_fields = ("merchant", "order")
     facts = (
         "reference",
         "merchant",

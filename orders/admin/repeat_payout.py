@@ -32,7 +32,7 @@ class RepeatForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.show_only_if("accept_stopped_mandate", is_asked=bool(self.step.notice()))
+        self.show_only_if("accept_stopped_mandate", is_asked=bool(self.action.notice()))
 
 
 class RepeatPayout(OperationAction):
@@ -53,7 +53,7 @@ class RepeatPayout(OperationAction):
         recipient = f"{payout.beneficiary.name} ({payout.beneficiary.destination})"
         return [*super().facts(), ("Beneficiary", recipient), ("Reference", payout.reference)]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         provider = label_of(self.row.handler)
         return [
             f"The {operation_name(self.row)} is sent again with the same id.",
@@ -67,7 +67,7 @@ class RepeatPayout(OperationAction):
         error = self.row.mandate and why_unusable(self.row.mandate, now=database_now())
         return error.reason if error else ""
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return repeat_payout(
             operation_id=self.row.id,
             claim=claim,

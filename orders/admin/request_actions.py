@@ -81,7 +81,7 @@ class Approve(RequestAction):
         """Allow another approval if the refund was never sent."""
         return [] if was_not_sent(self.row) else super().obstacles()
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         sentences = [
             (
                 "The refund goes to the original payment method. Your name is recorded as the"
@@ -92,7 +92,7 @@ class Approve(RequestAction):
             sentences.append("The order has shipped. Check whether the goods are being returned.")
         return sentences
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
         """Concurrent approvals send one refund, and each reports its result."""
         response = approve_refund(request_id=self.row.id, claim=claim, now=timezone.now())
         self.row.refresh_from_db()
@@ -107,7 +107,7 @@ class Approve(RequestAction):
     def done(self, form_data: dict[str, Any]) -> str:
         return f"Approved: {self.money} refunded. Banks take 5 to 10 days to show it."
 
-    def on_its_way(self, form_data: dict[str, Any]) -> str:
+    def pending_message(self, form_data: dict[str, Any]) -> str:
         return f"Approved: the refund of {self.money} is on its way; banks take 5 to 10 days."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
@@ -132,7 +132,7 @@ class Reject(RequestAction):
     def may(self) -> bool:
         return super().may() or self.row.asked_by == self.viewer.actor
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         reject_refund(
             request_id=self.row.id, claim=claim, note=form_data["note"], now=timezone.now()
         )

@@ -51,7 +51,7 @@ class RefundRequestAdmin(ActionModelAdmin):
     )
     filters = RequestFilters
     row_actions = REQUEST_ACTIONS
-    joined = ("merchant", "order")
+    related_fields = ("merchant", "order")
     row_template = "admin/request.html"
     explanation = "Refunds above the support limit, or from a store. Nobody can approve their own."
     facts = (

@@ -185,6 +185,6 @@ class BackOffice(AdminSite):
             pages.append(MenuItem("Totals", reverse("admin:totals"), section="totals"))
         if request.user.has_perm("orders.export_lists"):
             pages.append(MenuItem("Exports", reverse("admin:exports"), section="exports"))
-        items = {item.words: item for item in [*lists, *pages]}
+        items = {item.label: item for item in [*lists, *pages]}
         top_level = [items.pop(label) for label in TOP_LEVEL_ITEMS if label in items]
         return Menu(top_level, list(items.values()))

@@ -16,7 +16,7 @@ def viewer_of(request: HttpRequest, frame_context: Mapping[str, Any] | None = No
     return Viewer(
         actor=f"staff:{username}",
         name=username,
-        face="admin",
+        namespace="admin",
         merchant=None,
         permissions=frozenset(request.user.get_all_permissions()),
         frame="admin/base.html",

@@ -46,8 +46,8 @@ class StoreFilters(Filters):
 class StoreAdmin(ReadOnlyModelAdmin):
     columns = ("location", "merchant", "system", "health", "failing", "reconciled")
     filters = StoreFilters
-    joined = ("merchant",)
-    unread = ("sealed", *MERCHANT_SECRETS)
+    related_fields = ("merchant",)
+    deferred_fields = ("sealed", *MERCHANT_SECRETS)
     explanation = "Merchants without a connected store use the built-in catalogue."
     facts = (
         "url",
@@ -77,7 +77,7 @@ class StoreAdmin(ReadOnlyModelAdmin):
 
 def _sync_state(row: StoreOrder) -> SafeString:
     badge = sync_status(row, now=timezone.now()).state
-    return format_html('<span class="state {}">{}</span>', badge.tone, badge.word.lower())
+    return format_html('<span class="state {}">{}</span>', badge.tone, badge.label.lower())
 
 
 def _cause(row: StoreOrder) -> SafeString | str:
@@ -89,7 +89,7 @@ class StoreOrderFilters(Filters):
     merchant = merchant_field()
     state = choice_field("State", [NOT_SYNCED, *StoreOrder.State.values])
 
-    def narrow(self, rows: QuerySet[StoreOrder]) -> QuerySet[StoreOrder]:
+    def filter_queryset(self, rows: QuerySet[StoreOrder]) -> QuerySet[StoreOrder]:
         if merchant := self.cleaned_data["merchant"]:
             rows = rows.filter(store__merchant=merchant)
         if (selected := self.cleaned_data["state"]) == NOT_SYNCED:
@@ -101,8 +101,8 @@ class StoreOrderAdmin(BasePurchaseAdmin):
     columns = ("purchase", "owner", "number", "sync_state", "cause", "synced")
     keyset = ("-order_id",)
     filters = StoreOrderFilters
-    joined = ("store", "order")
-    unread = ("store__sealed",)
+    related_fields = ("store", "order")
+    deferred_fields = ("store__sealed",)
     explanation = "Orders that Sarvex writes to a merchant's store. Open one to retry its sync."
 
     column = Column[StoreOrder]

@@ -97,8 +97,13 @@ class WebhookEndpointAdmin(ActionModelAdmin):
     columns = ("short_url", "merchant", "state", "since", "created")
     filters = EndpointFilters
     row_actions = ENDPOINT_ACTIONS
-    joined = ("merchant",)
-    unread = ("secret_sealed", "previous_secret_sealed", "shared_secret_sealed", *MERCHANT_SECRETS)
+    related_fields = ("merchant",)
+    deferred_fields = (
+        "secret_sealed",
+        "previous_secret_sealed",
+        "shared_secret_sealed",
+        *MERCHANT_SECRETS,
+    )
     facts = (
         "full_url",
         "merchant",
@@ -114,7 +119,7 @@ class WebhookEndpointAdmin(ActionModelAdmin):
     column = Column[WebhookEndpoint]
     short_url = column("URL", url_of)
     full_url = column("URL", lambda row: row.url)
-    state = column("State", lambda row: state(endpoint_state(row).word.lower()))
+    state = column("State", lambda row: state(endpoint_state(row).label.lower()))
     why = column("Why", lambda row: _disabled_reason(row))
     since = column("Since", lambda row: utc_time(row.disabled_at or row.failing_since))
     wanted = column("Events", _events_of)
@@ -140,7 +145,7 @@ class DeliveryFilters(Filters):
     event__event_id = forms.CharField(label="webhook-id", required=False, max_length=40)
     status = choice_field("Status", list(WebhookDelivery.Status.values))
 
-    def narrow(self, rows: QuerySet[WebhookDelivery]) -> QuerySet[WebhookDelivery]:
+    def filter_queryset(self, rows: QuerySet[WebhookDelivery]) -> QuerySet[WebhookDelivery]:
         """Apply the filters in a form that the existing indexes support."""
         exact = dict(self.cleaned_data)
         if status := exact.pop("status"):
@@ -157,8 +162,8 @@ class WebhookDeliveryAdmin(ActionModelAdmin):
     columns = ("event_name", "merchant", "short_url", "status_display", "tries", "created")
     filters = DeliveryFilters
     row_actions = DELIVERY_ACTIONS
-    joined = ("merchant", "endpoint", "event")
-    unread = (
+    related_fields = ("merchant", "endpoint", "event")
+    deferred_fields = (
         "event__body",
         "endpoint__secret_sealed",
         "endpoint__previous_secret_sealed",
@@ -197,12 +202,12 @@ class WebhookDeliveryAdmin(ActionModelAdmin):
     def name_of(self, row: WebhookDelivery) -> str:
         return row.id
 
-    def steps(self, name: str) -> list[URLPattern]:
+    def action_urls(self, name: str) -> list[URLPattern]:
         """Return the routes that resend one delivery or a selection."""
         chosen = self.admin_site.admin_view(redeliver_selected(self))
         return [
             path("redeliver/", chosen, name=f"{name}_chosen"),
-            *super().steps(name),
+            *super().action_urls(name),
         ]
 
     def bulk_action(self, request: HttpRequest) -> tuple[str, str] | None:

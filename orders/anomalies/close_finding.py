@@ -57,6 +57,6 @@ def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) 
         facts = {"kind": finding.kind, "subject": finding.subject, "detail": finding.detail}
         entry = audit_entries.decided(claim, "close_finding", facts=facts, reason=reason, now=now)
         response = success_response({"kind": finding.kind, "subject": finding.subject})
-        return Change(rows=[entry], answer=response, result_id=str(finding.id))
+        return Change(rows=[entry], response=response, result_id=str(finding.id))
 
     return keys.change_once(claim, close, now=now)

@@ -155,16 +155,16 @@ def prefers_async(request: HttpRequest) -> bool:
 
 
 def to_http_response(
-    answer: ActionResponse, *, key: str, respond_async: bool = False
+    result: ActionResponse, *, key: str, respond_async: bool = False
 ) -> HttpResponse:
     """Build the HTTP response. A replay differs from the original only in its headers."""
-    headers = {"Cache-Control": "no-store", **answer.headers}
+    headers = {"Cache-Control": "no-store", **result.headers}
     if key:
         headers["Idempotency-Key"] = key
-    if respond_async and answer.status == ACCEPTED:
+    if respond_async and result.status == ACCEPTED:
         headers["Preference-Applied"] = "respond-async"
-    if answer.replayed:
+    if result.replayed:
         headers["Idempotent-Replayed"] = "true"
-    if answer.expires_at is not None and key:
-        headers["Idempotency-Expires"] = time_text(answer.expires_at) or ""
-    return HttpResponse(answer.body, status=answer.status, headers=headers)
+    if result.expires_at is not None and key:
+        headers["Idempotency-Expires"] = time_text(result.expires_at) or ""
+    return HttpResponse(result.body, status=result.status, headers=headers)

@@ -136,5 +136,5 @@ def _response(code: str, body: bytes, headers: dict[str, str]) -> HttpResponse:
         content_type=PROBLEM_TYPE,
         headers={"Cache-Control": "no-store", **headers},
     )
-    response.refusal = code  # type: ignore[attr-defined]
+    response.error_code = code  # type: ignore[attr-defined]
     return response

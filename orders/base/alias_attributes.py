@@ -1,8 +1,10 @@
-"""Keep a class's renamed attributes working under their released names."""
+"""Keep renamed attributes and parameters working under their released names."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import reduce
+from types import ModuleType
 from typing import Any
 
 from orders.base.keywords import renamed
@@ -38,9 +40,24 @@ def alias_attributes(cls: Any, names: Mapping[str, str]) -> None:
     cls.__init_subclass__ = classmethod(init_subclass)
     if set(names.values()) & set(getattr(cls, "__dataclass_fields__", ())):
         cls.__init__ = renamed(**names)(cls.__init__)
+    elif issubclass(cls, tuple):
+        cls.__new__ = renamed(**names)(cls.__new__)
 
 
-def _link(cls: type, names: Mapping[str, str]) -> None:
+def alias_members(module: ModuleType, path: str, names: Mapping[str, str]) -> None:
+    """Alias the attributes of the class at a dotted path, or the parameters of the function."""
+    *parents, name = path.split(".")
+    owner = reduce(getattr, parents, module)
+    target = vars(owner)[name]
+    if isinstance(target, type):
+        alias_attributes(target, names)
+    elif isinstance(target, classmethod | staticmethod):
+        setattr(owner, name, type(target)(renamed(**names)(target.__func__)))
+    else:
+        setattr(owner, name, renamed(**names)(target))
+
+
+def _link(cls: Any, names: Mapping[str, str]) -> None:
     own = vars(cls)
     for old, new in names.items():
         if old in own and not isinstance(own[old], _Forward):

@@ -7,11 +7,10 @@ from collections.abc import Mapping, Sequence
 from importlib import import_module
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from operator import attrgetter
 from pkgutil import resolve_name
 from types import ModuleType
 
-from orders.base.alias_attributes import alias_attributes
+from orders.base.alias_attributes import alias_members
 
 
 class AliasImporter(MetaPathFinder, Loader):
@@ -67,11 +66,11 @@ class _LoaderWithNames(SourceFileLoader):
 
 
 def _add_names(module: ModuleType, aliases: Mapping[str, str]) -> None:
-    by_class: dict[str, dict[str, str]] = {}
+    by_owner: dict[str, dict[str, str]] = {}
     for old, new in aliases.items():
         owner, _, name = old.rpartition(".")
-        by_class.setdefault(owner, {})[name] = new
-    names = by_class.pop("", {})
+        by_owner.setdefault(owner, {})[name] = new
+    names = by_owner.pop("", {})
 
     def resolve(name: str) -> object:
         if name in names:
@@ -82,5 +81,5 @@ def _add_names(module: ModuleType, aliases: Mapping[str, str]) -> None:
         raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
 
     vars(module)["__getattr__"] = resolve
-    for owner, attributes in by_class.items():
-        alias_attributes(attrgetter(owner)(module), attributes)
+    for owner in sorted(by_owner, reverse=True):  # a method before its class, which may copy it
+        alias_members(module, owner, by_owner[owner])

@@ -64,19 +64,21 @@ def time_text(moment: datetime | None) -> str | None:
 class Document:
     """An API object. Times are RFC 3339 in UTC. Empty strings become null in nullable fields."""
 
-    members: ClassVar[dict[str, Any]]  # field types, in declaration order
+    field_types: ClassVar[dict[str, Any]]  # field types, in declaration order
     optional: ClassVar[frozenset[str]]
-    page_members: ClassVar[dict[str, Any]] = {}  # types of further fields in a page of these
+    page_fields: ClassVar[dict[str, Any]] = {}  # types of further fields in a page of these
     _readers: ClassVar[tuple[tuple[str, Reader], ...]]
 
     def __init_subclass__(cls) -> None:
         types = get_type_hints(cls, include_extras=True)
-        cls.members = {name: types[name] for name in types if name not in Document.__annotations__}
-        sources = {name: getattr(cls, name, Source(name)) for name in cls.members}
+        cls.field_types = {
+            name: types[name] for name in types if name not in Document.__annotations__
+        }
+        sources = {name: getattr(cls, name, Source(name)) for name in cls.field_types}
         cls.optional = frozenset(name for name in sources if sources[name] is OPTIONAL)
         cls._readers = tuple(
             (name, _reader(type_, sources[name]))
-            for name, type_ in cls.members.items()
+            for name, type_ in cls.field_types.items()
             if name not in cls.optional
         )
 

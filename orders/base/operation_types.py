@@ -16,7 +16,7 @@ class ActionLabels(NamedTuple):
     noun: str
     money: str
     order: str
-    trail: str
+    audit_type: str
     entry: str
     request: str
 

@@ -15,16 +15,20 @@ NO_CURRENCY = "xxx"
 MAX_DEPTH = 32
 
 
-def text(value: object, *, most: int | None = None) -> str:
-    """Remove or replace characters that PostgreSQL rejects, and truncate to `most` characters."""
+def text(value: object, *, max_length: int | None = None) -> str:
+    """Remove or replace characters that PostgreSQL rejects, and truncate to `max_length`."""
     string = "" if value is None else str(value)
-    return string.encode("utf-8", "replace").decode().replace("\0", "")[:most]
+    return string.encode("utf-8", "replace").decode().replace("\0", "")[:max_length]
 
 
-def name(value: str, *, most: int) -> str:
+def name(value: str, *, max_length: int) -> str:
     """Return an id that fits its column. Long ids are hashed, so that they stay distinct."""
     full_name = text(value)
-    return full_name if len(full_name) <= most else sha256(full_name.encode()).hexdigest()[:most]
+    return (
+        full_name
+        if len(full_name) <= max_length
+        else sha256(full_name.encode()).hexdigest()[:max_length]
+    )
 
 
 def amount(value: Any) -> int | None:
@@ -80,22 +84,22 @@ COLUMNS: dict[str, Callable[[Any], Any]] = {
     "net": amount,
     "refunded_amount": amount,
     "currency": currency,
-    "code": partial(text, most=64),
-    "decline_code": partial(text, most=64),
-    "message": partial(text, most=500),
+    "code": partial(text, max_length=64),
+    "decline_code": partial(text, max_length=64),
+    "message": partial(text, max_length=500),
     "note": text,
-    "pending_reason": partial(text, most=64),
-    "reason": partial(text, most=100),
-    "failure_reason": partial(text, most=100),
-    "type": partial(text, most=100),
-    "category": partial(text, most=64),
-    "source": partial(name, most=255),
-    "event_id": partial(name, most=255),
-    "reference": partial(name, most=255),
-    "payment": partial(name, most=255),
-    "operation_id": partial(name, most=40),
+    "pending_reason": partial(text, max_length=64),
+    "reason": partial(text, max_length=100),
+    "failure_reason": partial(text, max_length=100),
+    "type": partial(text, max_length=100),
+    "category": partial(text, max_length=64),
+    "source": partial(name, max_length=255),
+    "event_id": partial(name, max_length=255),
+    "reference": partial(name, max_length=255),
+    "payment": partial(name, max_length=255),
+    "operation_id": partial(name, max_length=40),
     "payment_method": _payment_method,
-    "trace_reference": partial(text, most=100),
+    "trace_reference": partial(text, max_length=100),
     "response": _json_object,
     "evidence": document,
 }

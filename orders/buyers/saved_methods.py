@@ -30,10 +30,10 @@ ACTIVATION_TIMEOUT = timedelta(days=3)
 RECHECK = timedelta(minutes=1)
 
 
-def sync_due(*, at_most: timedelta) -> None:
+def sync_due(*, time_limit: timedelta) -> None:
     """Sync each consent that is due. Concurrent callers take different ones."""
     started = Stopwatch.now()
-    while started.ago() < at_most:
+    while started.ago() < time_limit:
         now = database_now()
         consent = Consent.objects.filter(next_sync_at__lte=now).order_by("next_sync_at").first()
         if consent is None:

@@ -162,17 +162,17 @@ class _Spend:
     request: AuthorizationRequest
     now: datetime
 
-    def read(self, turn: AttemptContext) -> tuple[AttemptContext, Card, CardAuthorization]:
+    def read(self, context: AttemptContext) -> tuple[AttemptContext, Card, CardAuthorization]:
         card, reference = lock_card(self.card_id), self.request.reference
         card.merchant = self.merchant
         rows = CardAuthorization.objects.select_for_update(no_key=True)
         stored = rows.filter(card=card, reference=reference).first()
         if stored is None:
-            return turn, card, new_authorization(card, reference, now=self.now)
-        return turn, card, track_changes(stored)
+            return context, card, new_authorization(card, reference, now=self.now)
+        return context, card, track_changes(stored)
 
-    def decide(self, seen: tuple[AttemptContext, Card, CardAuthorization]) -> Plan:
-        (context, card, authorization), request = seen, self.request
+    def decide(self, snapshot: tuple[AttemptContext, Card, CardAuthorization]) -> Plan:
+        (context, card, authorization), request = snapshot, self.request
         if request.sequence in authorization.entries:
             raise Declined("duplicate", "The request has already been decided.")
         _check(card, context.mandate, request, context.claim, now=context.key.snapshot_at)
@@ -198,5 +198,5 @@ class _Spend:
             inbound=True,
         )
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """`authorize` records declines itself."""

@@ -63,7 +63,7 @@ def unfreeze_card(
 
 
 def write_plan(
-    card: Card, type_: Operation.Type, turn: AttemptContext, rows: Rows, *, queued: bool = False
+    card: Card, type_: Operation.Type, context: AttemptContext, rows: Rows, *, queued: bool = False
 ) -> Plan:
     """Return the plan for an update of a locked card."""
     return Plan(
@@ -74,8 +74,8 @@ def write_plan(
         preconditions=[{"name": "card_status", "passed": True}],
         changed=rows,
         subject=card,
-        mandate=turn.mandate,
-        earlier=turn.earlier,
+        mandate=context.mandate,
+        earlier=context.earlier,
         queued=queued,
     )
 
@@ -106,7 +106,7 @@ class _Stop:
     now: datetime
     mandate_id: str = ""
 
-    def read(self, turn: AttemptContext) -> Plan:
+    def read(self, context: AttemptContext) -> Plan:
         card = card_status.lock_card(self.card_id)
         if self.type == Type.CLOSE:
             if card.status == Status.FAILED:
@@ -122,13 +122,13 @@ class _Stop:
         queued = self.respond_async or bool(card_status.open_writes(card.id))
         starting = Operation.Status.ACCEPTED if queued else Operation.Status.SUBMITTING
         rows = card_status.updated(card, starting=starting, now=self.now)
-        return write_plan(card, self.type, turn, rows, queued=queued)
+        return write_plan(card, self.type, context, rows, queued=queued)
 
-    def decide(self, seen: Plan) -> Plan:
-        return seen
+    def decide(self, snapshot: Plan) -> Plan:
+        return snapshot
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
-        record_card_rejection(claim, refusal, mutation_type=self.type, now=self.now)
+    def note(self, claim: Claim, error: ServiceError) -> None:
+        record_card_rejection(claim, error, mutation_type=self.type, now=self.now)
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,9 +138,9 @@ class _Unfreeze:
     confirmation: Confirmation | None
     now: datetime
 
-    def read(self, turn: AttemptContext) -> Plan:
-        card, claim = card_status.lock_card(self.card_id), turn.claim
-        usable_mandate(turn.mandate, actor=claim.actor, now=turn.key.snapshot_at)
+    def read(self, context: AttemptContext) -> Plan:
+        card, claim = card_status.lock_card(self.card_id), context.claim
+        usable_mandate(context.mandate, actor=claim.actor, now=context.key.snapshot_at)
         if card.target != Card.Target.CLOSED and card_status.open_writes(card.id):
             raise CardBusy(card)
         if card.status not in (Status.FROZEN, Status.FREEZE_PENDING) or card.is_expired(self.now):
@@ -149,18 +149,18 @@ class _Unfreeze:
             self.confirmation and replace(self.confirmation, approved_after=card.frozen_at),
             claim,
             merchant=card.merchant,
-            used_for=turn.operation_id,
+            used_for=context.operation_id,
             now=self.now,
         )
         card.target, card.needs_activation = Card.Target.ACTIVE, False
         rows += card_status.updated(card, starting=Operation.Status.SUBMITTING, now=self.now)
-        if not turn.earlier:
+        if not context.earlier:
             change = f"asked to unfreeze the card ending in {card.last4}"
             rows += spending_notice(claim, change, now=self.now)
-        return write_plan(card, Type.UNFREEZE, turn, rows)
+        return write_plan(card, Type.UNFREEZE, context, rows)
 
-    def decide(self, seen: Plan) -> Plan:
-        return seen
+    def decide(self, snapshot: Plan) -> Plan:
+        return snapshot
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
-        record_card_rejection(claim, refusal, mutation_type=Type.UNFREEZE, now=self.now)
+    def note(self, claim: Claim, error: ServiceError) -> None:
+        record_card_rejection(claim, error, mutation_type=Type.UNFREEZE, now=self.now)

@@ -88,13 +88,13 @@ class _Issue:
     confirmation: Confirmation | None
     now: datetime
 
-    def read(self, turn: AttemptContext) -> tuple[AttemptContext, Card, Rows]:
-        claim = turn.claim
-        mandate = usable_mandate(turn.mandate, actor=claim.actor, now=turn.key.snapshot_at)
+    def read(self, context: AttemptContext) -> tuple[AttemptContext, Card, Rows]:
+        claim = context.claim
+        mandate = usable_mandate(context.mandate, actor=claim.actor, now=context.key.snapshot_at)
         # Card networks report no SKUs, so this also refuses a mandate that limits them.
         check_mandate_scope(mandate, Spend(), currency=mandate.currency, handler=self.handler)
-        if turn.earlier:
-            card = card_status.lock_card(turn.earlier.subject_id)
+        if context.earlier:
+            card = card_status.lock_card(context.earlier.subject_id)
             if card_status.open_writes(card.id):
                 raise CardBusy(card)
         else:
@@ -110,18 +110,18 @@ class _Issue:
             )
             if can_set_limits(self.handler):
                 card.provider_limits = mandate_limits(mandate)
-                card.limits_due_at = next_review_at(mandate, now=turn.key.snapshot_at)
+                card.limits_due_at = next_review_at(mandate, now=context.key.snapshot_at)
         rows = use_confirmation(
             self.confirmation, claim, merchant=card.merchant, used_for=card.id, now=self.now
         )
         rows += card_status.updated(card, starting=Operation.Status.SUBMITTING, now=self.now)
-        if not turn.earlier:
+        if not context.earlier:
             change = f"requested the card {card.id} for the agent “{mandate.agent}”"
             rows += spending_notice(claim, change, now=self.now)
-        return turn, card, rows
+        return context, card, rows
 
-    def decide(self, seen: tuple[AttemptContext, Card, Rows]) -> Plan:
-        context, card, rows = seen
+    def decide(self, snapshot: tuple[AttemptContext, Card, Rows]) -> Plan:
+        context, card, rows = snapshot
         assert context.mandate is not None, "`read` checked the mandate"
         limits = card.provider_limits or limits_for(context.mandate)
         if context.earlier:  # the provider rejects a reused key with other parameters
@@ -138,5 +138,5 @@ class _Issue:
             earlier=context.earlier,
         )
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
-        record_card_rejection(claim, refusal, mutation_type=Operation.Type.CARD_ISSUE, now=self.now)
+    def note(self, claim: Claim, error: ServiceError) -> None:
+        record_card_rejection(claim, error, mutation_type=Operation.Type.CARD_ISSUE, now=self.now)

@@ -160,7 +160,7 @@ class _Unapproved:
     now: datetime
 
     def read(
-        self, turn: AttemptContext
+        self, context: AttemptContext
     ) -> tuple[AttemptContext, Card, CardAuthorization, date, Rows]:
         """Check the limits under the mandate's lock, so that concurrent excesses add up."""
         card, now = card_status.lock_card(self.card_id), self.now
@@ -176,10 +176,10 @@ class _Unapproved:
                 rows = overspending.raise_alarm(
                     card, authorization, reason, actor=self.actor, now=now
                 )
-        return turn, card, authorization, day, rows
+        return context, card, authorization, day, rows
 
-    def decide(self, seen: tuple[AttemptContext, Card, CardAuthorization, date, Rows]) -> Plan:
-        context, card, authorization, day, rows = seen
+    def decide(self, snapshot: tuple[AttemptContext, Card, CardAuthorization, date, Rows]) -> Plan:
+        context, card, authorization, day, rows = snapshot
         covered = authorization.held + authorization.captured - authorization.unapproved
         return Plan(
             type=Operation.Type.CARD_SPEND,
@@ -195,5 +195,5 @@ class _Unapproved:
             inbound=True,
         )
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Money that has moved is never refused."""

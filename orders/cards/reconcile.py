@@ -20,7 +20,7 @@ class CardDiscrepancy(NamedTuple):
 
     reference: str
     detail: str
-    mended: bool  # otherwise it needs manual review
+    repaired: bool  # otherwise it needs manual review
 
 
 def reconcile_cards(

@@ -54,7 +54,7 @@ def release_hold(*, claim: Claim, authorization_id: str, now: datetime) -> Actio
         postings.post(card, authorization, is_open=False, actor=claim.actor, now=released_at)
         entry = audit_entries.decided(claim, "release_card_hold", facts=facts, now=now)
         return keys.Change(
-            answer=success_response(CardAuthorizationDocument.of(authorization)),
+            response=success_response(CardAuthorizationDocument.of(authorization)),
             rows=[entry, *spending_notice(claim, summary, now=now)],
         )
 

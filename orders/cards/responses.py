@@ -48,22 +48,20 @@ def card_response(card_id: str, *, status: int) -> ActionResponse:
 
 
 def record_card_rejection(
-    claim: Claim, refusal: ServiceError, *, mutation_type: str, now: datetime
+    claim: Claim, error: ServiceError, *, mutation_type: str, now: datetime
 ) -> None:
     """Log a rejected request, and audit it if the mandate or the card's status was the cause."""
     entry = None
-    if isinstance(refusal, MandateError):
-        entry = audit_entries.denied_by_mandate(
-            claim, refusal, mutation_type=mutation_type, now=now
-        )
-    elif isinstance(refusal, CardNotAllowed | CardBusy):
+    if isinstance(error, MandateError):
+        entry = audit_entries.denied_by_mandate(claim, error, mutation_type=mutation_type, now=now)
+    elif isinstance(error, CardNotAllowed | CardBusy):
         entry = audit_entries.rejected(
             claim,
             mutation_type=mutation_type,
-            code=refusal.code,
-            reason=refusal.detail,
+            code=error.code,
+            reason=error.detail,
             preconditions=[{"name": "card_status", "passed": False}],
             now=now,
         )
         entry.handler_response["card_id"] = claim.subject
-    keys.record_rejection(claim, refusal, entry, now=now)
+    keys.record_rejection(claim, error, entry, now=now)

@@ -97,12 +97,12 @@ def _facts(card: Card) -> tuple[object, ...]:
     return card.provider_state, card.brand, card.last4, card.exp_month, card.exp_year
 
 
-def sync_due(*, at_most: timedelta) -> int:
+def sync_due(*, time_limit: timedelta) -> int:
     """Visit the cards and authorisations that are due, until none is left or the time is up.
 
     Returns how many were visited. Concurrent callers take different rows.
     """
-    deadline, visited = time.monotonic() + at_most.total_seconds(), 0
+    deadline, visited = time.monotonic() + time_limit.total_seconds(), 0
     while time.monotonic() < deadline:
         visits = [leased for leased in (_lease_card(), _lease_authorization()) if leased]
         if not visits:

@@ -63,16 +63,16 @@ class _Write:
     mandate_id: str
     now: datetime
 
-    def read(self, turn: AttemptContext) -> Plan:
+    def read(self, context: AttemptContext) -> Plan:
         card = card_status.lock_card(self.card_id)
         if card_status.needed_write(card) != self.type or card_status.open_writes(card.id):
             raise CardBusy(card)
         if self.mandate_id:
-            usable_mandate(turn.mandate, actor=ACTOR, now=turn.key.snapshot_at)
-        return write_plan(card, self.type, turn, [])
+            usable_mandate(context.mandate, actor=ACTOR, now=context.key.snapshot_at)
+        return write_plan(card, self.type, context, [])
 
-    def decide(self, seen: Plan) -> Plan:
-        return seen
+    def decide(self, snapshot: Plan) -> Plan:
+        return snapshot
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Losing a race to another write is not worth an audit entry."""

@@ -41,7 +41,7 @@ def cancel_checkout(
         if checkout.status == CheckoutSession.Status.CANCELED:
             # Leave the key free, or repeated cancellations could use up other callers' keys.
             request_log.log_request(claim, "changed_nothing", now=now)
-            return Change(answer=render(checkout), is_noop=True)
+            return Change(response=render(checkout), is_noop=True)
         require_open(read_checkout(checkout), actor=claim.actor, now=now)
         reject_after_restore(checkout.merchant)
         checkout.cancel()
@@ -49,7 +49,7 @@ def cancel_checkout(
             claim, mutation_type="cancel_checkout", to_status="canceled", now=now
         )
         response = respond(checkout) if respond else render(checkout)
-        return Change(rows=[checkout, entry], answer=response, result_id=checkout.id)
+        return Change(rows=[checkout, entry], response=response, result_id=checkout.id)
 
     try:
         response = keys.change_once(claim, cancel, now=now)

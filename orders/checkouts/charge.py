@@ -117,22 +117,22 @@ class Charge(Completion):
             blocking_error=self._saved_method_error(context, checkout),
         )
         return UnlockedRead(
-            turn=context, snapshot=snapshot, guard=found.guard(snapshot.planned_order_id)
+            context=context, snapshot=snapshot, guard=found.guard(snapshot.planned_order_id)
         )
 
-    def read(self, turn: AttemptContext) -> ChargeSnapshot:
+    def read(self, context: AttemptContext) -> ChargeSnapshot:
         """Lock the checkout and read its state.
 
         Raises:
             NotFound, NothingToCharge, StoreNotReached, CheckoutNotReady, KeyReused
             CheckoutInProgress: the checkout was paid for and then lost in a restore.
         """
-        claim, earlier = turn.claim, turn.earlier
-        planned_order_id = earlier.planned_order_id if earlier else _planned_order_id(turn)
+        claim, earlier = context.claim, context.earlier
+        planned_order_id = earlier.planned_order_id if earlier else _planned_order_id(context)
         blocking_error: ServiceError | None = None
         if self.payment.is_approved:  # a budget is locked before a checkout
             blocking_error = lock_approved_method(
-                self._consent_id(turn), merchant_id=claim.merchant, actor=claim.actor
+                self._consent_id(context), merchant_id=claim.merchant, actor=claim.actor
             )
         locked = locks.checkout_to_pay(
             merchant_id=claim.merchant,
@@ -145,11 +145,11 @@ class Charge(Completion):
         checkout = access.visible_checkout(locked.checkout, actor=claim.actor)
         if earlier:
             _require_unchanged_cart(earlier, checkout)
-        needs_recovery = may_be_paid_already(turn, locked)
+        needs_recovery = may_be_paid_already(context, locked)
         if not checkout.amount_total and not (checkout.pricing and needs_recovery):
             raise NothingToCharge
         if locked.is_order_id_taken:
-            planned_order_id = _free_order_id(turn)
+            planned_order_id = _free_order_id(context)
         is_open = checkout.status == CheckoutSession.Status.OPEN
         paid_by = paid_by_another(checkout) if is_open else None
         return ChargeSnapshot(
@@ -160,9 +160,9 @@ class Charge(Completion):
             paid_by=read_checkout(paid_by) if paid_by else None,
             hand_off_url=self._hand_off_url(claim),
             needs_recovery=needs_recovery,
-            mandate=turn.mandate,
+            mandate=context.mandate,
             offer=None if needs_recovery else self._read_offer(checkout),
-            blocking_error=blocking_error or self._saved_method_error(turn, checkout),
+            blocking_error=blocking_error or self._saved_method_error(context, checkout),
         )
 
     def _hand_off_url(self, claim: Claim) -> str:
@@ -193,7 +193,7 @@ class Charge(Completion):
             return offer
         return with_guest_limit(offer, checkout, self.payment)
 
-    def decide(self, seen: ChargeSnapshot) -> Plan:
+    def decide(self, snapshot: ChargeSnapshot) -> Plan:
         """Check the rules, move the checkout to `completing` and plan the charge.
 
         Raises:
@@ -202,41 +202,43 @@ class Charge(Completion):
             MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady, NotYourCart,
             RateLimited, RepeatedPurchase
         """
-        if seen.needs_recovery:
-            raise NeedsRecovery(seen.earlier)
-        checkout = seen.checkout.checkout
-        require_open(seen.checkout, actor=seen.actor, now=self.now)
-        require_own_cart(checkout, actor=seen.actor)
+        if snapshot.needs_recovery:
+            raise NeedsRecovery(snapshot.earlier)
+        checkout = snapshot.checkout.checkout
+        require_open(snapshot.checkout, actor=snapshot.actor, now=self.now)
+        require_own_cart(checkout, actor=snapshot.actor)
         # An earlier attempt under this key was accepted for the same cart, and may have paid.
-        last_seen = TotalSnapshot.of(checkout) if seen.earlier else self.last_seen
+        last_seen = TotalSnapshot.of(checkout) if snapshot.earlier else self.last_seen
         check_expected_total(
-            checkout, actor=seen.actor, expected=self.expected_amount_total, seen=last_seen
+            checkout, actor=snapshot.actor, expected=self.expected_amount_total, seen=last_seen
         )
-        if seen.blocking_error:
-            raise seen.blocking_error
+        if snapshot.blocking_error:
+            raise snapshot.blocking_error
         require_supported_payment(checkout, self.payment)
-        reject_second_payment(checkout, seen.paid_by, actor=seen.actor)
-        is_required = self.requires_mandate or is_enforced(checkout.merchant, seen.actor)
-        is_waived = is_required and self._waives_mandate(seen.earlier)
+        reject_second_payment(checkout, snapshot.paid_by, actor=snapshot.actor)
+        is_required = self.requires_mandate or is_enforced(checkout.merchant, snapshot.actor)
+        is_waived = is_required and self._waives_mandate(snapshot.earlier)
         if not is_waived:
-            check_mandate_present(self.mandate_id, seen.mandate, is_required=is_required)
-        if seen.earlier is None:
+            check_mandate_present(self.mandate_id, snapshot.mandate, is_required=is_required)
+        if snapshot.earlier is None:
             check_decline_limits(checkout, agent_wait=self.agent_wait, now=self.now)
         try:
-            holds = accept_offer(checkout, seen.offer) if seen.offer else []
+            holds = accept_offer(checkout, snapshot.offer) if snapshot.offer else []
         finally:
             # The buyer is locked after the stock, but this error wins: the earlier purchase may be
             # what took the last unit. A late charge has moved its money already.
-            if not (seen.earlier and seen.earlier.contradicted_by):
+            if not (snapshot.earlier and snapshot.earlier.contradicted_by):
                 checkout.repeat_of = check_repeat(
-                    checkout, self.purchaser, actor=seen.actor, buyer=self.buyer, now=self.now
+                    checkout, self.purchaser, actor=snapshot.actor, buyer=self.buyer, now=self.now
                 )
         if not self.payment.browser:  # the agent has not seen the buyer's page
-            mark_seen(checkout, actor=seen.actor)
-        checkout.keep_mandate(seen.actor, self.mandate_id)
+            mark_seen(checkout, actor=snapshot.actor)
+        checkout.keep_mandate(snapshot.actor, self.mandate_id)
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id
-        return self._plan(seen, holds, needs_challenge=is_waived and not self.payment.is_signed_in)
+        return self._plan(
+            snapshot, holds, needs_challenge=is_waived and not self.payment.is_signed_in
+        )
 
     def _waives_mandate(self, earlier: Operation | None) -> bool:
         """A retry repeats the first attempt's request, which may not have asked for a challenge."""
@@ -286,17 +288,17 @@ class Charge(Completion):
             spend=Spend(skus=checkout.skus) if snapshot.mandate else None,
         )
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Record a state conflict in the audit log."""
-        withdraw_quote(claim, refusal, self.quoter)
+        withdraw_quote(claim, error, self.quoter)
         email = (self.buyer or {}).get("email")
-        if isinstance(refusal, RepeatedPurchase) and email and not self.purchaser.is_on_page:
+        if isinstance(error, RepeatedPurchase) and email and not self.purchaser.is_on_page:
             keep_email(claim, email)
         keys.record_checkout_rejection(
             claim,
-            refusal,
+            error,
             mutation_type="create",
-            order_id=refusal.members.get("order_id") or "",
+            order_id=error.fields.get("order_id") or "",
             now=self.now,
         )
 

@@ -20,7 +20,7 @@ def total_message(merchant_id: str, quote: Quote) -> Message | None:
     total, currency = quote.total, quote.currency
 
     def refuses(rules: AmountRules) -> bool:
-        return rules.refusal(total, currency, charge=True) is not None
+        return rules.limit_error(total, currency, charge=True) is not None
 
     if not total or not any(map(refuses, _rules(known_handlers(), currency).values())):
         return None

@@ -98,14 +98,14 @@ def insert_unlocked(claim: Claim, change: Change, *, now: datetime) -> ActionRes
     try:
         if not claim.key:
             run_write(change.rows)
-            return change.answer
+            return change.response
         record = first_record(claim, unused_key(claim, operation_id="", now=now))
         record.first_seen_at = write_time()
-        set_response(record, change.answer, change.result_id, settings.SARVEX_REPLAY_WINDOW)
+        set_response(record, change.response, change.result_id, settings.SARVEX_REPLAY_WINDOW)
         run_write([record, *change.rows])
     except IntegrityError:
         return None
-    return replace(change.answer, final=True, expires_at=record.expires_at)
+    return replace(change.response, final=True, expires_at=record.expires_at)
 
 
 def _open(claim: Claim, basket: Basket, *, base_url: str, now: datetime) -> Change:
@@ -151,14 +151,14 @@ def open_checkout(
         document = with_repeat_warning(document, checkout, actor=claim.actor, now=now)
         document = with_buyer_url(document, actor=claim.actor, base_url=base_url)
         response = created(document, location=f"/checkout/{checkout.id}")
-    return Change(rows=[checkout, entry], answer=response, result_id=checkout.id)
+    return Change(rows=[checkout, entry], response=response, result_id=checkout.id)
 
 
 def require_chargeable(merchant_id: str, total: int, currency: str) -> None:
     """Raise `AmountNotChargeable` for a total outside the default and every handler's limits."""
     reason = amount_limit_error(total, currency) if total else None
     rules = map(amounts_of, configured_handlers(merchant_id) if reason else ())
-    if reason and all(rule.refusal(total, currency) for rule in rules):
+    if reason and all(rule.limit_error(total, currency) for rule in rules):
         raise AmountNotChargeable(
             f"The total cannot be charged. {reason} The checkout's total is {total}.",
             errors={"amount_total": [reason]},

@@ -71,7 +71,8 @@ class Quoter:
         """Return the price at the merchant's current store, with any obstacle to delivery.
 
         Raises:
-            NeedsPrerequisite: the transaction must end, and start again once the store has been asked.
+            NeedsPrerequisite: the transaction must end, and start again once the store has been
+                asked.
             UnknownProducts, StoreNotReached, CheckoutInProgress
         """
         if merchant.store_id is None:
@@ -115,5 +116,5 @@ class _QuoteNeeded(NeedsPrerequisite):
         super().__init__()
         self._quoter, self._arguments = quoter, (store, cart, now)
 
-    def ask(self) -> None:
+    def resolve(self) -> None:
         self._quoter.fetch(*self._arguments)

@@ -57,16 +57,16 @@ class RecoveringCharge(Charge):
         """Always take locks: an unlocked read would not find the existing payment."""
         raise NeedsLocks
 
-    def read(self, turn: AttemptContext) -> RecoverySnapshot:
+    def read(self, context: AttemptContext) -> RecoverySnapshot:
         """Lock the checkout and find the existing payment.
 
         Raises:
             KeyReused, CheckoutInProgress: an orphan blocks this request and cannot be adopted.
         """
-        snapshot = super().read(replace(turn, earlier=turn.earlier or self.late_charge))
+        snapshot = super().read(replace(context, earlier=context.earlier or self.late_charge))
         checkout, earlier = snapshot.checkout.checkout, snapshot.earlier
         if not (earlier and earlier.contradicted_by):
-            earlier = lost_charge(turn, earlier, checkout, orphan=self.orphan)
+            earlier = lost_charge(context, earlier, checkout, orphan=self.orphan)
         order_id = lost_order_id(earlier) or snapshot.planned_order_id
         snapshot = replace(
             snapshot, earlier=earlier, planned_order_id=order_id, needs_recovery=False
@@ -76,15 +76,17 @@ class RecoveringCharge(Charge):
         snapshot = replace(snapshot, offer=offer)
         return RecoverySnapshot(**vars(snapshot), is_recovery=is_paid_by(earlier, checkout))
 
-    def decide(self, seen: ChargeSnapshot) -> Plan:
+    def decide(self, snapshot: ChargeSnapshot) -> Plan:
         """Continue a checkout that the payment already holds, even if it has expired since."""
-        if not (isinstance(seen, RecoverySnapshot) and seen.is_recovery):
-            return super().decide(seen)
-        checkout, mandate = seen.checkout.checkout, seen.mandate
+        if not (isinstance(snapshot, RecoverySnapshot) and snapshot.is_recovery):
+            return super().decide(snapshot)
+        checkout, mandate = snapshot.checkout.checkout, snapshot.mandate
         check_expected_amount(checkout, self.expected_amount_total)
         # No mandate can stop money that has moved, but only the caller's own can count it.
-        counts = mandate and may_use(mandate, seen.actor) and mandate.currency == checkout.currency
-        return self._plan(replace(seen, mandate=mandate if counts else None), [])
+        counts = (
+            mandate and may_use(mandate, snapshot.actor) and mandate.currency == checkout.currency
+        )
+        return self._plan(replace(snapshot, mandate=mandate if counts else None), [])
 
 
 def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> ActionResponse:

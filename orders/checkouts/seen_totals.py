@@ -97,6 +97,6 @@ def show_new_total(*, claim: Claim, respond: CheckoutResponder, now: datetime) -
         checkout = access.locked_checkout(claim)
         require_open(read_checkout(checkout), actor=claim.actor, now=now)
         mark_seen(checkout, actor=claim.actor)
-        return keys.Change(rows=[checkout], answer=respond(checkout), result_id=checkout.id)
+        return keys.Change(rows=[checkout], response=respond(checkout), result_id=checkout.id)
 
     return keys.respond_once(claim, show, now=now)

@@ -197,7 +197,7 @@ def update_checkout(
             response = success_response(
                 with_buyer_url(document, actor=claim.actor, base_url=base_url)
             )
-        return Change(rows=rows, answer=response, result_id=checkout.id)
+        return Change(rows=rows, response=response, result_id=checkout.id)
 
     try:
         response = keys.change_once(claim, update, now=now)

@@ -39,7 +39,7 @@ def _operation_entry(operation: Operation, **facts: Any) -> MutationAttempt:
         facts["handler_response"] = facts.get("handler_response", {}) | ids
     return MutationAttempt(
         mutation_id=operation.mutation_id,
-        mutation_type=ACTION_LABELS[operation.type].trail,
+        mutation_type=ACTION_LABELS[operation.type].audit_type,
         merchant_id=operation.merchant_id,
         checkout_session_id=operation.checkout_id or "",
         order_id=operation.planned_order_id,
@@ -264,7 +264,7 @@ def denied_by_mandate(
         preconditions=[{"name": "allowed_by_mandate", "passed": False}],
         now=now,
     )
-    entry.handler_response |= error.members
+    entry.handler_response |= error.fields
     return entry
 
 

@@ -3,8 +3,8 @@
 The key is the idempotency record. An operation's subject is its checkout, card, beneficiary or
 payout.
 
-The locks are `PENALTY_SECONDS NO KEY UPDATE`. Writing a row that references a locked row (an operation
-references its checkout) takes a `KEY SHARE` lock, which does not conflict with them. With `PENALTY_SECONDS
+The locks are `FOR NO KEY UPDATE`. Writing a row that references a locked row (an operation
+references its checkout) takes a `KEY SHARE` lock, which does not conflict with them. With `FOR
 UPDATE`, that write would wait for a lock out of order.
 """
 
@@ -127,7 +127,7 @@ def operation(operation_id: str) -> Operation:
     """Lock an operation's key, its subject and the operation, in that order.
 
     With a checkout that takes one statement: PostgreSQL locks the rows of one result row in the
-    order in which `PENALTY_SECONDS NO KEY UPDATE OF` names the tables. Raises `Operation.DoesNotExist`.
+    order in which `FOR NO KEY UPDATE OF` names the tables. Raises `Operation.DoesNotExist`.
     """
     values = one_row(_operation_query, operation=operation_id)
     if values is None:

@@ -26,15 +26,15 @@ BATCH_SIZE = 200
 OPEN = Order.objects.filter(status__in=[Inline(status) for status in Order.UNSHIPPED])
 
 
-def announce_holds(*, at_most: timedelta) -> None:
-    """Record changed holds, for about `at_most`. Pages and the ship action do not wait for it."""
+def announce_holds(*, time_limit: timedelta) -> None:
+    """Record changed holds, for about `time_limit`. Pages and shipping do not wait for it."""
     ids, stopwatch = list(_candidates()), Stopwatch.now()
     shuffle(ids)  # some stay candidates, and must not starve the others
     for start in range(0, len(ids), BATCH_SIZE):
         orders = list(OPEN.filter(is_among("pk", ids[start : start + BATCH_SIZE])).defer("search"))
         found = find_holds(orders)
         for order in orders:
-            if stopwatch.ago() > at_most:
+            if stopwatch.ago() > time_limit:
                 return
             if set(found[order.id]) != set(order.noted_holds or ()):
                 _announce(order.id)

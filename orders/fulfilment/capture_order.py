@@ -51,7 +51,7 @@ def capture_order(
                 violations=[violation],
             )
         total = amount_to_capture(order, items, amount) if items else amount
-        return amount_to_capture_or_void(order, earlier, verb="capture", amount=total)
+        return amount_to_capture_or_void(order, earlier, action="capture", amount=total)
 
     capture = Modification(
         type=Operation.Type.CAPTURE,

@@ -43,7 +43,7 @@ def confirm_order(
         require_allowed(order, "confirm")
         rows = balance.confirm(order, origin=keys.origin(claim, key, now=now))
         document = order_document(order, holds=shipping_holds(order))
-        return Change(rows=rows, answer=success_response(document), result_id=order.id)
+        return Change(rows=rows, response=success_response(document), result_id=order.id)
 
     def save_stock() -> None:
         if stock_available is not None:

@@ -19,10 +19,10 @@ def ship_batch(
     batch: ShipmentBatch,
     *,
     claim_of: Callable[[ShipmentLine], Claim],
-    at_most: timedelta,
+    time_limit: timedelta,
     now: datetime,
 ) -> int:
-    """Ship the lines that are ready, for about `at_most`; return how many are left.
+    """Ship the lines that are ready, for about `time_limit`; return how many are left.
 
     `claim_of` gives each line a stable idempotency key. If the process crashes between shipping a
     line and marking it, resubmitting the batch replays the result.
@@ -31,7 +31,7 @@ def ship_batch(
     lines = list(batch.lines.filter(status=Status.READY).select_related("order").order_by("number"))
     stopwatch = Stopwatch.now()
     for position, line in enumerate(lines):
-        if stopwatch.ago() > at_most:
+        if stopwatch.ago() > time_limit:
             return len(lines) - position
         _ship(line, claim_of(line), now=now)
     return batch.lines.filter(status=Status.READY).count()

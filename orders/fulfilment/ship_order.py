@@ -115,7 +115,7 @@ def ship_order(
                 origin=origin,
             )
         document = order_document(order, holds=shipping_holds(order))
-        return Change(rows=rows, answer=success_response(document), result_id=order.id)
+        return Change(rows=rows, response=success_response(document), result_id=order.id)
 
     try:
         response = keys.change_once(claim, ship, now=now)

@@ -85,7 +85,7 @@ def update_shipping(
         origin = keys.origin(claim, key, now=now)
         rows = record_correction(order, previous, changed, origin=origin) if changed else []
         document = order_document(order, holds=shipping_holds(order))
-        return Change(rows=rows, answer=success_response(document), result_id=order.id)
+        return Change(rows=rows, response=success_response(document), result_id=order.id)
 
     try:
         response = keys.change_once(claim, update, now=now)

@@ -24,6 +24,6 @@ def void_order(*, claim: Claim, respond_async: bool = False, now: datetime) -> A
         NotFound, KeyReused, RequestInProgress
     """
     void = Modification(
-        type=Operation.Type.VOID, hold=partial(amount_to_capture_or_void, verb="void"), now=now
+        type=Operation.Type.VOID, hold=partial(amount_to_capture_or_void, action="void"), now=now
     )
     return move_money(void, claim, respond_async=respond_async, now=now)

@@ -30,7 +30,7 @@ class AmountRules:
     maximums: Mapping[str, int] = field(default_factory=dict)
     steps: Mapping[str, int] = field(default_factory=dict)
 
-    def refusal(self, amount: int, currency: str, *, charge: bool = False) -> str | None:
+    def limit_error(self, amount: int, currency: str, *, charge: bool = False) -> str | None:
         """Return why the provider cannot move this amount, or None."""
         if self.currencies is not None and currency not in self.currencies:
             return f"The payment provider does not support {currency.upper()}."
@@ -38,7 +38,9 @@ class AmountRules:
         step = self.step(currency)
         minimum = max(self.minimums.get(currency, 1), step)
         maximum = self.maximums.get(currency, currencies.DEFAULT_MAXIMUM)
-        return replace(row, step=step, least=minimum, most=maximum).refusal(amount, charge=charge)
+        return replace(row, step=step, minimum=minimum, maximum=maximum).limit_error(
+            amount, charge=charge
+        )
 
     def step(self, currency: str) -> int:
         """Return the number that every amount must be a multiple of."""

@@ -76,7 +76,7 @@ def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> ActionRespon
             claim, "send_receipt", order=order, facts={"mail": mail.id}, now=now
         )
         return Change(
-            rows=[*rows, entry], answer=success_response({"mail_id": mail.id}), result_id=mail.id
+            rows=[*rows, entry], response=success_response({"mail_id": mail.id}), result_id=mail.id
         )
 
     try:

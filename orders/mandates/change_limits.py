@@ -81,7 +81,7 @@ def change_limits(
             apply_limits(mandate, changed, usage, claim, now=now)
         # A request that changes nothing uses its key too, so its retry cannot undo a later change.
         return keys.Change(
-            answer=success_response(mandate_document(mandate, usage)), result_id=mandate.id
+            response=success_response(mandate_document(mandate, usage)), result_id=mandate.id
         )
 
     return keys.respond_once(claim, change, mandate_id=claim.subject, now=now)

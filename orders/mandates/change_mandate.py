@@ -77,7 +77,7 @@ def change_mandate(
             raise NotFound("No such mandate.")
         if action == RESUME:
             _allow_resume(mandate, claim, confirmation, now=now)
-        return keys.Change(answer=success_response(apply_change(mandate, action, claim, now=now)))
+        return keys.Change(response=success_response(apply_change(mandate, action, claim, now=now)))
 
     try:
         response = keys.change_once(claim, change, mandate_id=claim.subject, now=now)

@@ -73,7 +73,7 @@ def create_confirmation(
             confirmation_document(intent, base_url=base_url, now=now),
             location=f"/merchants/{claim.merchant}/confirmation-intents/{intent.id}",
         )
-        return keys.Change(answer=response, result_id=intent.id, rows=[intent, entry])
+        return keys.Change(response=response, result_id=intent.id, rows=[intent, entry])
 
     return keys.respond_once(claim, create, now=now)
 
@@ -168,10 +168,10 @@ def _decided(
         now=now,
     )
     response = success_response(confirmation_document(intent, now=now))
-    return keys.Change(answer=response, result_id=intent.id, rows=[intent, entry])
+    return keys.Change(response=response, result_id=intent.id, rows=[intent, entry])
 
 
 def _unchanged(intent: ConfirmationIntent, *, now: datetime) -> keys.Change:
     return keys.Change(
-        answer=success_response(confirmation_document(intent, now=now)), is_noop=True
+        response=success_response(confirmation_document(intent, now=now)), is_noop=True
     )

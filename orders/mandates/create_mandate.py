@@ -68,7 +68,7 @@ def create_mandate(
             apply_change(replaced, REVOKE, claim, now=now)
         document = mandate_document(mandate, Usage(at=now))
         response = created(document, location=f"/merchants/{claim.merchant}/mandates/{mandate.id}")
-        return keys.Change(answer=response, result_id=mandate.id)
+        return keys.Change(response=response, result_id=mandate.id)
 
     return keys.respond_once(claim, create, mandate_id=terms.replaces_id or "", now=now)
 

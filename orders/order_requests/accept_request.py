@@ -205,7 +205,7 @@ class _Accept:
         else:
             items = plan_acceptance(request, self.decision.options).items
         if self.action == VOID:
-            amount, rows = amount_to_capture_or_void(order, earlier, verb="void")
+            amount, rows = amount_to_capture_or_void(order, earlier, action="void")
         else:
             snapshot = self.decision.seen
             amount, rows = hold_refund(

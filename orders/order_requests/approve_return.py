@@ -28,14 +28,14 @@ def approve_return(*, claim: Claim, request_id: str, message: str, now: datetime
         result = RequestResult(request)
         if (result.waiting_for, request.message) == ("items", message):
             return keys.Change(
-                answer=success_response(request_document(result)), result_id=request.id
+                response=success_response(request_document(result)), result_id=request.id
             )
         if obstacle := approval_obstacle(result):
             raise OrderRequestError(obstacle, request.order)
         request.approved_at, request.message = now, message
         origin = origin_of(claim, now=now)
         return keys.Change(
-            answer=success_response(request_document(result)),
+            response=success_response(request_document(result)),
             result_id=request.id,
             rows=recorded(request, mutation_type="approve_return", origin=origin),
         )

@@ -91,7 +91,7 @@ def create_request(
         last = next((row for row in earlier if row.type == new.type and not row.withdrawal), None)
         if last and _repeats(request, new.quantities, last, retry_window):
             response = success_response(request_document(results_of([last])[0]))
-            return keys.Change(answer=response, result_id=last.id)
+            return keys.Change(response=response, result_id=last.id)
         if obstacle := request_obstacle(order, new.type, earlier):
             raise OrderRequestError(obstacle, order)
         request.line_items = _returned_lines(order, new.quantities)
@@ -100,7 +100,7 @@ def create_request(
             _replace_pending(last, request, origin)
         location = f"/merchants/{order.merchant_id}/orders/{order.id}/requests/{request.id}"
         return keys.Change(
-            answer=created(request_document(RequestResult(request)), location=location),
+            response=created(request_document(RequestResult(request)), location=location),
             result_id=request.id,
             rows=recorded(request, origin=origin),
         )

@@ -29,14 +29,14 @@ def decline_request(
         result = RequestResult(request)
         if (result.status, request.message) == (OrderRequest.Status.DECLINED, message):
             return keys.Change(
-                answer=success_response(request_document(result)), result_id=request.id
+                response=success_response(request_document(result)), result_id=request.id
             )
         if result.status != OrderRequest.Status.PENDING:
             raise OrderRequestError(f"The request is already {result.status}.", request.order)
         request.decline()
         request.decided_by, request.decided_at, request.message = claim.actor, now, message
         return keys.Change(
-            answer=success_response(request_document(result)),
+            response=success_response(request_document(result)),
             result_id=request.id,
             rows=recorded(request, origin=origin_of(claim, now=now)),
         )

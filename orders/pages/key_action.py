@@ -47,7 +47,7 @@ class RequireMandate(KeyAction):
             return [NOT_AN_AGENT]
         return super().obstacles()
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [
             (
                 f"Every agent key named {self.row.name}, including future ones, can then pay only"
@@ -55,7 +55,7 @@ class RequireMandate(KeyAction):
             )
         ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         # A key of another role can have an agent's name.
         if obstacles := self.obstacles():
             raise Invalid(obstacles[0])
@@ -81,7 +81,7 @@ class WaiveMandate(RequireMandate):
     is_destructive = True
     needs_password = True
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [f"Every agent key named {self.row.name} can then pay any amount for any checkout."]
 
 
@@ -92,7 +92,7 @@ class RevokeKey(KeyAction):
     title, submit_label, is_destructive = "Revoke API key", "Revoke key", True
     effects = ["Requests with this key will fail within 5 seconds. You cannot undo this."]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         try:
             revoke_api_key(
                 prefix=self.row.prefix,

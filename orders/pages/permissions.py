@@ -81,7 +81,7 @@ def viewer_of(member: Member) -> Viewer:
     return Viewer(
         actor=actor_of(member),
         name=member.user.get_username(),
-        face="pages",
+        namespace="pages",
         merchant=member.merchant,
         permissions=PERMISSIONS[member.role],
         frame="pages/frame.html",

@@ -141,7 +141,7 @@ class RevokePublicKey(Action[ClientPublicKey]):
             " you add another or stop requiring signatures."
         )
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         # An old form must not revoke a newer key with the same ID.
         if not self.row.revoked_at:
             with suppress(InvalidKeyId):  # revoked in the meantime
@@ -168,7 +168,7 @@ class AllowUnsigned(Action[ApiKey]):
     def obstacles(self) -> list[str]:
         return [] if self.row.requires_signature else ["Signatures are not required."]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [
             (
                 f"Anyone who has an API key of {self.row.actor} can then use it without a"
@@ -176,6 +176,6 @@ class AllowUnsigned(Action[ApiKey]):
             )
         ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         allow_unsigned_requests(self.row, actor=claim.actor, now=timezone.now())
         return f"{self.row.actor} can send unsigned requests within 5 seconds."

@@ -143,7 +143,7 @@ class ChangeRole(MemberAction):
     def initial(self) -> dict[str, Any]:
         return {"role": self.row.role}
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if self.row.role != Member.Role.MANAGER:
             return []
         return [
@@ -153,7 +153,7 @@ class ChangeRole(MemberAction):
             )
         ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         change_role(self.row, role=form_data["role"], actor=claim.actor, now=timezone.now())
         return f"{self.row.user.username} is now a {form_data['role']}."
 
@@ -167,7 +167,7 @@ class RemoveMember(MemberAction):
         is_self = self.row.user.username == self.viewer.name
         return "This is your own account. You will lose access." if is_self else ""
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         ended = remove_member(
             self.row, keep_keys=form_data["keep_keys"], actor=claim.actor, now=timezone.now()
         )

@@ -91,8 +91,8 @@ def move_money(
                     return pending_response(operation)
                 response = submit(accepted, actor=claim.actor)
             if response is not None:
-                flight.answer = keys.cache_response(claim, response, now=now)
-                return flight.answer
+                flight.response = keys.cache_response(claim, response, now=now)
+                return flight.response
     raise keys.RequestInProgress(
         "Concurrent attempts at this request could not be sent to the provider. Retry the request"
         " with the same Idempotency-Key."
@@ -130,9 +130,9 @@ def accept(
                 with without_queries():
                     plan = request.decide(unlocked.snapshot)
                     operation, handler, rows = plan_operation(
-                        unlocked.turn, plan, respond_async=respond_async, now=now
+                        unlocked.context, plan, respond_async=respond_async, now=now
                     )
-                    new_key = first_record(claim, unlocked.turn.key)
+                    new_key = first_record(claim, unlocked.context.key)
                     write_guarded(rows, unlocked.guard, new_key=new_key)
                 return Intent(
                     operation=operation, handler=handler, begun_at=begun_at, record=new_key
@@ -159,7 +159,7 @@ def accept(
             read_unlocked = None
         except NeedsPrerequisite as prerequisite:
             connection.close()
-            prerequisite.ask()
+            prerequisite.resolve()
         except IntegrityError as error:
             _raise_unless_lost_race(error)
         except (OperationalError, InterfaceError):

@@ -78,7 +78,7 @@ class ApprovalNotRequested(NeedsPrerequisite):
     used_intent: ConfirmationIntent | None
     now: datetime
 
-    def ask(self) -> None:
+    def resolve(self) -> None:
         """Open the intent and raise `ApprovalRequired`, or return if another request intervened."""
         request, claim, now = self.request, self.claim, self.now
         with transaction.atomic(durable=True):

@@ -104,13 +104,13 @@ def is_submission_stale(operation: Operation, *, now: datetime) -> bool:
     return submitted_at is not None and submitted_at + settings.SARVEX_STALE_AFTER <= now
 
 
-def look_up_due(*, actor: str, at_most: timedelta) -> Iterator[tuple[str, str]]:
+def look_up_due(*, actor: str, time_limit: timedelta) -> Iterator[tuple[str, str]]:
     """Look up every operation that is due, and yield its id and status.
 
-    Stops after `at_most`. A failed look-up is logged and skipped. Concurrent callers do not repeat
-    each other's work, because an operation is no longer due once its look-up starts.
+    Stops after `time_limit`. A failed look-up is logged and skipped. Concurrent callers do not
+    repeat each other's work, because an operation is no longer due once its look-up starts.
     """
-    deadline = time.monotonic() + at_most.total_seconds()
+    deadline = time.monotonic() + time_limit.total_seconds()
     failed: list[str] = []
     while time.monotonic() < deadline:
         now = database_now()

@@ -58,23 +58,23 @@ class Modification:
     request: dict[str, Any] = field(default_factory=dict)
     mandate_id: str = ""  # the order's charge holds the reservation
 
-    def read(self, turn: AttemptContext) -> ModificationSnapshot:
+    def read(self, context: AttemptContext) -> ModificationSnapshot:
         """Lock the order. Raises `NotFound`."""
-        return ModificationSnapshot(order=order_of(turn.claim), earlier=turn.earlier)
+        return ModificationSnapshot(order=order_of(context.claim), earlier=context.earlier)
 
-    def decide(self, seen: ModificationSnapshot) -> Plan:
+    def decide(self, snapshot: ModificationSnapshot) -> Plan:
         """Place the hold and return the plan. Errors from `hold` propagate."""
-        order = seen.order
+        order = snapshot.order
         preconditions = checks(order, self.type.value)
         known_items = order.item_refunds or []
-        amount, rows = self.hold(order, seen.earlier)
+        amount, rows = self.hold(order, snapshot.earlier)
         pending = [entry for entry in order.item_refunds or () if entry["status"] == PENDING]
         new_items = [entry for entry in pending if entry not in known_items]
         held_items = {"items": new_items[0]} if new_items else {}
-        if self.type == Operation.Type.REFUND and seen.earlier is None:
+        if self.type == Operation.Type.REFUND and snapshot.earlier is None:
             reject_possible_duplicate(order, amount)
         if self.type == Operation.Type.REFUND:  # Its hold changes the order.
-            rows = [*rows, events.update_event(order, traceparent=seen.traceparent)]
+            rows = [*rows, events.update_event(order, traceparent=snapshot.traceparent)]
         return Plan(
             type=self.type,
             amount=amount,
@@ -85,12 +85,12 @@ class Modification:
             preconditions=preconditions,
             changed=[order, *rows],
             order=order,
-            earlier=seen.earlier,
+            earlier=snapshot.earlier,
         )
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Record order state conflicts in the audit log."""
-        record_order_rejection(claim, refusal, verb=self.type.value, now=self.now)
+        record_order_rejection(claim, error, verb=self.type.value, now=self.now)
 
 
 @dataclass(kw_only=True)
@@ -106,26 +106,26 @@ class Refund(Modification):
     compares_refunded: bool = False
     is_payment_read: bool = False
 
-    def read(self, turn: AttemptContext) -> ModificationSnapshot:
+    def read(self, context: AttemptContext) -> ModificationSnapshot:
         """Lock the order, and find any refund that this request has already created.
 
         Raises:
             NeedsPaymentSync, NotFound
         """
-        earlier = turn.earlier
+        earlier = context.earlier
         if not self.is_payment_read:
             earlier_took_effect = earlier is not None and bool(earlier.contradicted_by)
             # After an unsent attempt, the merchant may have refunded in the provider's dashboard.
             is_resend = earlier is not None and not earlier_took_effect
-            may_be_duplicate = is_resend or may_have_lost_refunds(turn.claim)
+            may_be_duplicate = is_resend or may_have_lost_refunds(context.claim)
             if may_be_duplicate or (self.compares_refunded and not earlier_took_effect):
-                raise NeedsPaymentSync(self, turn, is_doubtful=may_be_duplicate)
-        order = order_of(turn.claim)
+                raise NeedsPaymentSync(self, context, is_doubtful=may_be_duplicate)
+        order = order_of(context.claim)
         if order.amount_disputed and not self.is_payment_read:
-            raise NeedsPaymentSync(self, turn, is_doubtful=False)
-        earlier = earlier or lost_refund(turn, order)
+            raise NeedsPaymentSync(self, context, is_doubtful=False)
+        earlier = earlier or lost_refund(context, order)
         return ModificationSnapshot(
-            order=order, earlier=earlier, traceparent=turn.claim.traceparent
+            order=order, earlier=earlier, traceparent=context.claim.traceparent
         )
 
 
@@ -135,20 +135,20 @@ class NeedsPaymentSync(NeedsPrerequisite):
     With `is_doubtful`, the refund may already exist, so it is not sent unless the sync succeeds.
     """
 
-    def __init__(self, refund: Refund, turn: AttemptContext, *, is_doubtful: bool) -> None:
+    def __init__(self, refund: Refund, context: AttemptContext, *, is_doubtful: bool) -> None:
         super().__init__()
-        self.refund, self.turn, self.is_doubtful = refund, turn, is_doubtful
+        self.refund, self.context, self.is_doubtful = refund, context, is_doubtful
 
-    def ask(self) -> None:
+    def resolve(self) -> None:
         """Sync the order with its payment, if the provider can be read.
 
         Raises:
-            PaymentUnreadable: the read failed, and the refund may have been created before a database
-                restore, or outside Sarvex since the first attempt.
+            PaymentUnreadable: the read failed, and the refund may have been created before a
+                database restore, or outside Sarvex since the first attempt.
             StillMisconfigured: the read failed with credentials that the provider rejected before.
         """
         self.refund.is_payment_read = True
-        claim, earlier = self.turn.claim, self.turn.earlier
+        claim, earlier = self.context.claim, self.context.earlier
         try:
             sync_payment(claim.subject, actor=ACTOR, request_id=claim.request_id)
         except PaymentUnreadable as error:
@@ -183,7 +183,7 @@ def order_of(claim: Claim) -> Order:
 
 def record_order_rejection(
     claim: Claim,
-    refusal: ServiceError,
+    error: ServiceError,
     *,
     verb: str,
     also_write: Callable[[], None] | None = None,
@@ -195,17 +195,17 @@ def record_order_rejection(
     changes that must survive the error.
     """
     entry = None
-    if isinstance(refusal, OrderStateError):
+    if isinstance(error, OrderStateError):
         entry = audit_entries.rejected(
             claim,
             mutation_type=verb,
-            code=refusal.code,
-            reason=refusal.detail,
-            preconditions=refusal.preconditions,
-            checkout_session_id=refusal.order.checkout_id,
-            order_id=refusal.order.id,
-            from_status=refusal.order.status,
+            code=error.code,
+            reason=error.detail,
+            preconditions=error.preconditions,
+            checkout_session_id=error.order.checkout_id,
+            order_id=error.order.id,
+            from_status=error.order.status,
             to_status=target_status_of(verb),
             now=now,
         )
-    keys.record_rejection(claim, refusal, entry, also_write=also_write, now=now)
+    keys.record_rejection(claim, error, entry, also_write=also_write, now=now)

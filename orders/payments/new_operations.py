@@ -26,7 +26,7 @@ from orders.payments.retries.keys import KeyReused
 
 
 def plan_operation(
-    turn: AttemptContext, plan: Plan, *, respond_async: bool, now: datetime
+    context: AttemptContext, plan: Plan, *, respond_async: bool, now: datetime
 ) -> tuple[Operation, Handler, Rows]:
     """Return the operation, its handler and every row to write.
 
@@ -39,12 +39,12 @@ def plan_operation(
     credential = ProviderCredential.of(merchant, plan.handler)
     credential.pin_to(merchant)
     handler = handler_for(plan.handler, merchant)
-    operation = _build_operation(turn, plan, plan.target, handler, now=now)
+    operation = _build_operation(context, plan, plan.target, handler, now=now)
     require_offered_provider(operation, credential)
-    reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=turn.key.snapshot_at)
-    approved = use_approval(operation, plan.spend, turn.claim, now=turn.key.snapshot_at)
+    reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=context.key.snapshot_at)
+    approved = use_approval(operation, plan.spend, context.claim, now=context.key.snapshot_at)
     if not (respond_async or plan.queued):
-        begin_sending(operation, handler, at=turn.key.snapshot_at, is_inbound=plan.inbound)
+        begin_sending(operation, handler, at=context.key.snapshot_at, is_inbound=plan.inbound)
     entry = audit_entries.attempted(operation, plan.preconditions)
     changed = plan.changed
     if operation.is_excluded:

@@ -48,12 +48,12 @@ def no_such_checkout(claim: Claim) -> ServiceError:
     return paid_and_lost(orphan.reference) if orphan else NotFound("No such checkout.")
 
 
-def may_be_paid_already(turn: AttemptContext, locked: CheckoutToPay) -> bool:
+def may_be_paid_already(context: AttemptContext, locked: CheckoutToPay) -> bool:
     """Whether this key has a late charge, or an orphan may belong to this key or checkout."""
-    if turn.earlier and turn.earlier.contradicted_by:
+    if context.earlier and context.earlier.contradicted_by:
         return True
     return locked.merchant_has_orphans and (
-        _orphan_of_request(turn) is not None or OrphanCharge.held_for(locked.checkout).exists()
+        _orphan_of_request(context) is not None or OrphanCharge.held_for(locked.checkout).exists()
     )
 
 
@@ -71,7 +71,7 @@ def is_paid_by(earlier: Operation | None, checkout: CheckoutSession) -> bool:
 
 
 def lost_charge(
-    turn: AttemptContext,
+    context: AttemptContext,
     earlier: Operation | None,
     checkout: CheckoutSession,
     *,
@@ -87,8 +87,8 @@ def lost_charge(
         CheckoutInProgress: a charge that is, or may be, another request's holds the checkout.
         KeyReused: the key paid for another checkout, or a user has released its orphan.
     """
-    claim = turn.claim
-    orphan = orphan or _orphan_of_request(turn)
+    claim = context.claim
+    orphan = orphan or _orphan_of_request(context)
     if orphan is None:
         if checkout.status != CheckoutSession.Status.COMPLETED:  # else the response names its order
             _raise_if_held(OrphanCharge.held_for(checkout).first())
@@ -201,7 +201,7 @@ def _release(
     entry.error_message = reason
     return Change(
         rows=[entry, *([checkout] if checkout else [])],
-        answer=success_response(OrphanChargeDocument.of(orphan)),
+        response=success_response(OrphanChargeDocument.of(orphan)),
         result_id=orphan.reference,
     )
 

@@ -27,7 +27,7 @@ class NeedsPrerequisite(Exception):
     The caller rolls back, calls `ask` and starts again.
     """
 
-    def ask(self) -> None:
+    def resolve(self) -> None:
         """Take the step and keep its result for the next pass. May raise a `ServiceError`."""
         raise NotImplementedError
 
@@ -85,25 +85,25 @@ class Plan:
 
 
 class MoneyRequest(Protocol, Generic[SnapshotT]):
-    """A request that creates an operation, such as a charge or refund. `SnapshotT` is its snapshot."""
+    """A request that creates an operation, such as a charge or refund."""
 
     @property
     def mandate_id(self) -> str:
         """The mandate to lock before the key; empty for none."""
         ...
 
-    def read(self, turn: AttemptContext) -> SnapshotT:
+    def read(self, context: AttemptContext) -> SnapshotT:
         """Lock the request's rows and return the snapshot that `decide` needs. Writes nothing."""
         ...
 
-    def decide(self, seen: SnapshotT) -> Plan:
+    def decide(self, snapshot: SnapshotT) -> Plan:
         """Return the plan, or raise a `ServiceError` if the request is not allowed.
 
         May modify the snapshot in memory. Must not query the database or read a clock.
         """
         ...
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Record a rejected request in the audit log, in a separate transaction."""
         ...
 
@@ -112,7 +112,7 @@ class MoneyRequest(Protocol, Generic[SnapshotT]):
 class UnlockedRead(Generic[SnapshotT]):
     """A snapshot for an unused key, read without locks, and the guard that covers all of it."""
 
-    turn: AttemptContext
+    context: AttemptContext
     snapshot: SnapshotT
     guard: Guard
 

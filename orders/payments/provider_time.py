@@ -17,7 +17,7 @@ class NeedsProviderTime(NeedsPrerequisite):
         super().__init__(handler.name)
         self.handler = handler
 
-    def ask(self) -> None:
+    def resolve(self) -> None:
         self.handler.ask_time()
 
 
@@ -31,8 +31,8 @@ def begin_sending(
     fetched while the provider is waiting for a response (`is_inbound`).
 
     Raises:
-        NeedsProviderTime: this process has not read the provider's time yet, or the local clock has been
-            changed since.
+        NeedsProviderTime: this process has not read the provider's time yet, or the local clock has
+            been changed since.
     """
     if not is_inbound and handler.credentials and handler.clock.is_worth_asking:
         raise NeedsProviderTime(handler)

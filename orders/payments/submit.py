@@ -199,7 +199,7 @@ def submit_queued(queued: Operation) -> bool:
             intent = _begin(queued)
         except NeedsPrerequisite as prerequisite:
             connection.close()
-            prerequisite.ask()
+            prerequisite.resolve()
         else:
             break
     if intent is not None:

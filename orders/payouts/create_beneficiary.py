@@ -59,9 +59,9 @@ class Onboarding:
     now: datetime
     mandate_id: str = ""
 
-    def read(self, turn: AttemptContext) -> tuple[AttemptContext, Beneficiary, Rows]:
+    def read(self, context: AttemptContext) -> tuple[AttemptContext, Beneficiary, Rows]:
         """Return the new or retried beneficiary, and the rows that use its confirmation."""
-        claim, earlier = turn.claim, turn.earlier
+        claim, earlier = context.claim, context.earlier
         if earlier is None:
             beneficiary = _new_beneficiary(claim, self.details, now=self.now)
         else:
@@ -69,21 +69,21 @@ class Onboarding:
                 merchant_id=claim.merchant, beneficiary_id=earlier.subject_id
             )
             if earlier.contradicted_by:
-                return turn, beneficiary, []
+                return context, beneficiary, []
         rows = _confirm(self.confirmation, claim, beneficiary, now=self.now)
         if earlier is None:
             rows += _notice(beneficiary, now=self.now)
-        return turn, beneficiary, rows
+        return context, beneficiary, rows
 
-    def decide(self, seen: tuple[AttemptContext, Beneficiary, Rows]) -> Plan:
-        (context, beneficiary, confirmed), details = seen, self.details
+    def decide(self, snapshot: tuple[AttemptContext, Beneficiary, Rows]) -> Plan:
+        (context, beneficiary, confirmed), details = snapshot, self.details
         request = {"name": details.name, "email": details.email, "country": details.country}
         return onboarding_plan(
             beneficiary, request, earlier=context.earlier, also=confirmed, now=self.now
         )
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
-        keys.record_rejection(claim, refusal, None, now=self.now)
+    def note(self, claim: Claim, error: ServiceError) -> None:
+        keys.record_rejection(claim, error, None, now=self.now)
 
 
 class _RecipientNotRead(Exception):
@@ -199,7 +199,7 @@ def _save(
     )
     rows += _notice(beneficiary, now=now)
     response = success_response(beneficiary_document(beneficiary), status=201)
-    return keys.Change(answer=response, result_id=beneficiary.id, rows=rows)
+    return keys.Change(response=response, result_id=beneficiary.id, rows=rows)
 
 
 def _new_beneficiary(claim: Claim, details: BeneficiaryDetails, *, now: datetime) -> Beneficiary:

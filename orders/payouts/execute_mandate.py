@@ -47,7 +47,7 @@ class BeneficiaryNotReady(ServiceError):
 class ExecutionSnapshot:
     """The new or retried payout, and the payouts that hold its reference."""
 
-    turn: AttemptContext
+    context: AttemptContext
     mandate: Mandate
     payout: Payout
     rival: Payout | None = None
@@ -64,10 +64,10 @@ class Execution:
     reference: str
     now: datetime
 
-    def read(self, turn: AttemptContext) -> ExecutionSnapshot:
+    def read(self, context: AttemptContext) -> ExecutionSnapshot:
         """Lock the destination, to serialise its payouts across mandates."""
-        mandate, earlier = turn.mandate, turn.earlier
-        if mandate is None or not may_use(mandate, turn.claim.actor):
+        mandate, earlier = context.mandate, context.earlier
+        if mandate is None or not may_use(mandate, context.claim.actor):
             raise MandateNotYours
         # Before the beneficiary is read: an agent must not learn which other ids exist.
         spend = Spend(beneficiary=self.beneficiary_id)
@@ -91,49 +91,49 @@ class Execution:
                 amount=self.amount,
                 currency=mandate.currency,
                 reference=self.reference,
-                created_by=turn.claim.actor,
+                created_by=context.claim.actor,
                 created_at=self.now,
             )
         return ExecutionSnapshot(
-            turn=turn,
+            context=context,
             mandate=mandate,
             payout=payout,
             rival=payout.rivals().select_related("mandate").order_by("id").first(),
             orphans=list(payout.orphans().order_by("id")),
         )
 
-    def decide(self, seen: ExecutionSnapshot) -> Plan:
+    def decide(self, snapshot: ExecutionSnapshot) -> Plan:
         """Plan the payout, or its recovery if the provider has already made it."""
-        context, payout, earlier = seen.turn, seen.payout, seen.turn.earlier
+        context, payout, earlier = snapshot.context, snapshot.payout, snapshot.context.earlier
         if earlier is not None and earlier.contradicted_by:
             return payout_plan(payout, context, earlier=earlier, now=self.now)
-        for orphan in [] if seen.rival else seen.orphans:
+        for orphan in [] if snapshot.rival else snapshot.orphans:
             if (orphan.amount, orphan.currency) == (payout.amount, payout.currency):
                 track_changes(orphan).payout = payout
                 lost = _lost_attempt(orphan)
                 return payout_plan(payout, context, earlier=lost, also=[orphan], now=self.now)
-        usable_mandate(seen.mandate, actor=context.claim.actor, now=context.key.snapshot_at)
-        _reject_used_reference(seen)
+        usable_mandate(snapshot.mandate, actor=context.claim.actor, now=context.key.snapshot_at)
+        _reject_used_reference(snapshot)
         _require_payable(payout)
         return payout_plan(payout, context, earlier=earlier, now=self.now)
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         entry = None
-        if isinstance(refusal, MandateError):
+        if isinstance(error, MandateError):
             entry = audit_entries.denied_by_mandate(
-                claim, refusal, mutation_type="payout", now=self.now
+                claim, error, mutation_type="payout", now=self.now
             )
-        elif isinstance(refusal, PayoutReferenceUsed):
+        elif isinstance(error, PayoutReferenceUsed):
             entry = audit_entries.rejected(
                 claim,
                 mutation_type="payout",
-                code=refusal.code,
-                reason=refusal.detail,
+                code=error.code,
+                reason=error.detail,
                 preconditions=[{"name": "reference_unused", "passed": False}],
                 now=self.now,
             )
-            entry.handler_response |= {"mandate_id": self.mandate_id, **refusal.members}
-        keys.record_rejection(claim, refusal, entry, now=self.now)
+            entry.handler_response |= {"mandate_id": self.mandate_id, **error.fields}
+        keys.record_rejection(claim, error, entry, now=self.now)
 
 
 def execute_mandate(
@@ -165,7 +165,7 @@ def execute_mandate(
 
 def payout_plan(
     payout: Payout,
-    turn: AttemptContext,
+    context: AttemptContext,
     *,
     earlier: Operation | None,
     also: Rows | None = None,
@@ -177,7 +177,7 @@ def payout_plan(
         payout,
         status=Payout.Status.PENDING,
         status_reason="",
-        operation_id=turn.operation_id,
+        operation_id=context.operation_id,
         is_superseded=False,
         now=now,
     )
@@ -190,7 +190,7 @@ def payout_plan(
         changed=[*changed, *(also or [])],
         subject=payout,
         earlier=earlier,
-        mandate=turn.mandate,
+        mandate=context.mandate,
         spend=Spend(beneficiary=beneficiary.id),
     )
 
@@ -214,7 +214,7 @@ def _reject_used_reference(snapshot: ExecutionSnapshot) -> None:
             "" if duplicate.reference == snapshot.payout.reference else " in another spelling"
         )
         detail = f"The payout {duplicate.id} to {recipient} already has this reference{spelling}."
-        if may_use(duplicate.mandate, snapshot.turn.claim.actor):
+        if may_use(duplicate.mandate, snapshot.context.claim.actor):
             amount = format_amount(duplicate.amount, duplicate.currency)
             detail += f" It is for {amount}, and its status is {duplicate.status}."
         raise PayoutReferenceUsed(f"{detail} {NOTHING_PAID}", payout_id=duplicate.id)
@@ -233,5 +233,5 @@ def _require_payable(payout: Payout) -> None:
             f"The beneficiary has no account at the provider. Its status is {beneficiary.status}."
         )
     amounts = provider_class(beneficiary.handler).amounts
-    if message := amounts.refusal(payout.amount, payout.currency):
+    if message := amounts.limit_error(payout.amount, payout.currency):
         raise Invalid(message, errors={"amount": [message]})

@@ -40,10 +40,10 @@ class Recovery:
     def mandate_id(self) -> str:
         return self.late.mandate_id or ""
 
-    def read(self, turn: AttemptContext) -> Plan:
+    def read(self, context: AttemptContext) -> Plan:
         late = self.late
         if late.payout_id:
-            plan = payout_plan(lock_payout(late.subject_id), turn, earlier=late, now=self.now)
+            plan = payout_plan(lock_payout(late.subject_id), context, earlier=late, now=self.now)
         else:
             locked = lock_beneficiary(merchant_id=late.merchant_id, beneficiary_id=late.subject_id)
             plan = onboarding_plan(locked, late.handler_request, earlier=late, now=self.now)
@@ -51,10 +51,10 @@ class Recovery:
             raise AlreadyRecovered
         return plan
 
-    def decide(self, seen: Plan) -> Plan:
-        return seen
+    def decide(self, snapshot: Plan) -> Plan:
+        return snapshot
 
-    def note(self, claim: Claim, refusal: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Do nothing: there is no client request to log."""
 
 

@@ -78,7 +78,7 @@ def create_onboarding_link(
         rows += security_notice(claim.merchant, change, actor=claim.actor, now=now)
         rows += revoke_renewals(beneficiary, now=now)
         response = success_response(beneficiary_document(beneficiary))
-        return keys.Change(answer=response, result_id=beneficiary.id, rows=[*rows, entry])
+        return keys.Change(response=response, result_id=beneficiary.id, rows=[*rows, entry])
 
     response = keys.finish(claim, keys.change_once(claim, audit, now=now), now=now)
     beneficiary = Beneficiary.objects.get(id=claim.subject)

@@ -45,7 +45,7 @@ class PayoutDiscrepancy:
     operation_id: str = ""
 
     @property
-    def mended(self) -> bool:
+    def repaired(self) -> bool:
         """Whether Sarvex's records now match the provider's."""
         return self.kind == SYNCED
 

@@ -101,7 +101,7 @@ def repeat_payout(
             claim, ROUTE, operation=locked, facts=facts, reason=reason, now=now
         )
         response = success_response(operation_document(locked))
-        return keys.Change(answer=response, result_id=operation_id, rows=[locked, entry])
+        return keys.Change(response=response, result_id=operation_id, rows=[locked, entry])
 
     audited = keys.change_once(claim, audit, mandate_id=operation.mandate_id or "", now=now)
     if not audited.replayed:

@@ -131,7 +131,7 @@ def buyer_status(checkout: CheckoutSession, link: BuyerLink, *, now: datetime) -
     charge = Operation.ranked_charges(checkout).first()
     own_charge = charge if charge and link.is_for(charge.actor) else None
     is_held = facts.error_charge is not None and not facts.error_charge.is_returned
-    if facts.signs & IN_DOUBT or is_held:
+    if facts.flags & IN_DOUBT or is_held:
         return _in_doubt(facts, own_charge, zone)
     if checkout.status == Status.COMPLETED or OrphanCharge.held_for(checkout).exists():
         return _translated(CONFIRMING)
@@ -140,14 +140,14 @@ def buyer_status(checkout: CheckoutSession, link: BuyerLink, *, now: datetime) -
 
 def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
     """Return the state of the buyer's own order."""
-    is_restoring = StatusFlag.RESTORING in facts.signs
+    is_restoring = StatusFlag.RESTORING in facts.flags
     has_failed_capture = facts.differs.startswith(CAPTURE_FAILED)
-    if is_restoring and (StatusFlag.CANCELLED in facts.signs or has_failed_capture):
+    if is_restoring and (StatusFlag.CANCELLED in facts.flags or has_failed_capture):
         return _translated(CONFIRMING)  # the restore may have lost a later payment
     # The store has already told the buyer about its own refund.
     hidden = MERCHANT_ONLY - {StatusFlag.REFUND_TO_APPROVE} if facts.store_notice else MERCHANT_ONLY
     # `is_unshipped` only adds "do not ship" to the message.
-    visible = replace(facts, signs=facts.signs - hidden, is_unshipped=False)
+    visible = replace(facts, flags=facts.flags - hidden, is_unshipped=False)
     state = state_of(visible, zone=zone)
     flag = StatusFlag(state.code)
     if flag == StatusFlag.DIFFERS_AT_PROVIDER and not has_failed_capture:
@@ -156,7 +156,7 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
             message=_("The shop is checking this payment."),
             is_pending=False,
         )
-    title, tone, message = state.word, state.tone, _to_buyer(state.headline)
+    title, tone, message = state.label, state.tone, _to_buyer(state.headline)
     if flag in ORDER_TITLES:
         title, tone = _(ORDER_TITLES[flag][0]), ORDER_TITLES[flag][1]
     if flag == StatusFlag.BEING_CHECKED and facts.other_amount:  # which is stored in English
@@ -181,7 +181,7 @@ def _in_doubt(facts: PurchaseFacts, charge: Operation | None, zone: ZoneInfo) ->
     if charge is None:
         return _translated(CONFIRMING)
     state = state_of(facts, zone=zone)
-    needs_review = facts.error_charge or StatusFlag.RESTORING in facts.signs
+    needs_review = facts.error_charge or StatusFlag.RESTORING in facts.flags
     can_end = not (charge.is_final or needs_review or why_cannot_end(charge))
     if can_end and not hand_offs.is_open(charge, now=database_now()):
         return replace(_translated(CANCELLING), challenge_id=charge.id)

@@ -48,10 +48,10 @@ DONE = {
     Type.VOID: "Authorisation of {money} voided",
 }
 # The mutation types that move money.
-MONEY_MUTATIONS = {ACTION_LABELS[kind].trail for kind in Type.values}
+MONEY_MUTATIONS = {ACTION_LABELS[kind].audit_type for kind in Type.values}
 # Labels for rejected attempts.
 ATTEMPTS = {
-    **{verb.trail: verb.entry for verb in ACTION_LABELS.values()},
+    **{verb.audit_type: verb.entry for verb in ACTION_LABELS.values()},
     "update_checkout": "Changing the checkout",
     "cancel_checkout": "Cancelling the checkout",
     "cancel_operation": "Cancelling the operation",
@@ -156,38 +156,39 @@ def checkout_title(checkout: CheckoutSession) -> str:
 def submission_title(operation: Operation) -> str:
     """Return the title for an operation's submission to the provider."""
     money = format_amount(operation.amount, operation.currency)
-    return f"{ACTION_LABELS[operation.type].entry} of {money} sent to {provider_name(operation.handler)}"
+    label = ACTION_LABELS[operation.type].entry
+    return f"{label} of {money} sent to {provider_name(operation.handler)}"
 
 
 def describe_operation_entry(
-    line: MutationAttempt, operation: Operation, checkout: CheckoutSession
+    entry: MutationAttempt, operation: Operation, checkout: CheckoutSession
 ) -> EntryText:
     """Describe an audit entry about an operation."""
     money = format_amount(operation.amount, operation.currency)
     provider = provider_name(operation.handler)
     noun = f"{ACTION_LABELS[operation.type].entry} of {money}"
-    match line.local_status:
+    match entry.local_status:
         case "succeeded":
             detail = f"{refunded_items(operation, checkout, is_done=True)} {reason_of(operation)}"
             return EntryText(_success_text(operation, checkout, money), detail.strip())
         case "failed":
-            return _failed(line, operation, noun)
+            return _failed(entry, operation, noun)
         case "refused":
-            return EntryText(f"{noun} not possible", line.error_message)
+            return EntryText(f"{noun} not possible", entry.error_message)
         case "cancelled":
             return EntryText(f"{noun} cancelled before it was sent")
-        case "indeterminate" if MISMATCH.match(line.error_message):
-            return EntryText(f"{noun}: {provider} reported a different amount", line.error_message)
-        case "indeterminate" if _is_refund_pending(line, operation):
-            if line.handler_response.get("pending_reason") == INSUFFICIENT_FUNDS:
+        case "indeterminate" if MISMATCH.match(entry.error_message):
+            return EntryText(f"{noun}: {provider} reported a different amount", entry.error_message)
+        case "indeterminate" if _is_refund_pending(entry, operation):
+            if entry.handler_response.get("pending_reason") == INSUFFICIENT_FUNDS:
                 return EntryText(f"{noun} delayed", f"The {provider} balance did not cover it.")
             return EntryText(f"{noun} pending", BANK_DELAY_NOTICE)
-        case "indeterminate" if waiting_for := line.handler_response.get("waiting_for"):
+        case "indeterminate" if waiting_for := entry.handler_response.get("waiting_for"):
             return EntryText(f"{noun} {pending_message(waiting_for)}")
         case "indeterminate":
             return EntryText(f"{noun}: outcome unknown", BEING_CHECKED)
-    title = LATE_CHANGE_TITLES.get(line.local_status, "{noun}: {status}")
-    status = line.local_status.replace("_", " ")
+    title = LATE_CHANGE_TITLES.get(entry.local_status, "{noun}: {status}")
+    status = entry.local_status.replace("_", " ")
     return EntryText(title.format(money=money, provider=provider, noun=noun, status=status))
 
 

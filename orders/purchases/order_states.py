@@ -129,7 +129,7 @@ RARE: dict[StatusFlag, Callable[[], list[Ids]]] = {
 
 def orders_in(
     rows: QuerySet[Order],
-    signs: Iterable[StatusFlag],
+    flags: Iterable[StatusFlag],
     *,
     merchants: Sequence[str] | None,
     for_shipping: bool = False,
@@ -139,15 +139,15 @@ def orders_in(
     `merchants` names the owners of `rows`, or is None for all. It never widens `rows`.
     `for_shipping` disregards a failed refund of part of the payment.
     """
-    signs = [flag for flag in signs if flag in ORDER_FLAGS]
-    if not signs:
+    flags = [flag for flag in flags if flag in ORDER_FLAGS]
+    if not flags:
         return rows.none()
-    ids = rare_ids(signs, merchants)
+    ids = rare_ids(flags, merchants)
     if ids is not None:
         if not ids:
             return rows.none()
         rows = rows.filter(is_among("pk", ids))
-    return rows.filter(_is_in(signs, for_shipping))
+    return rows.filter(_is_in(flags, for_shipping))
 
 
 def _is_in(flags: Iterable[StatusFlag], for_shipping: bool) -> Q:
@@ -176,14 +176,14 @@ def _candidates(merchants: Merchants, *flags: StatusFlag) -> Ids:
 
 
 def count_orders_in(
-    sign: StatusFlag,
+    flag: StatusFlag,
     *others: StatusFlag,
     merchants: Sequence[str] | None,
     limit: int,
     for_shipping: bool = False,
 ) -> int:
     """Count the orders shown in one of these states, up to a limit."""
-    flags = [each for each in (sign, *others) if each in ORDER_FLAGS]
+    flags = [each for each in (flag, *others) if each in ORDER_FLAGS]
     ids = rare_ids(flags, merchants) if flags else []
     if ids is None:
         return count_of(_shown_in, merchants, for_shipping, *flags, limit=limit)

@@ -87,14 +87,14 @@ class _Mode(NamedTuple):
     is_excluded: bool
 
 
-def has_state(sign: StatusFlag, *, for_shipping: bool = False) -> Q:
+def has_state(flag: StatusFlag, *, for_shipping: bool = False) -> Q:
     """Return the condition that an order is shown in a state."""
-    return _first_true(sign, SHIPPING_FLAGS if for_shipping else ORDER_FLAGS)
+    return _first_true(flag, SHIPPING_FLAGS if for_shipping else ORDER_FLAGS)
 
 
-def checkout_has_state(sign: StatusFlag) -> Q:
+def checkout_has_state(flag: StatusFlag) -> Q:
     """Return the condition that a checkout without an order is shown in a state."""
-    return _first_true(sign, CHECKOUT_FLAGS)
+    return _first_true(flag, CHECKOUT_FLAGS)
 
 
 def _first_true(flag: StatusFlag, flags: Mapping[StatusFlag, Q]) -> Q:
@@ -175,7 +175,7 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
         charges = [each for each in late_charges[row.checkout_id] if each.contradicted_by]
         dispute = disputes.get(row.id)
         facts[row.id] = PurchaseFacts(
-            signs=flags[row.id],
+            flags=flags[row.id],
             currency=row.currency,
             amount_total=row.amount_total,
             amount_captured=row.amount_captured,
@@ -223,7 +223,7 @@ def facts_of_checkouts(checkouts: Iterable[CheckoutSession]) -> dict[str, Purcha
     charges = _operations([row.id for row in rows if flags[row.id] & CHARGED], by="checkout_id")
     return {
         row.id: PurchaseFacts(
-            signs=flags[row.id],
+            flags=flags[row.id],
             currency=row.currency,
             amount_total=row.amount_total,
             release=_release(charges[row.id]),
@@ -346,7 +346,7 @@ def _failure(charges: Sequence[Operation]) -> dict[str, Any]:
     for charge in reversed(charges):
         if charge.status == Operation.Status.FAILED:
             return {
-                "refusal": public_error(charge),
+                "decline_reason": public_error(charge),
                 "is_decline": not failure_cause(charge) and charge.error_code != "not_sent",
                 "private_error": private_error(charge),
             }

@@ -88,7 +88,7 @@ class PurchaseFilters:
     mode: str = ""
 
     @property
-    def signs(self) -> tuple[StatusFlag, ...]:
+    def flags(self) -> tuple[StatusFlag, ...]:
         """The allowed states, or empty for any state."""
         first, *others = self._state_choices or [()]
         return tuple(flag for flag in first if all(flag in other for other in others))
@@ -96,15 +96,15 @@ class PurchaseFilters:
     @property
     def is_contradictory(self) -> bool:
         """Whether the queue and the status filters have no state in common."""
-        return bool(self._state_choices) and not self.signs
+        return bool(self._state_choices) and not self.flags
 
     @property
     def is_for_shipping(self) -> bool:
-        return self.queue is not None and StatusFlag.TO_SHIP in self.queue.signs
+        return self.queue is not None and StatusFlag.TO_SHIP in self.queue.flags
 
     @property
     def _state_choices(self) -> list[tuple[StatusFlag, ...]]:
-        state, queue = (self.state,) if self.state else (), self.queue.signs if self.queue else ()
+        state, queue = (self.state,) if self.state else (), self.queue.flags if self.queue else ()
         return [flags for flags in (state, queue, self.without_order) if flags]
 
 
@@ -195,7 +195,7 @@ def count_queue(
         return _capped(number, at_most)
     filters = PurchaseFilters(merchants=merchants, is_staff=is_staff, queue=queue)
     number = count_orders_in(
-        *queue.signs, merchants=merchants, limit=limit, for_shipping=filters.is_for_shipping
+        *queue.flags, merchants=merchants, limit=limit, for_shipping=filters.is_for_shipping
     )
     others = (
         rows.order_by()[:limit].count() for rows in (*_payment_attempts(filters), *_lost(filters))
@@ -298,9 +298,9 @@ def _orders(filters: PurchaseFilters) -> QuerySet[Order]:
     if filters.without_order:
         return Order.objects.none()
     rows = _filtered(Order.objects.filter(filters.orders), filters, amount="amount_total")
-    if filters.signs:
+    if filters.flags:
         rows = orders_in(
-            rows, filters.signs, merchants=filters.merchants, for_shipping=filters.is_for_shipping
+            rows, filters.flags, merchants=filters.merchants, for_shipping=filters.is_for_shipping
         )
     if filters.matches is not None:
         rows = rows.filter(filters.matches.orders.condition)
@@ -320,7 +320,7 @@ def _of_checkouts(
     untried = untried.exclude(
         amount_total=0, status=CheckoutSession.Status.COMPLETED
     )  # free orders
-    if filters.orders or filters.signs:
+    if filters.orders or filters.flags:
         return [orders, *attempts]
     if filters.matches is not None:
         untried = untried.filter(filters.matches.checkouts.condition)
@@ -332,7 +332,7 @@ def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:
 
     A checkout is already listed if it has an order, or a payment attempt in the requested state.
     """
-    if filters.orders or (filters.signs and StatusFlag.CHARGED_WITHOUT_ORDER not in filters.signs):
+    if filters.orders or (filters.flags and StatusFlag.CHARGED_WITHOUT_ORDER not in filters.flags):
         return []
     ids = [
         checkout_id
@@ -342,7 +342,7 @@ def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:
         return []
     attempts = Operation.objects.filter(checkout=OuterRef("pk"), type=Operation.Type.CHARGE)
     attempts = attempts.exclude(status=Operation.Status.CANCELLED)
-    if filters.signs:
+    if filters.flags:
         attempts = attempts.filter(CONTRADICTED | WITHOUT_ORDER)
     orders = Order.objects.filter(checkout=OuterRef("pk"))
     rows = CheckoutSession.objects.filter(~Exists(attempts), ~Exists(orders), pk__in=ids)
@@ -359,9 +359,9 @@ def _held_checkouts(merchants: Merchants, limit: int) -> QuerySet[OrphanCharge, 
 def _payment_attempts(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
     """Return the newest charge of each checkout, where that has led to no order."""
     wanted: list[tuple[StatusFlag | None, Q]] = [
-        (flag, kind) for flag in filters.signs for kind in KINDS_OF.get(flag, ())
+        (flag, kind) for flag in filters.flags for kind in KINDS_OF.get(flag, ())
     ]
-    if not filters.signs:
+    if not filters.flags:
         wanted = [(None, kind) for kind in KINDS]
     if filters.orders or not wanted:
         return []
@@ -383,7 +383,7 @@ def _charges(filters: PurchaseFilters) -> QuerySet[Operation]:
     if filters.matches is not None:
         found = CheckoutSession.objects.filter(filters.matches.checkouts.condition)
         charges = charges.filter(checkout__in=found)
-    if StatusFlag.RESTORING in filters.signs:
+    if StatusFlag.RESTORING in filters.flags:
         charges = charges.filter(merchant__in=restoring_merchants())
     return charges
 

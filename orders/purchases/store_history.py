@@ -7,12 +7,12 @@ from orders.currencies import format_amount
 from orders.models import StoreOrder
 
 
-def store_entry(line: MutationAttempt) -> tuple[str, str] | None:
+def store_entry(entry: MutationAttempt) -> tuple[str, str] | None:
     """Return the title and detail of an audit entry about a store, or None for any other."""
-    facts = line.handler_response
-    if line.local_status != "succeeded":
+    facts = entry.handler_response
+    if entry.local_status != "succeeded":
         return None
-    match line.mutation_type:
+    match entry.mutation_type:
         case "update_checkout":
             total = format_amount(facts["amount_total"], facts["currency"])
             return "Checkout changed", f"The total is {total}."

@@ -49,8 +49,8 @@ class WorkQueue:
     """
 
     name: str
-    words: str
-    signs: tuple[StatusFlag, ...] = ()
+    label: str
+    flags: tuple[StatusFlag, ...] = ()
     checkout_ids: Callable[[Sequence[str] | None, bool], set[str]] | None = None
     is_hidden_when_empty: bool = False
     reaches: Callable[..., bool] | None = None
@@ -159,37 +159,37 @@ def _pending_requests(merchants: Merchants) -> Ids:
 
 QUEUES = [
     WorkQueue(
-        name="requests", words="Requests", checkout_ids=_requested, is_hidden_when_empty=True
+        name="requests", label="Requests", checkout_ids=_requested, is_hidden_when_empty=True
     ),
     WorkQueue(
         name="fraud_warning",
-        words="Fraud warnings",
-        signs=(StatusFlag.FRAUD_WARNING,),
+        label="Fraud warnings",
+        flags=(StatusFlag.FRAUD_WARNING,),
         is_hidden_when_empty=True,
     ),
     WorkQueue(
-        name="top_up", words="Top-up needed", checkout_ids=_unfunded, is_hidden_when_empty=True
+        name="top_up", label="Top-up needed", checkout_ids=_unfunded, is_hidden_when_empty=True
     ),
     WorkQueue(
         name="store_problems",
-        words="Store problems",
+        label="Store problems",
         checkout_ids=_store_problems,
         is_hidden_when_empty=True,
     ),
     WorkQueue(
         name="to_confirm",
-        words="To confirm",
-        signs=(StatusFlag.TO_CONFIRM, StatusFlag.OUT_OF_STOCK),
+        label="To confirm",
+        flags=(StatusFlag.TO_CONFIRM, StatusFlag.OUT_OF_STOCK),
         is_hidden_when_empty=True,
     ),
-    WorkQueue(name="to_ship", words="To ship", signs=(StatusFlag.TO_SHIP,)),
-    WorkQueue(name="authorized", words="Authorised", signs=(StatusFlag.AUTHORISED,)),
-    WorkQueue(name="disputed", words="Disputed", signs=(StatusFlag.DISPUTED, StatusFlag.INQUIRY)),
-    WorkQueue(name="refund_failed", words="Refund failed", signs=(StatusFlag.REFUND_FAILED,)),
+    WorkQueue(name="to_ship", label="To ship", flags=(StatusFlag.TO_SHIP,)),
+    WorkQueue(name="authorized", label="Authorised", flags=(StatusFlag.AUTHORISED,)),
+    WorkQueue(name="disputed", label="Disputed", flags=(StatusFlag.DISPUTED, StatusFlag.INQUIRY)),
+    WorkQueue(name="refund_failed", label="Refund failed", flags=(StatusFlag.REFUND_FAILED,)),
     WorkQueue(
         name="being_checked",
-        words="Being checked",
-        signs=(
+        label="Being checked",
+        flags=(
             StatusFlag.BEING_CHECKED,
             StatusFlag.CHARGED_WITHOUT_ORDER,
             StatusFlag.DIFFERS_AT_PROVIDER,
@@ -197,15 +197,15 @@ QUEUES = [
     ),
     WorkQueue(
         name="needs_staff",
-        words="To resolve",
+        label="To resolve",
         checkout_ids=_unprovable,
         is_hidden_when_empty=True,
     ),
     WorkQueue(
         name="duplicates",
-        words="Likely duplicates",
+        label="Likely duplicates",
         checkout_ids=_likely_duplicates,
         reaches=_has_many_duplicates,
     ),
-    WorkQueue(name="follow_ups", words="Follow-ups", checkout_ids=_follow_ups),
+    WorkQueue(name="follow_ups", label="Follow-ups", checkout_ids=_follow_ups),
 ]

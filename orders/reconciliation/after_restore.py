@@ -232,7 +232,7 @@ def _handlers_of(merchant: Merchant) -> list[str]:
 
 
 def listed_until(merchant: Merchant, handler: str) -> datetime | None:
-    """Return where a lagging list ends. Raises `ReconciliationIncomplete` if that is in the lost period."""
+    """Return where a lagging list ends. Raises `ReconciliationIncomplete` in the lost period."""
     assert merchant.closed_at is not None, "only closed merchants are compared"
     now, label = database_now(), label_of(handler)
     try:
@@ -336,7 +336,8 @@ def check_account(merchant: Merchant, handler: str) -> None:
         charge = charges.exclude(credentials="").first()
         if problem := charge and absences.account_mismatch_code(charge, provider):
             raise ReconciliationIncomplete(
-                f"{label_of(handler)} cannot be reconciled, because {absences.INCONCLUSIVE_REASONS[problem]}."
+                f"{label_of(handler)} cannot be reconciled, because"
+                f" {absences.INCONCLUSIVE_REASONS[problem]}."
             )
     elif reference and provider.read_payment(reference) is None:
         raise ReconciliationIncomplete(

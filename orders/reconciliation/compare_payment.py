@@ -62,7 +62,7 @@ def _reconcile_order(order: Order, payment: ProviderPayment, *, actor: str) -> D
         order_id=order.id,
         detail=f"The provider has {payment.captured_amount} captured and"
         f" {payment.refunded_amount} refunded ({payment.status}); {change}.",
-        mended=_matches(order, payment),
+        repaired=_matches(order, payment),
         is_detectable_locally=bool(order.provider_differs),
     )
 
@@ -122,7 +122,7 @@ def _look_up(operation: Operation, payment: ProviderPayment, *, actor: str) -> D
         operation_id=operation.id,
         order_id=operation.order_id or "",
         detail=f"The operation was open; it is {operation.status} now.",
-        mended=operation.is_final,
+        repaired=operation.is_final,
         is_detectable_locally=not operation.is_final,
     )
 
@@ -142,7 +142,7 @@ def _adopt_payment(
         reference=payment.reference,
         operation_id=operation.id,
         detail="The queued operation was linked to its existing payment.",
-        mended=True,
+        repaired=True,
     )
 
 
@@ -203,7 +203,7 @@ def reconcile_older_payment(
         reference=reference,
         order_id=order.id,
         detail=f"The payment changed at the provider; {change}.",
-        mended=not order.provider_differs,
+        repaired=not order.provider_differs,
         is_detectable_locally=bool(order.provider_differs),
     )
 

@@ -26,10 +26,10 @@ LEASE = timedelta(minutes=30)
 RETRY_WINDOW = timedelta(hours=20)
 
 
-def reconcile_due_providers(*, actor: str, now: datetime, at_most: timedelta) -> None:
+def reconcile_due_providers(*, actor: str, now: datetime, time_limit: timedelta) -> None:
     """Reconcile batch after batch until none is due or the time is up."""
     _create_missing_cursors(now)
-    due = schedule.lease_due(ProviderComparison, lease=LEASE, now=now, at_most=at_most)
+    due = schedule.lease_due(ProviderComparison, lease=LEASE, now=now, time_limit=time_limit)
     for progress, leased_at in due:
         _reconcile_batch(progress, actor=actor, now=leased_at)
 
@@ -87,7 +87,7 @@ def _reconcile_batch(progress: ProviderComparison, *, actor: str, now: datetime)
         until=end.isoformat(),
         read=counts.read,
         ours=counts.ours,
-        mended=counts.mended,
+        mended=counts.repaired,
         for_a_person=counts.for_a_person,
     )
 

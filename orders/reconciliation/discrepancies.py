@@ -20,13 +20,13 @@ class Discrepancy:
     detail: str
     order_id: str = ""
     operation_id: str = ""
-    mended: bool = False
+    repaired: bool = False
     is_detectable_locally: bool = False
     resource: str = ""  # the type of `reference`, if it is not a payment
 
     def line(self) -> str:
         ids = " ".join(filter(None, (self.reference, self.operation_id, self.order_id)))
-        return f"{'mended' if self.mended else 'LOOK'} {self.kind} {ids}: {self.detail}"
+        return f"{'mended' if self.repaired else 'LOOK'} {self.kind} {ids}: {self.detail}"
 
 
 @dataclass(slots=True)
@@ -35,11 +35,11 @@ class ReconciliationCounts:
 
     read: int = 0
     ours: int = 0
-    mended: int = 0
+    repaired: int = 0
     for_a_person: int = 0
     not_compared: int = 0
 
     def count(self, difference: Discrepancy) -> None:
-        self.mended += difference.mended
-        self.for_a_person += not difference.mended
+        self.repaired += difference.repaired
+        self.for_a_person += not difference.repaired
         self.not_compared += difference.kind == NOT_COMPARED

@@ -52,7 +52,7 @@ def unknown(store: Store, order_id: str, live: list[StoredOrder]) -> Finding | N
     return Finding(
         merchant_id=store.merchant_id,
         kind=STORE_ORDER_UNKNOWN,
-        subject=storable.name(f"{store.id}:{order_id}", most=255),
+        subject=storable.name(f"{store.id}:{order_id}", max_length=255),
         detail=(
             f"The store has {_numbers(live)} as Sarvex order {order_id[:100]}, which does not"
             " exist here. Check that it was paid before shipping it."
@@ -62,7 +62,7 @@ def unknown(store: Store, order_id: str, live: list[StoredOrder]) -> Finding | N
 
 
 def _numbers(copies: list[StoredOrder]) -> str:
-    return " and ".join(f"order {storable.text(copy.number, most=100)}" for copy in copies)
+    return " and ".join(f"order {storable.text(copy.number, max_length=100)}" for copy in copies)
 
 
 def _evidence(store_id: int, order_id: str, copies: list[StoredOrder]) -> dict[str, object]:

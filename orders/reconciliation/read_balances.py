@@ -40,10 +40,10 @@ PAYOUT_SPAN = timedelta(days=35)
 BATCH_SIZE = 500  # rows per write
 
 
-def read_due_balances(*, at_most: timedelta) -> list[Merchant]:
-    """Import due balances for up to `at_most`, and return their merchants."""
+def read_due_balances(*, time_limit: timedelta) -> list[Merchant]:
+    """Import due balances for up to `time_limit`, and return their merchants."""
     _create_missing_cursors()
-    due = schedule.lease_due(BalanceReading, lease=LEASE, now=database_now(), at_most=at_most)
+    due = schedule.lease_due(BalanceReading, lease=LEASE, now=database_now(), time_limit=time_limit)
     merchants = {}
     for reading, leased_at in due:
         _import_next_period(reading, now=leased_at)
@@ -51,10 +51,10 @@ def read_due_balances(*, at_most: timedelta) -> list[Merchant]:
     return list(merchants.values())
 
 
-def read_balance(merchant: Merchant, *, at_most: timedelta) -> None:
-    """Import a merchant's balances for up to `at_most`. A worker imports the rest."""
+def read_balance(merchant: Merchant, *, time_limit: timedelta) -> None:
+    """Import a merchant's balances for up to `time_limit`. A worker imports the rest."""
     _create_missing_cursors()
-    until, began_at = time.monotonic() + at_most.total_seconds(), database_now()
+    until, began_at = time.monotonic() + time_limit.total_seconds(), database_now()
     for reading in BalanceReading.objects.filter(merchant=merchant).select_related("merchant"):
         while reading.read_until < began_at and time.monotonic() < until:
             _import_next_period(reading, now=database_now())

@@ -88,12 +88,12 @@ def receive_events(
     return "; ".join(dict.fromkeys(effects)) or "no events"
 
 
-def recover_due_events(*, at_most: timedelta) -> int:
-    """Apply due events for up to `at_most`, and return the number attempted.
+def recover_due_events(*, time_limit: timedelta) -> int:
+    """Apply due events for up to `time_limit`, and return the number attempted.
 
     Merchants take turns, so that one merchant's backlog or slow provider cannot delay the others.
     """
-    until, attempted = time.monotonic() + at_most.total_seconds(), 0
+    until, attempted = time.monotonic() + time_limit.total_seconds(), 0
     while time.monotonic() < until:
         last = _turns.last()
         event = stored_events.lease_due(excluded=last) or (

@@ -107,7 +107,7 @@ def try_reconcile(
             merchant=merchant.id,
             kind=discrepancy.kind,
             reference=discrepancy.reference,
-            mended=discrepancy.mended,
+            mended=discrepancy.repaired,
         )
         yield discrepancy
 

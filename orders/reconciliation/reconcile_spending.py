@@ -39,7 +39,7 @@ def reconcile_spending(
                 reference=payout.reference,
                 detail=payout.detail,
                 operation_id=payout.operation_id,
-                mended=payout.mended,
+                repaired=payout.repaired,
                 is_detectable_locally=payout.is_detectable_locally,
                 resource=PAYOUT,
             )
@@ -50,10 +50,10 @@ def reconcile_spending(
     try:
         for card in reconcile_cards(merchant, begin, end, actor, handler=handler):
             yield Discrepancy(
-                kind=CARD_SYNCED if card.mended else SPENDING_DIFFERS,
+                kind=CARD_SYNCED if card.repaired else SPENDING_DIFFERS,
                 reference=card.reference,
                 detail=card.detail,
-                mended=card.mended,
+                repaired=card.repaired,
                 resource=CARD,
             )
     except ProviderUnreadable as error:

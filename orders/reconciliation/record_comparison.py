@@ -91,7 +91,7 @@ def _record(discrepancy: Discrepancy, merchant: Merchant, handler: str, *, now: 
         occurred_at=now,
     )
     upsert_findings([finding], now=now)
-    if discrepancy.mended:
+    if discrepancy.repaired:
         present = Finding.present().filter(merchant=merchant, subject=finding.subject)
         present.filter(kind=finding.kind).update(ended_at=now, ended_as=Finding.End.MENDED)
 
@@ -106,7 +106,7 @@ def _recheck(
     reconcile = partial(reconcile_payment, merchant, handler, payment, actor=actor)
     present = Finding.present().filter(id=finding.id)
     if all(
-        discrepancy.mended or discrepancy.is_detectable_locally
+        discrepancy.repaired or discrepancy.is_detectable_locally
         for discrepancy in try_reconcile(merchant, finding.subject, reconcile)
     ):
         present.update(ended_at=now, ended_as=Finding.End.GONE)

@@ -283,7 +283,7 @@ def _resolve(
         # Sync the payment once the provider is reachable, to detect a wrong verdict.
         rows.append(events.payment_check(operation, due_in=2 * settings.SARVEX_STALE_AFTER))
     response = success_response(operation_document(operation))
-    return Change(rows=rows, answer=response, result_id=operation.id)
+    return Change(rows=rows, response=response, result_id=operation.id)
 
 
 def _evidence(outcome: Outcome) -> dict[str, Any]:

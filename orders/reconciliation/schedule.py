@@ -68,14 +68,14 @@ def _missing(model: type[Cursor], *handlers: tuple[str, str]) -> QuerySet[Mercha
 
 
 def lease_due(
-    model: type[Cursor], *, lease: timedelta, now: datetime, at_most: timedelta
+    model: type[Cursor], *, lease: timedelta, now: datetime, time_limit: timedelta
 ) -> Iterator[tuple[Cursor, datetime]]:
     """Yield due cursors with the current time, oldest first, until none is due or time is up.
 
     A cursor is due again after `lease`, unless the caller saves another `due_at`.
     """
     began = time.monotonic()
-    while (elapsed := timedelta(seconds=time.monotonic() - began)) < at_most:
+    while (elapsed := timedelta(seconds=time.monotonic() - began)) < time_limit:
         leased_at = now + elapsed
         due = model.objects.filter(Q(due_at__lte=leased_at) | Q(due_at__gt=leased_at + MAX_DELAY))
         if not due.exists():  # much cheaper to build than the next query

@@ -37,17 +37,17 @@ def next_night(now: datetime) -> datetime:
     return tonight if tonight > now else tonight + timedelta(days=1)
 
 
-def reconcile_due_stores(*, at_most: timedelta) -> None:
-    """Reconcile due stores until none is left, starting none after `at_most`.
+def reconcile_due_stores(*, time_limit: timedelta) -> None:
+    """Reconcile due stores until none is left, starting none after `time_limit`.
 
     Only one process does so at a time, so slow stores cannot occupy every worker.
     """
-    lock = redis_client().lock(LOCK, timeout=(at_most + TIME_LIMIT).total_seconds())
+    lock = redis_client().lock(LOCK, timeout=(time_limit + TIME_LIMIT).total_seconds())
     if not lock.acquire(blocking=False):
         return
     try:
         began = Stopwatch.now()
-        while began.ago() < at_most and (store := _claim_due()):
+        while began.ago() < time_limit and (store := _claim_due()):
             _reconcile(store)
     finally:
         with suppress(LockError):  # it has expired

@@ -125,7 +125,7 @@ def _remove_units(
         rows = [entry, *balance.items_changed(order, origin=origin)]
         rows += mail_events.items_removed(order, traceparent=origin.traceparent)
         document = order_document(order, holds=shipping_holds(order))
-        return Change(rows=rows, answer=success_response(document), result_id=order.id)
+        return Change(rows=rows, response=success_response(document), result_id=order.id)
 
     try:
         response = keys.change_once(claim, change, now=now)

@@ -118,7 +118,7 @@ def _record(
             follow_order(order)
         event = events.update_event(order, traceparent=claim.traceparent)
         rows += [refund, order, entry, *shipping_rows, event]
-        return Change(rows=rows, answer=success_response(facts), result_id=order.id)
+        return Change(rows=rows, response=success_response(facts), result_id=order.id)
 
     try:
         return keys.change_once(claim, record, now=now)

@@ -39,7 +39,7 @@ class AlreadyRefundedOffline(InvalidTransition):
 
 
 def reject_unseen_offline_refund(order: Order, seen: RefundTotalsSnapshot) -> None:
-    """Raise `AlreadyRefundedOffline` if the offline refund total has changed since the form was shown."""
+    """Raise `AlreadyRefundedOffline` if the offline total has changed since the form was shown."""
     if order.amount_refunded_offline != seen.offline:
         raise AlreadyRefundedOffline(order)
 

@@ -46,7 +46,7 @@ def set_refund_limit(
                 "support_refund_limit": merchant.support_refund_limit,
             }
         )
-        return Change(rows=[merchant, entry], answer=response, result_id=merchant_id)
+        return Change(rows=[merchant, entry], response=response, result_id=merchant_id)
 
     return keys.change_once(claim, set_limit, now=now)
 
@@ -56,8 +56,8 @@ def check_limit(currency: str, amount: int) -> None:
     if not is_currency(currency):
         message = "Must be a lower-case ISO 4217 currency code, such as usd."
         raise Invalid(message, errors={"currency": [message]})
-    if not 0 <= amount <= TABLE[currency].most:
-        maximum = format_amount(TABLE[currency].most, currency)
+    if not 0 <= amount <= TABLE[currency].maximum:
+        maximum = format_amount(TABLE[currency].maximum, currency)
         message = f"The limit must not exceed the maximum checkout total of {maximum}."
         raise Invalid(message, errors={"amount": [message]})
 

@@ -15,9 +15,9 @@ DELAY = timedelta(hours=6)
 BATCH = timedelta(days=7)
 
 
-def roll_up_due(*, now: datetime, at_most: timedelta) -> None:
+def roll_up_due(*, now: datetime, time_limit: timedelta) -> None:
     """Advance every merchant's rollups by whole UTC days, until done or the time is up."""
-    deadline, horizon = time.monotonic() + at_most.total_seconds(), _horizon(now)
+    deadline, horizon = time.monotonic() + time_limit.total_seconds(), _horizon(now)
     current = AttemptRollupCursor.objects.filter(rolled_until__gte=horizon).values("merchant")
     for merchant in list(Merchant.objects.exclude(id__in=current)):
         while _advance(merchant, now=now):

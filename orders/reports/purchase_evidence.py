@@ -189,7 +189,8 @@ def _missing(
             " their retention period."
         )
     if order.checkout.created_at < now - EVENT_RETENTION:
-        yield f"Webhooks from before {now - EVENT_RETENTION:%F} were deleted after their retention period."
+        cutoff = now - EVENT_RETENTION
+        yield f"Webhooks from before {cutoff:%F} were deleted after their retention period."
     if left_out := sum(group.left_out for group in requests):
         yield f"{left_out} requests are left out."
     if len(audit_entries) >= MAX_ROWS:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, fields
 from fnmatch import fnmatchcase
 from typing import Any
 
-from .arrivals import Arrival
+from .arrivals import LoggedRequest
 from .identifiers import new_id
 
 # Each action's effect, as the client sees it.
@@ -119,7 +119,7 @@ class Faults:
         self.set: list[Fault] = []
 
     def match_request(
-        self, arrival: Arrival, metadata: dict[str, str] | None = None, card: str = ""
+        self, arrival: LoggedRequest, metadata: dict[str, str] | None = None, card: str = ""
     ) -> list[Fault]:
         """Return the faults that match a request, and count it as a hit of each."""
         faults = [fault for fault in self.set if _matches(fault, arrival, metadata or {}, card)]
@@ -138,7 +138,7 @@ class Faults:
         return before - len(self.set)
 
 
-def _matches(fault: Fault, request: Arrival, metadata: dict[str, str], card: str) -> bool:
+def _matches(fault: Fault, request: LoggedRequest, metadata: dict[str, str], card: str) -> bool:
     if fault.times is not None and fault.hits >= fault.times:
         return False
     if fault.handler != request.handler or request.kind not in fault.kinds:

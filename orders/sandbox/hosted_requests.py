@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from aiohttp import web
 
-from .arrivals import Arrival
+from .arrivals import LoggedRequest
 from .faults import Fault
 from .identifiers import new_id
 from .messages import Rejected, Request, Response
@@ -24,7 +24,7 @@ SECRET_HEADERS = ("authorization", "api-key", "token")
 
 
 @dataclass(slots=True)
-class RecordedRequest(Arrival):
+class RecordedRequest(LoggedRequest):
     """A log entry with both bodies. `params` holds the query."""
 
     headers: dict[str, str] = field(default_factory=dict)
@@ -80,7 +80,7 @@ async def _logged(host: HostedSimulator, request: Request) -> Response:
     return response
 
 
-def _pipeline(host: HostedSimulator, request: Request, logged: Arrival) -> Pipeline:
+def _pipeline(host: HostedSimulator, request: Request, logged: LoggedRequest) -> Pipeline:
     name = host.simulator.authenticate(request)
     if name is None or not ACCOUNT_NAME.fullmatch(name):
         raise Rejected(host.simulator.error(request, 401))
@@ -100,7 +100,7 @@ class SimulatorPipeline(Pipeline):
         host: HostedSimulator,
         account: Account,
         request: Request,
-        arrival: Arrival,
+        arrival: LoggedRequest,
         faults: list[Fault],
     ) -> None:
         self.world, self.arrival, self.faults = host.world, arrival, faults

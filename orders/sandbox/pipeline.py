@@ -6,7 +6,7 @@ import asyncio
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING
 
-from .arrivals import Arrival
+from .arrivals import LoggedRequest
 from .faults import HANG_MS, Fault
 from .messages import HTML, Response
 
@@ -24,7 +24,7 @@ class Pipeline(ABC):
     """One request. Subclasses supply the provider's behaviour."""
 
     world: World
-    arrival: Arrival
+    arrival: LoggedRequest
     faults: list[Fault]
 
     @abstractmethod

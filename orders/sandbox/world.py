@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from .arrivals import Arrivals
+from .arrivals import RequestLog
 from .clock import Clock
 from .discovery import load_provider, simulator_names
 from .faults import Faults
@@ -36,7 +36,7 @@ class World:
         self.origin = origin
         self.demo_key = demo_key  # the demo merchant's Stripe key
         self.clock = Clock()
-        self.arrivals = Arrivals()
+        self.arrivals = RequestLog()
         self.faults = Faults()
         self.gates: defaultdict[str, Gate] = defaultdict(Gate)
         self.late_requests: set[asyncio.Task[None]] = set()  # the loop holds tasks only weakly

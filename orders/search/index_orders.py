@@ -43,14 +43,14 @@ FROM unchanged WHERE purchase.{key} = unchanged.id
 """
 
 
-def index_orders(*, at_most: timedelta) -> int:
+def index_orders(*, time_limit: timedelta) -> int:
     """Index purchases until less than a batch is left or the time is up; return how many."""
     started_at, count = Stopwatch.now(), 0
     due: list[tuple[Backlog, QuerySet[Any]]] = [
         (ORDERS, ORDERS.newest_first()),
         (CHECKOUTS, CHECKOUTS.newest_first().filter(created_at__lte=Now() - CHECKOUT_DELAY)),
     ]
-    while due and started_at.ago() < at_most:
+    while due and started_at.ago() < time_limit:
         backlog, rows = due.pop(0)
         batch = backlog.terms_of(rows[:BATCH_SIZE])
         written = write_terms(backlog, batch)

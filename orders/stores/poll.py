@@ -56,7 +56,7 @@ def poll(store: Store, now: datetime, database: Database) -> None:
             changes = connector.list_changes(store.poll_cursor, within=now - store.created_at)
     except StoreError as error:
         log.warning("store_poll_failed", merchant=store.merchant_id, error=str(error))
-        database(partial(health.record_failure, store, storable.text(error, most=1000)))
+        database(partial(health.record_failure, store, storable.text(error, max_length=1000)))
     else:
         database(partial(_record, store, changes))
 

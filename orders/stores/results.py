@@ -85,7 +85,7 @@ def _note_delay(failures: int) -> timedelta:
 
 def record_failure(lease: Lease, error: str) -> None:
     """End a sync that the store did not complete, and try again soon."""
-    error = storable.text(error, most=MAX_DETAIL)
+    error = storable.text(error, max_length=MAX_DETAIL)
     _postpone(lease, Now() + backoff(lease.row.failures), error)
     # An order that keeps failing by itself must not pause a store that takes other orders.
     if not lease.row.failures or lease.row.store.is_failing:
@@ -104,7 +104,7 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
     order = locks.order(lease.row.order_id)
     is_own = lease.own_row.update(
         state=State.REJECTED,
-        detail=storable.text(error, most=MAX_DETAIL),
+        detail=storable.text(error, max_length=MAX_DETAIL),
         due_at=Now() + AFTER_REJECTION,
         lease_until=None,
         pending_since=Coalesce("pending_since", Now()),
@@ -158,7 +158,7 @@ def _apply_store_changes(order: Order, row: StoreOrder, stored: StoredOrder) -> 
 
 
 def _apply_order_number(order: Order, stored: StoredOrder) -> None:
-    number = storable.text(stored.number, most=500) or stored.id
+    number = storable.text(stored.number, max_length=500) or stored.id
     if order.merchant_order_id == number:
         return
     order.merchant_order_id, origin = number, _origin()

@@ -103,8 +103,8 @@ def _correct(
 
 
 def _apply_remainder(order: Order, row: StoreOrder, stored: StoredOrder, origin: Origin) -> None:
-    carrier = storable.text(stored.carrier, most=100) or None
-    number = storable.text(stored.tracking_number, most=200) or None
+    carrier = storable.text(stored.carrier, max_length=100) or None
+    number = storable.text(stored.tracking_number, max_length=200) or None
     if number and not _is_new(order, number):  # it belongs to an earlier parcel
         carrier = number = None
     from_store = [parcel for parcel in parcels_of(order) if parcel.get("source") == "store"]

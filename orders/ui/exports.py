@@ -80,7 +80,7 @@ class ExportScope:
 class File(NamedTuple):
     """An export type. Staff need `permission` to download it."""
 
-    words: str
+    label: str
     permission: str
     rows: Callable[[ExportScope], Iterator[list[str]]]
 
@@ -88,7 +88,7 @@ class File(NamedTuple):
 def _movements(scope: ExportScope) -> Iterator[list[str]]:
     until = min(scope.end, timezone.now())
     if scope.merchant is not None and not _is_synced(scope, until):
-        read_balance(scope.merchant, at_most=SYNC_TIMEOUT)
+        read_balance(scope.merchant, time_limit=SYNC_TIMEOUT)
     synced_until = known_until(scope.merchant_ids) or scope.begin
     return movement_rows(
         movements(scope.merchant_ids, begin=scope.begin, end=scope.end),
@@ -155,7 +155,7 @@ class ExportForm(forms.Form):
     def __init__(self, given: Any, *, viewer: Viewer, today: date) -> None:
         super().__init__(given, initial={"period": recent_months(today)[1][0]})
         fields: dict[str, Any] = self.fields
-        fields["file"].choices = [(name, FILES[name].words) for name in files_for(viewer)]
+        fields["file"].choices = [(name, FILES[name].label) for name in files_for(viewer)]
         fields["period"].choices = recent_months(today)
         if viewer.merchant is None:
             help_text = "Leave empty to export all merchants, with dates in UTC."

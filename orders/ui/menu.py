@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 class MenuItem:
     """A menu link. Its subpages, if any, refer to it by `section`."""
 
-    words: str
+    label: str
     address: str
     section: str = ""
     pending: int = 0  # requests that wait for approval
@@ -20,7 +20,7 @@ class MenuItem:
 class MenuGroup:
     """Items that open under one heading."""
 
-    words: str
+    label: str
     items: list[MenuItem]
 
     @property
@@ -47,7 +47,7 @@ class Menu:
     @classmethod
     def grouped(cls, items: list[MenuItem], groups: Mapping[str, Sequence[str]]) -> Menu:
         """Return a menu with these groups, each defined by its items' labels."""
-        ungrouped = {item.words: item for item in items}
+        ungrouped = {item.label: item for item in items}
         dropdowns = [
             MenuGroup(heading, [ungrouped.pop(label) for label in labels if label in ungrouped])
             for heading, labels in groups.items()

@@ -113,7 +113,7 @@ def _send(
     zone = ZoneInfo(merchant.time_zone)
     synced_until = known_until([merchant.id])
     if synced_until is None or synced_until < start_of_day(next_month(month), zone):
-        read_balance(merchant, at_most=SYNC_TIMEOUT)
+        read_balance(merchant, time_limit=SYNC_TIMEOUT)
     spelling = CsvFormat(zone=zone, has_decimal_comma=request.POST.get("numbers") == COMMA)
     return send_file(
         request,

@@ -9,6 +9,6 @@ from dataclasses import dataclass
 class State:
     """A badge's label, colour and icon."""
 
-    word: str
+    label: str
     tone: str  # good, warn, bad, busy or idle
     mark: str  # check, half, ring, cross or dot

@@ -45,7 +45,7 @@ class Bar:
     y: float
     width: float
     height: float
-    words: str
+    label: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -212,7 +212,7 @@ def _chart(
             y=round(HEIGHT - height, 1),
             width=round(step - GAP, 1),
             height=round(height, 1),
-            words=f"{_date(days[index])}: {format_amount(amounts[index], sums.currency)}",
+            label=f"{_date(days[index])}: {format_amount(amounts[index], sums.currency)}",
         )
 
     return Chart(

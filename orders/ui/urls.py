@@ -96,11 +96,11 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     ("exports", "exports", writes_on_get(exports)),
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
     *(
-        (f"{ORDER}/{action.verb}", action.verb, ActionView(action, Viewer.order))
+        (f"{ORDER}/{action.slug}", action.slug, ActionView(action, Viewer.order))
         for action in ACTIONS
     ),
     *(
-        (f"{PARCEL}/{action.verb}", f"parcel-{action.verb}", ParcelView(action))
+        (f"{PARCEL}/{action.slug}", f"parcel-{action.slug}", ParcelView(action))
         for action in PARCEL_ACTIONS
     ),
     (f"{PARCEL}/resend", "parcel-resend", ParcelView(Resend)),
@@ -116,9 +116,9 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
         "resolve-payment",
         ActionView(Resolve, find_operation, writes_on_get=True),  # it asks the provider
     ),
-    (f"{REQUEST}/accept", AcceptRequest.verb, RequestView(AcceptRequest)),
-    (f"{REQUEST}/approve", ApproveReturn.verb, RequestView(ApproveReturn)),
-    (f"{REQUEST}/decline", DeclineRequest.verb, RequestView(DeclineRequest)),
+    (f"{REQUEST}/accept", AcceptRequest.slug, RequestView(AcceptRequest)),
+    (f"{REQUEST}/approve", ApproveReturn.slug, RequestView(ApproveReturn)),
+    (f"{REQUEST}/decline", DeclineRequest.slug, RequestView(DeclineRequest)),
     (f"{ORDER}/packing-slip", "packing-slip", packing_slip),
     (f"{ORDER}/print-receipt", "print-receipt", print_receipt),
     ("", "purchases", purchase_list.purchases),

@@ -37,7 +37,7 @@ class Viewer:
 
     actor: str
     name: str
-    face: str  # "pages" or "admin"
+    namespace: str  # "pages" or "admin"
     merchant: Merchant | None
     permissions: frozenset[str]
     frame: str
@@ -91,7 +91,7 @@ class Viewer:
 
     def address(self, name: str, **kwargs: str) -> str:
         """Return a shared page's URL in the viewer's UI. `name` is from `orders.ui.urls`."""
-        return reverse(f"{self.face}:{name}", kwargs=kwargs)
+        return reverse(f"{self.namespace}:{name}", kwargs=kwargs)
 
     def page(
         self,

@@ -1,9 +1,9 @@
 """Lease due webhook deliveries, with concurrency limits so that no endpoint delays the others.
 
-A healthy endpoint can have `MAX_PER_ENDPOINT` deliveries in flight across all processes. A failing endpoint
-gets one, with a backoff after each failure, and failing endpoints share a limited number of
-threads. Each merchant is limited to two shares, and its agents' platforms to two more. Simultaneous
-claims can exceed a share by one claim's size, but never lease the same delivery.
+A healthy endpoint can have `MAX_PER_ENDPOINT` deliveries in flight across all processes. A failing
+endpoint gets one, with a backoff after each failure, and failing endpoints share a limited number
+of threads. Each merchant is limited to two shares, and its agents' platforms to two more.
+Simultaneous claims can exceed a share by one claim's size, but never lease the same delivery.
 """
 
 from __future__ import annotations

@@ -37,7 +37,7 @@ def redeliver_event(*, event_id: str, claim: Claim, now: datetime) -> ActionResp
         transaction.on_commit(wake_workers)
         facts = {"event_id": event_id}
         entry = audit_entries.decided(claim, "redeliver_event", facts=facts, now=now)
-        return Change(rows=[entry], answer=success_response(facts), result_id=event_id)
+        return Change(rows=[entry], response=success_response(facts), result_id=event_id)
 
     return keys.change_once(claim, make_due, now=now)
 

@@ -126,7 +126,7 @@ class Api:
         return self.send("POST", path, body, headers)
 
     def read(self, method: str, path: str, **arguments: Any) -> dict[str, Any]:
-        """Send a request with retries, and return its JSON. Raises `DemoError` unless it succeeds."""
+        """Send a request with retries, and return its JSON. Raises `DemoError` if it fails."""
         response = self.send(method, path, **arguments)
         if response.status not in {200, 201}:
             raise DemoError(f"{method} {self.base}{path} returned {response}", response.code)

@@ -14,7 +14,7 @@ NOTE = "  One errand in 50 new carts, each with a new key, under a budget that c
 
 
 def run_errand(merchant: Api, assistant: Assistant, sandbox: Api) -> Row:
-    """Have the buyer grant a budget, and count the charges and orders after it. Raises `DemoError`."""
+    """Grant a budget, and count the charges and orders after it. Raises `DemoError`."""
     assistant.get_budget(sandbox, sku=FIRST_SKU, limit=LIMIT)
     summary = f"/_sandbox/summary?account={sandbox.key}"
     before, carts = sandbox.read("GET", summary)["charges"], set()

@@ -159,7 +159,7 @@ def _prepare_samples(home: Path, demonstration: Demo) -> None:
         connect_stripe(_sandbox(), demo.GALLERY_MERCHANT, gallery, service_url=_service_url())
     if len(demonstration.handlers) == len(settings.API_BASE_SETTINGS):  # all are simulators
         # After a long break, the dashboard would warn of a late sync until the worker's next turn.
-        read_balance(Merchant.objects.get(id=MERCHANT), at_most=timedelta(seconds=30))
+        read_balance(Merchant.objects.get(id=MERCHANT), time_limit=timedelta(seconds=30))
 
 
 def _prepare_errand(home: Path, demonstration: Demo) -> None:

@@ -32,7 +32,7 @@ def count_request(
     REQUESTS.labels(method, route, response.status_code, _idempotency(response, key)).observe(
         seconds
     )
-    if (code := getattr(response, "refusal", "")).startswith(("mandate_", "approval_")):
+    if (code := getattr(response, "error_code", "")).startswith(("mandate_", "approval_")):
         DENIALS.labels(code).inc()
 
 
@@ -41,4 +41,4 @@ def _idempotency(response: HttpResponseBase, key: str) -> str:
         return "none"
     if "Idempotent-Replayed" in response.headers:
         return "replayed"
-    return KEY_ERROR_LABELS.get(getattr(response, "refusal", ""), "first")
+    return KEY_ERROR_LABELS.get(getattr(response, "error_code", ""), "first")

@@ -125,7 +125,7 @@ class History:
         for operation in self._unresolved():
             look_up.look_up(operation.id, actor="system:test", now=database_now())
         self.shop.apply_due_events()
-        delivery.deliver_due(at_most=timedelta(minutes=1))
+        delivery.deliver_due(time_limit=timedelta(minutes=1))
 
     def finish(self):
         """Deliver every event and resolve every operation, manually only where required."""

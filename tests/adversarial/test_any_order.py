@@ -183,7 +183,7 @@ class AnyOrder(RuleBasedStateMachine):
 
     @rule()
     def run_workers(self) -> None:
-        delivery.deliver_due(at_most=timedelta(hours=1))
+        delivery.deliver_due(time_limit=timedelta(hours=1))
 
     @rule()
     def deliver_everything_again(self) -> None:
@@ -192,9 +192,9 @@ class AnyOrder(RuleBasedStateMachine):
 
     @rule()
     def reconcile(self) -> None:
-        for _ in look_up.look_up_due(actor="system:test", at_most=timedelta(hours=1)):
+        for _ in look_up.look_up_due(actor="system:test", time_limit=timedelta(hours=1)):
             pass
-        recover_due_events(at_most=timedelta(hours=1))
+        recover_due_events(time_limit=timedelta(hours=1))
 
     @rule(request=requests)
     def look_up_now(self, request: Request) -> None:

@@ -172,7 +172,7 @@ class TestAnIntactLog:
         seal_audit_log()
 
         for count in (1, 2, 3, 3):
-            verify_next_batch(at_most=timedelta(0))
+            verify_next_batch(time_limit=timedelta(0))
             assert len(carried_spans()) == count
         assert outcome() == set()
 
@@ -189,7 +189,7 @@ class TestAnIntactLog:
         form = AuditLogFilters({"order_id": "ord_6"})
 
         assert form.is_valid()
-        assert list(form.narrow(MutationAttempt.objects.all())) == [entry(6)]
+        assert list(form.filter_queryset(MutationAttempt.objects.all())) == [entry(6)]
 
 
 class TestALogThatBeganWithLinks:

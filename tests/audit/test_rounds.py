@@ -67,7 +67,7 @@ class TestPeriodicVerification:
             before = advance_one_day()
             steps = 0
             while last_verified_at() == before:
-                verify_next_batch(at_most=timedelta(minutes=minutes))
+                verify_next_batch(time_limit=timedelta(minutes=minutes))
                 steps += 1
 
             assert steps == Link.objects.count() + 1

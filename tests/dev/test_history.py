@@ -38,7 +38,7 @@ def shop(alone, stripe_url):
     sandbox = SandboxControl(stripe_url)
     with override_settings(**api_bases(stripe_url)):
         shop = open_shop("acme", handlers=("stripe", "adyen", "braintree"))
-        read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(minutes=1))
+        read_balance(Merchant.objects.get(id=shop.id), time_limit=timedelta(minutes=1))
     sandbox.fault("drop_before", times=None)
     interrupt = patch.object(PastPurchase, "refund_first_item", side_effect=KeyboardInterrupt)
     with interrupt, pytest.raises(KeyboardInterrupt):
@@ -99,7 +99,7 @@ def test_an_unused_provider_that_cannot_be_read_causes_a_warning():
     shop.bought()
     shop.provider("paypal").fault("error_before", status=403, times=None)
 
-    read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(minutes=1))
+    read_balance(Merchant.objects.get(id=shop.id), time_limit=timedelta(minutes=1))
 
     assert "could not be read" in member_of(shop, "manager").see("/orders/exports")
 

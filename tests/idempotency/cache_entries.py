@@ -38,7 +38,7 @@ def put(claim: Claim, response: ActionResponse = RESPONSE, *, now: datetime = NO
         merchant=claim.merchant,
         key=claim.key,
         fingerprint=claim.fingerprint,
-        answer=response,
+        result=response,
         now=now,
     )
 

@@ -51,7 +51,7 @@ class TestFreshClaim:
 
         assert (result.fresh, result.generation, result.state) == (True, 0, "open")
         assert (result.operation_id, result.first_seen_at) == ("op_9", result.snapshot_at)
-        assert result.answer is None
+        assert result.response is None
         record = IdempotencyRecord.objects.get(id=result.record_id)
         for field in ("merchant", "key", "actor", "fingerprint", "route", "subject", "request_id"):
             assert getattr(record, field) == getattr(claim, field)
@@ -105,7 +105,7 @@ class TestSecondClaim:
         before = claimed(claim).snapshot_at
         response = claim_and_store(claim)
         result = claimed(claim)
-        replay = result.answer
+        replay = result.response
 
         assert replay is not None
         assert (replay.status, replay.body, replay.headers) == (
@@ -199,7 +199,7 @@ class TestFiftyConcurrentClaims:
                 store_response(result.record_id, a_response(), result_id="", window=DAY)
                 written.set()
             written.wait(TEST_TIMEOUT)
-            return claimed(claim).answer
+            return claimed(claim).response
 
         responses = at_once(*[claim_and_replay] * CONCURRENCY)
 

@@ -33,7 +33,7 @@ class TestSlowMerchant:
             due_at = long_ago + timedelta(seconds=number)
             a_saved_event(merchant=merchant, due_at=due_at)
 
-        deliver_due(at_most=timedelta(minutes=1))
+        deliver_due(time_limit=timedelta(minutes=1))
 
         delivered = OutboxEvent.objects.order_by("delivered_at")
         served = list(delivered.values_list("merchant", flat=True))

@@ -47,7 +47,7 @@ class TestWindow:
         backdate_responses(HOUR, key=claim.key)
         with time_machine.travel(datetime.now(UTC) - 2 * DAY):
             reused = claimed(with_subject(claim, "cs_2"), operation_id="op_2")
-        assert (reused.fresh, reused.generation, reused.answer) == (True, 1, None)
+        assert (reused.fresh, reused.generation, reused.response) == (True, 1, None)
         assert (reused.first_seen_at, reused.operation_id) == (reused.snapshot_at, "op_2")
 
     def test_ignores_the_clock_of_the_storing_process(self) -> None:

@@ -80,7 +80,7 @@ class TestStoredResponse:
     ) -> None:
         claim = a_claim()
         claim_and_store(claim, a_response(status=status, body=body, headers=headers))
-        response = claimed(claim).answer
+        response = claimed(claim).response
 
         assert response is not None
         assert (response.status, response.body, response.headers) == (status, body, headers)
@@ -95,7 +95,7 @@ class TestStoredResponse:
         claim = a_claim()
         body = bytes(range(256)) * 1024
         claim_and_store(claim, a_response(body=body))
-        response = claimed(claim).answer
+        response = claimed(claim).response
 
         assert response is not None
         assert response.body == body
@@ -115,7 +115,7 @@ class TestStoredResponse:
 
         with pytest.raises(IntegrityError, match="stored_answers_stand"):
             store_response(record_id, a_response(body=b"other"), result_id="", window=DAY)
-        response = claimed(claim).answer
+        response = claimed(claim).response
         assert response is not None
         assert response.body == b"first"
 
@@ -132,7 +132,7 @@ class TestStoredResponse:
             return True
 
         succeeded = at_once(*(partial(store, number) for number in range(10)))
-        stored = claimed(claim).answer
+        stored = claimed(claim).response
 
         assert succeeded.count(True) == 1
         assert stored is not None

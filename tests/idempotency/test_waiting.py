@@ -102,11 +102,11 @@ class TestWaiter:
         claim = a_claim()
         owned = claimed(claim)
         clock(after(sleep_number, lambda: finish(owned)))
-        result = wait_for_owner(claim, at_most=TIMEOUT)
+        result = wait_for_owner(claim, time_limit=TIMEOUT)
 
         assert isinstance(result, ClaimedKey)
-        assert result.answer is not None
-        assert (result.answer.body, result.answer.replayed) == (a_response().body, True)
+        assert result.response is not None
+        assert (result.response.body, result.response.replayed) == (a_response().body, True)
 
     def test_gets_a_response_that_is_only_in_the_cache(self, clock: SetClock) -> None:
         claim = a_claim()
@@ -117,12 +117,12 @@ class TestWaiter:
                 merchant=claim.merchant,
                 key=claim.key,
                 fingerprint=claim.fingerprint,
-                answer=a_response(),
+                result=a_response(),
                 now=timezone.now(),
             )
 
         clock(after(1, cache_response))
-        result = wait_for_owner(claim, at_most=TIMEOUT)
+        result = wait_for_owner(claim, time_limit=TIMEOUT)
 
         assert isinstance(result, ActionResponse)
         assert result.body == a_response().body
@@ -131,16 +131,16 @@ class TestWaiter:
         claim = a_claim()
         owned = claimed(claim)
         clock(after(3, lambda: release(owned.record_id)))
-        result = wait_for_owner(claim, at_most=TIMEOUT)
+        result = wait_for_owner(claim, time_limit=TIMEOUT)
 
         assert isinstance(result, ClaimedKey)
-        assert (result.state, result.answer) == ("released", None)
+        assert (result.state, result.response) == ("released", None)
 
     def test_returns_when_the_key_becomes_unresolved(self, clock: SetClock) -> None:
         claim = a_claim()
         owned = claimed(claim)
         clock(after(3, lambda: leave_unresolved(owned.record_id)))
-        result = wait_for_owner(claim, at_most=TIMEOUT)
+        result = wait_for_owner(claim, time_limit=TIMEOUT)
 
         assert isinstance(result, ClaimedKey)
         assert result.state == "unresolved"
@@ -150,7 +150,7 @@ class TestWaiter:
         claim_and_store(claim)
         waiter = clock(lambda _: None)
 
-        assert isinstance(wait_for_owner(claim, at_most=TIMEOUT), ClaimedKey)
+        assert isinstance(wait_for_owner(claim, time_limit=TIMEOUT), ClaimedKey)
         assert len(waiter.sleeps) == 2
 
     @pytest.mark.slow
@@ -159,7 +159,7 @@ class TestWaiter:
         claimed(claim)
         waiter = clock(lambda _: None)
 
-        assert wait_for_owner(claim, at_most=timedelta(seconds=10)) is None
+        assert wait_for_owner(claim, time_limit=timedelta(seconds=10)) is None
         assert waiter.now == pytest.approx(10)
 
     @pytest.mark.slow
@@ -169,24 +169,24 @@ class TestWaiter:
         owned = claimed(claim)
         timeout = timedelta(milliseconds=milliseconds)
         first_clock = clock(lambda _: None)
-        assert wait_for_owner(claim, at_most=timeout) is None
+        assert wait_for_owner(claim, time_limit=timeout) is None
         clock(after(len(first_clock.sleeps), lambda: finish(owned)))
 
-        assert isinstance(wait_for_owner(claim, at_most=timeout), ClaimedKey)
+        assert isinstance(wait_for_owner(claim, time_limit=timeout), ClaimedKey)
 
     def test_does_not_wait_with_a_zero_timeout(self, clock: SetClock) -> None:
         claim = a_claim()
         claim_and_store(claim)
         waiter = clock(lambda _: None)
 
-        assert wait_for_owner(claim, at_most=timedelta(0)) is None
+        assert wait_for_owner(claim, time_limit=timedelta(0)) is None
         assert waiter.sleeps == []
 
     def test_backs_off_up_to_a_maximum(self, clock: SetClock) -> None:
         claim = a_claim()
         claimed(claim)
         waiter = clock(lambda _: None)
-        wait_for_owner(claim, at_most=timedelta(seconds=10))
+        wait_for_owner(claim, time_limit=timedelta(seconds=10))
 
         for shorter, longer in zip(waiter.sleeps[:-2], waiter.sleeps[1:-1], strict=True):
             assert longer == pytest.approx(min(shorter * BACKOFF_FACTOR, MAX_INTERVAL))
@@ -196,7 +196,7 @@ class TestWaiter:
         claim = a_claim()
         claimed(claim)
         waiter = clock(lambda _: None)
-        wait_for_owner(claim, at_most=timedelta(seconds=2))
+        wait_for_owner(claim, time_limit=timedelta(seconds=2))
 
         assert waiter.held == [False] * len(waiter.sleeps)
         assert len(waiter.held) > 10
@@ -207,7 +207,7 @@ class TestWaiter:
         owned = claimed(claim)
         clock(after(4, lambda: finish(owned)))
 
-        assert isinstance(wait_for_owner(claim, at_most=TIMEOUT), ClaimedKey)
+        assert isinstance(wait_for_owner(claim, time_limit=TIMEOUT), ClaimedKey)
 
     def test_returns_when_the_record_is_deleted(self, clock: SetClock) -> None:
         claim = a_claim()
@@ -215,7 +215,7 @@ class TestWaiter:
         delete = "DELETE FROM idempotency_idempotencyrecord WHERE id = %s"
         waiter = clock(after(3, lambda: sql(delete, owned.record_id)))
 
-        assert wait_for_owner(claim, at_most=TIMEOUT) is None
+        assert wait_for_owner(claim, time_limit=TIMEOUT) is None
         assert len(waiter.sleeps) == 4
 
 
@@ -229,7 +229,7 @@ class TestFiftyWaiters:
 
         def wait() -> ClaimedKey | ActionResponse | None:
             started.wait(TEST_TIMEOUT)
-            return wait_for_owner(claim, at_most=TIMEOUT)
+            return wait_for_owner(claim, time_limit=TIMEOUT)
 
         waiters = [threads.submit(wait) for _ in range(CONCURRENCY)]
         started.wait(TEST_TIMEOUT)
@@ -244,7 +244,7 @@ class TestFiftyWaiters:
             results = [waiter.result(TEST_TIMEOUT) for waiter in waiters]
 
         responses = [
-            result.answer if isinstance(result, ClaimedKey) else result for result in results
+            result.response if isinstance(result, ClaimedKey) else result for result in results
         ]
         assert {response.body for response in responses if response} == {a_response().body}
         assert None not in responses
@@ -264,6 +264,6 @@ class TestFiftyWaiters:
             finish(owned)
             results = [waiter.result(TEST_TIMEOUT) for waiter in waiters]
 
-        assert all(isinstance(result, ClaimedKey) and result.answer for result in results)
+        assert all(isinstance(result, ClaimedKey) and result.response for result in results)
         connection.close()
         assert IdempotencyRecord.objects.filter(key=claim.key).count() == 1

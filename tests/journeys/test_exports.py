@@ -27,7 +27,7 @@ def shop(stripe: SandboxControl) -> Shop:
     """Create a merchant with orders in every state."""
     shop = open_shop("nordljus", time_zone="Europe/Stockholm")
     fill(shop, stripe)
-    read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(seconds=TEST_TIMEOUT))
+    read_balance(Merchant.objects.get(id=shop.id), time_limit=timedelta(seconds=TEST_TIMEOUT))
     shop.bought()
     return shop
 

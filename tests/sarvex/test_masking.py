@@ -128,7 +128,7 @@ class TestFailedDelivery:
         subscriber = "tests.sarvex.failing_process.failing_subscriber"
         monkeypatch.setattr(settings, "OUTBOX_SUBSCRIBERS", {"test.fails": [subscriber]})
 
-        deliver_due(at_most=timedelta(minutes=1), only_one=True)
+        deliver_due(time_limit=timedelta(minutes=1), only_one=True)
 
         event.refresh_from_db()
         assert "merchant_confirm_is_known" in event.last_error

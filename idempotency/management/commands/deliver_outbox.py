@@ -31,7 +31,7 @@ class Command(SarvexCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         while True:
-            totals = deliver_due(at_most=timedelta(hours=1))
+            totals = deliver_due(time_limit=timedelta(hours=1))
             if options["once"] or totals.delivered or totals.failed:
                 self.stdout.write(
                     f"{totals.delivered} delivered, {totals.failed} postponed or dead-lettered"

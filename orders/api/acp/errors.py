@@ -77,7 +77,7 @@ def error_response(error: Exception, request: HttpRequest, body: Any = None) -> 
             message, fields = f"{path}: {' '.join(reasons)}", {"param": path}
     headers = {name: value for name, value in native.items() if name != "Content-Type"}
     response = _response(status, code, message, headers, **fields)
-    response.refusal = problem["code"]  # type: ignore[attr-defined]
+    response.error_code = problem["code"]  # type: ignore[attr-defined]
     return response
 
 

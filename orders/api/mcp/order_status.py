@@ -49,7 +49,7 @@ def status_of(principal: Principal, order: Order, facts: PurchaseFacts) -> Order
         sentences = status.message, removed and f"Will not be sent: {removed}.", status.advice
         return OrderStatus(status.code, status.title, " ".join(filter(None, sentences)))
     state = state_of(facts, zone=zone)
-    return OrderStatus(state.code, state.word, state.headline.strip())
+    return OrderStatus(state.code, state.label, state.headline.strip())
 
 
 def status_fields(

@@ -52,7 +52,7 @@ def _nullable(schema: Schema) -> Schema:
 def _fields(document: type[Document]) -> dict[str, Schema]:
     """Return the schemas of a document's fields, with only the type of those that are nested."""
     fields = {}
-    for name, annotation in document.members.items():
+    for name, annotation in document.field_types.items():
         fields[name] = schema_of(annotation)
         if b'"$ref"' in orjson.dumps(fields[name]):
             kind, is_nullable = without_null(annotation)

@@ -83,7 +83,7 @@ def _serve_message(request: HttpRequest, server: Server, body: Any) -> HttpRespo
         response = _result_response(message, result.render(), version)
     except Exception as error:  # noqa: BLE001 (`response_for` logs it)
         return _error_response(error, request, jsonrpc.id_of(body))
-    response.refusal = result.error_code  # type: ignore[attr-defined]
+    response.error_code = result.error_code  # type: ignore[attr-defined]
     return response
 
 

@@ -81,8 +81,8 @@ def object_schema(document: type[Document]) -> Schema:
     return {
         "type": "object",
         "description": document.__doc__,
-        "properties": {name: schema_of(type_) for name, type_ in document.members.items()},
-        "required": [name for name in document.members if name not in document.optional],
+        "properties": {name: schema_of(type_) for name, type_ in document.field_types.items()},
+        "required": [name for name in document.field_types if name not in document.optional],
     }
 
 
@@ -102,7 +102,7 @@ def _page_schema(document: type[Document]) -> Schema:
                     "Pass this value as `cursor` to get the next page. Null on the last page."
                 ),
             },
-            **{name: schema_of(type_) for name, type_ in document.page_members.items()},
+            **{name: schema_of(type_) for name, type_ in document.page_fields.items()},
         },
         "required": ["data", "next_cursor"],
     }
@@ -126,7 +126,7 @@ def _all_schemas() -> dict[str, Schema]:
     for document in _all_documents(Document):
         schemas[name_of(document)] = object_schema(document)
         schemas[f"{name_of(document)}Page"] = _page_schema(document)
-        for type_ in map(without_null, document.members.values()):
+        for type_ in map(without_null, document.field_types.values()):
             if isinstance(type_[0], type) and issubclass(type_[0], Enum):
                 schemas[_name_of_choices(type_[0])] = {
                     "type": "string",

@@ -105,7 +105,7 @@ def _pay_or_reprice(
         return request.pay(claim)
     except AmountChanged as error:
         key = _used_key(claim)
-        if key is None or key.answer is not None:
+        if key is None or key.response is not None:
             return _reprice(call, claim, error)
         if key.state == State.RELEASED:  # the key belongs to an attempt that was not sent
             raise
@@ -169,7 +169,7 @@ def _order(
 
     def render_locked(locked: CheckoutSession) -> ActionResponse:
         key = _used_key(claim)  # an erasure may have rewritten its response
-        return render(locked, (key.answer if key else None) or response)
+        return render(locked, (key.response if key else None) or response)
 
     is_current = response.expires_at is None or response.expires_at > call.now
     stored = _first_rendering(call, claim, Rendering.ORDER, render_locked) if is_current else None
@@ -210,7 +210,7 @@ def _first_rendering(
     with suppress(keys.KeyReused, NotFound, OperationalError, InterfaceError):
         return keys.change_once(
             storage,
-            lambda _: keys.Change(answer=render(access.locked_checkout(claim))),
+            lambda _: keys.Change(response=render(access.locked_checkout(claim))),
             now=call.now,
         )
     return None

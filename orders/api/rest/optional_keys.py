@@ -32,7 +32,7 @@ def claim_of(view: Endpoint, route: str, body: Any) -> Claim:
 
 def write_once(claim: Claim, write: Callable[[], ActionResponse]) -> ActionResponse:
     """Run `write` in the transaction that stores its response, or replay that response."""
-    return keys.respond_once(claim, lambda _: keys.Change(answer=write()), now=timezone.now())
+    return keys.respond_once(claim, lambda _: keys.Change(response=write()), now=timezone.now())
 
 
 def replay(claim: Claim) -> ActionResponse | None:
@@ -43,7 +43,7 @@ def replay(claim: Claim) -> ActionResponse | None:
     """
     if not claim.key:
         return None
-    unused = keys.Change(answer=UNUSED, is_noop=True)
+    unused = keys.Change(response=UNUSED, is_noop=True)
     response = keys.respond_once(claim, lambda _: unused, now=timezone.now())
     return None if response is UNUSED else response
 

@@ -88,11 +88,11 @@ class OrderActionEndpoint(Endpoint):
             claim=claim, order=order, fields=fields, respond_async=respond_async, now=now
         )
         with slow_request(self.principal.merchant_id, claim):
-            result = self.do(action_request)
+            result = self.perform(action_request)
         return to_http_response(result, key=key, respond_async=respond_async)
 
     @abstractmethod
-    def do(self, request: OrderActionRequest) -> ActionResponse:
+    def perform(self, request: OrderActionRequest) -> ActionResponse:
         """Run the action."""
 
 
@@ -102,7 +102,7 @@ class ConfirmOrder(OrderActionEndpoint):
 
     route, form = "confirm_order", ConfirmInput
 
-    def do(self, request: OrderActionRequest) -> ActionResponse:
+    def perform(self, request: OrderActionRequest) -> ActionResponse:
         in_stock = request.fields.get("stock_available")
         return confirm_order(claim=request.claim, stock_available=in_stock, now=request.now)
 
@@ -113,7 +113,7 @@ class ShipOrder(OrderActionEndpoint):
 
     route, form = "ship_order", ShipInput
 
-    def do(self, request: OrderActionRequest) -> ActionResponse:
+    def perform(self, request: OrderActionRequest) -> ActionResponse:
         items = request.fields.get("line_items")
         return ship_order(
             claim=request.claim,
@@ -137,7 +137,7 @@ class UpdateShipping(OrderActionEndpoint):
 
     route, form, requires_body = "update_shipping", ShippingInput, True
 
-    def do(self, request: OrderActionRequest) -> ActionResponse:
+    def perform(self, request: OrderActionRequest) -> ActionResponse:
         return update_shipping(claim=request.claim, changes=request.fields, now=request.now)
 
 
@@ -147,7 +147,7 @@ class CaptureOrder(OrderActionEndpoint):
 
     route, form, may_be_async = "capture_order", CaptureInput, True
 
-    def do(self, request: OrderActionRequest) -> ActionResponse:
+    def perform(self, request: OrderActionRequest) -> ActionResponse:
         fields, items = request.fields, None
         if "line_items" in fields:
             defaults = {"shipping_amount": request.order.amount_total, "restock": True}
@@ -170,7 +170,7 @@ class VoidOrder(OrderActionEndpoint):
 
     route, may_be_async = "void_order", True
 
-    def do(self, request: OrderActionRequest) -> ActionResponse:
+    def perform(self, request: OrderActionRequest) -> ActionResponse:
         return void_order(claim=request.claim, respond_async=request.respond_async, now=request.now)
 
 
@@ -181,7 +181,7 @@ class RefundOrder(OrderActionEndpoint):
     route, form, may_be_async = "refund_order", RefundInput, True
     requires_body = True  # a forgotten body must not become a full refund
 
-    def do(self, request: OrderActionRequest) -> ActionResponse:
+    def perform(self, request: OrderActionRequest) -> ActionResponse:
         fields, currency = request.fields, request.order.currency
         if fields.get("currency", currency) != currency:
             message = f"The refund currency must match the order's currency, {currency}."
@@ -207,7 +207,7 @@ class AssignAmount(OrderActionEndpoint):
 
     route, form, requires_body = "assign_amount", AssignInput, True
 
-    def do(self, request: OrderActionRequest) -> ActionResponse:
+    def perform(self, request: OrderActionRequest) -> ActionResponse:
         return assign_amount(
             claim=request.claim,
             refund=request.fields.get("refund", ""),

@@ -165,5 +165,5 @@ def _error_response(error: ProtocolError) -> HttpResponse:
         content_type=JSON,
         headers={"Cache-Control": "no-store", **error.headers},
     )
-    response.refusal = error.code  # type: ignore[attr-defined]
+    response.error_code = error.code  # type: ignore[attr-defined]
     return response

@@ -162,7 +162,7 @@ PageUrl = Annotated[str, "The product's page in the merchant's shop."]
 class ListedProductDocument(Document):
     """A product that the merchant's store sells."""
 
-    page_members = {
+    page_fields = {
         "near": Annotated[bool, "True if no match was found, and these products only resemble `q`."]
     }
 

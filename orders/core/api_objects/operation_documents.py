@@ -130,7 +130,8 @@ def operation_document(
     if items := operation.handler_request.get("items"):
         given |= {name: items[name] for name in ("shipping_amount", "restock")}
         given["line_items"] = [
-            {name: line[name] for name in RefundedItemDocument.members} for line in items["lines"]
+            {name: line[name] for name in RefundedItemDocument.field_types}
+            for line in items["lines"]
         ]
     return OperationDocument.of(operation, **given)
 

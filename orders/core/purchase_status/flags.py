@@ -86,11 +86,11 @@ class PurchaseFacts:
     """The inputs to a purchase's status messages. Amounts are in minor units of `currency`.
 
     `signs` holds every status flag that applies. `amount_unknown` is the amount that may have
-    moved, or that moved without an order. `unknown_operation_type` is its operation type: charge, capture,
-    refund or void.
+    moved, or that moved without an order. `unknown_operation_type` is its operation type: charge,
+    capture, refund or void.
     """
 
-    signs: frozenset[StatusFlag]
+    flags: frozenset[StatusFlag]
     currency: str
     amount_total: int
     amount_captured: int = 0
@@ -109,7 +109,7 @@ class PurchaseFacts:
     answer_due_at: datetime | None = None
     capture_due_at: datetime | None = None
     differs: str = ""  # the discrepancy with the provider's record
-    refusal: str = ""  # why the last payment attempt failed, as a sentence
+    decline_reason: str = ""  # why the last payment attempt failed, as a sentence
     is_decline: bool = True  # false if that attempt failed for another reason
     private_error: str = ""  # failure details that must not be shown to the buyer
     provider: str = "the payment provider"

@@ -37,7 +37,7 @@ EXCLUDED = "Do not ship this test order. It is not included in your totals or wo
 class StatusText(NamedTuple):
     """A state's display text: a label for lists (`word`), a headline and the next action."""
 
-    word: str
+    label: str
     headline: str
     advice: str = ""
 
@@ -81,7 +81,7 @@ def charged_in_error(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
         "amount": _money(facts.amount_total, facts)
     }
     headline = f"{charge.local_summary}. {no_order}"
-    is_open = StatusFlag.BEING_CHECKED in facts.signs
+    is_open = StatusFlag.BEING_CHECKED in facts.flags
     if charge.is_returned:
         return StatusText(charge.label, headline, SETTLE_TO_RELEASE if is_open else "")
     action = "Refund it in full" if charge.was_charged else "Void it"
@@ -188,7 +188,7 @@ def differs(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
 def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     money = _money(facts.amount_refund_failed, facts)
     shipping_advice = f" {DO_NOT_SHIP}" if facts.holds else ""
-    if StatusFlag.TO_SHIP in facts.signs and facts.progress.to_ship and not facts.holds:
+    if StatusFlag.TO_SHIP in facts.flags and facts.progress.to_ship and not facts.holds:
         shipping_advice = f" {to_ship(facts, zone).advice}"
     if facts.has_unconfirmed_refund:
         return StatusText(
@@ -300,7 +300,7 @@ def cancelled(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
         headline = _("Cancelled: the authorisation of %(amount)s was voided.") % {"amount": money}
         return StatusText(_("Cancelled"), f"{headline} {_(NO_MONEY_TAKEN)}")
     text = lapsed(facts, zone)
-    return text if facts.release == Release.EXPIRED else text._replace(word=_("Cancelled"))
+    return text if facts.release == Release.EXPIRED else text._replace(label=_("Cancelled"))
 
 
 def fraud_warning(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
@@ -437,7 +437,7 @@ def not_charged(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
 
 def declined(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     label = DECLINED if facts.is_decline else "Not paid"
-    reason = format_decline_reason(facts.refusal)
+    reason = format_decline_reason(facts.decline_reason)
     return StatusText(label, f"{label}: {reason} {NO_MONEY_TAKEN}", facts.private_error)
 
 

@@ -39,7 +39,7 @@ class PurchaseState:
     """
 
     code: str
-    word: str
+    label: str
     tone: str
     mark: str
     headline: str
@@ -57,7 +57,7 @@ class StateDisplay(NamedTuple):
 
     tone: str
     mark: str
-    say: Callable[[PurchaseFacts, ZoneInfo], StatusText]
+    build_text: Callable[[PurchaseFacts, ZoneInfo], StatusText]
 
 
 STATES: dict[StatusFlag, StateDisplay] = {
@@ -120,7 +120,7 @@ EXPLAINS = {
 
 def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
     """Return the state of a purchase, with the dates in its text shown in `zone`."""
-    flag = next(flag for flag in StatusFlag if flag in facts.signs)
+    flag = next(flag for flag in StatusFlag if flag in facts.flags)
     display = STATES[flag]
     charge = facts.error_charge
     if charge is not None and flag in IN_ERROR:
@@ -128,7 +128,7 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         display = StateDisplay(
             tone if charge.is_returned else "bad", "back", labels.charged_in_error
         )
-    text = _with_store_notice(display.say(facts, zone), flag, facts)
+    text = _with_store_notice(display.build_text(facts, zone), flag, facts)
     if facts.duplicate and flag in DUPLICATE_ADVICE:
         display = display._replace(tone="warn")
         advice = f"{DUPLICATE_ADVICE[flag]} {RESOLVE_DUPLICATE}"
@@ -147,14 +147,14 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         text = text._replace(advice=f"{labels.EXCLUDED} {kept}")
         if flag in (StatusFlag.TO_CONFIRM, StatusFlag.TO_SHIP):
             text, display = (
-                text._replace(word="Do not ship"),
+                text._replace(label="Do not ship"),
                 display._replace(tone="idle", mark="cross"),
             )
     if may_be_paid_twice(facts):
         display = display._replace(tone="bad")
     return PurchaseState(
         code=flag.value,
-        word=text.word,
+        label=text.label,
         tone=display.tone,
         mark=display.mark,
         headline=text.headline,
@@ -162,7 +162,7 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         is_nothing_taken=flag in UNCHARGED_FLAGS and charge is None,
         is_likely_duplicate=bool(facts.duplicate),
         holds=facts.holds,
-        export_label=_plain_label(facts) if facts.holds or facts.progress.is_pickup else text.word,
+        export_label=_plain_label(facts) if facts.holds or facts.progress.is_pickup else text.label,
         is_test=facts.is_test,
         is_excluded=facts.is_excluded,
     )
@@ -170,7 +170,7 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
 
 def _plain_label(facts: PurchaseFacts) -> str:
     progress = replace(facts.progress, is_pickup=False)
-    return state_of(replace(facts, holds=(), progress=progress)).word
+    return state_of(replace(facts, holds=(), progress=progress)).label
 
 
 def _with_store_notice(text: StatusText, flag: StatusFlag, facts: PurchaseFacts) -> StatusText:

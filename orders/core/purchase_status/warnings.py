@@ -66,7 +66,7 @@ def warnings_of(facts: PurchaseFacts) -> list[str]:
     if facts.amount_unfunded:
         money = format_amount(facts.amount_unfunded, facts.currency)
         warnings.append(top_up(facts.provider, money))
-    is_too_late = facts.signs & {StatusFlag.REFUNDED, StatusFlag.CANCELLED} or facts.amount_disputed
+    is_too_late = facts.flags & {StatusFlag.REFUNDED, StatusFlag.CANCELLED} or facts.amount_disputed
     if facts.fraud_warning and not is_too_late:
         warnings.append(fraud_warning(facts.fraud_warning, facts.provider))
     return warnings

@@ -109,13 +109,13 @@ class CheckoutSnapshot:
     operation: Operation | None = None
 
 
-def require_open(seen: CheckoutSnapshot, *, actor: str, now: datetime) -> None:
+def require_open(snapshot: CheckoutSnapshot, *, actor: str, now: datetime) -> None:
     """Raise the error for the locked checkout's status unless it is open."""
-    status, operation = seen.checkout.status_at(now), seen.operation
+    status, operation = snapshot.checkout.status_at(now), snapshot.operation
     if status == CheckoutSession.Status.COMPLETED:
         raise CheckoutAlreadyCompleted(
-            f"The checkout is already completed. Its order is {seen.order_id}.",
-            order_id=seen.order_id,
+            f"The checkout is already completed. Its order is {snapshot.order_id}.",
+            order_id=snapshot.order_id,
         )
     if status == CheckoutSession.Status.COMPLETING:
         raise CheckoutInProgress(
@@ -227,7 +227,7 @@ def require_supported_payment(checkout: CheckoutSession, payment: Payment) -> No
 
 def check_charge_limits(checkout: CheckoutSession, *, handler: str = "") -> None:
     """Raise `Invalid` if the total is outside the handler's limits."""
-    reason = amounts_of(handler).refusal(checkout.amount_total, checkout.currency, charge=True)
+    reason = amounts_of(handler).limit_error(checkout.amount_total, checkout.currency, charge=True)
     if reason is not None:
         raise Invalid(
             f"The checkout's total cannot be charged. {reason}",

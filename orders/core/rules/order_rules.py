@@ -81,14 +81,14 @@ def check_expected_disputed(order: Order, expected: int | None) -> None:
     )
 
 
-def require_allowed(order: Order, verb: str) -> None:
-    """Raise `InvalidTransition` if the order fails a precondition of the action `verb`."""
-    violations = obstacles(order, verb)
+def require_allowed(order: Order, action: str) -> None:
+    """Raise `InvalidTransition` if the order fails a precondition of the action `action`."""
+    violations = obstacles(order, action)
     if violations:
         raise InvalidTransition(
-            f"The order cannot be {ACTION_LABELS[verb].order}. {violations[0]}",
+            f"The order cannot be {ACTION_LABELS[action].order}. {violations[0]}",
             order=order,
-            preconditions=checks(order, verb),
+            preconditions=checks(order, action),
             violations=violations,
         )
 
@@ -112,7 +112,7 @@ def reject_while_settling(order: Order) -> None:
 
 
 def amount_to_capture_or_void(
-    order: Order, earlier: Operation | None, *, verb: str, amount: int | None = None
+    order: Order, earlier: Operation | None, *, action: str, amount: int | None = None
 ) -> tuple[int, Rows]:
     """Return the amount of a capture or void: `amount`, or the whole authorisation.
 
@@ -121,7 +121,7 @@ def amount_to_capture_or_void(
         OperationInProgress: the order has an unresolved capture or void.
         Invalid: `amount` exceeds the authorisation, or is not valid in the order's currency.
     """
-    require_allowed(order, verb)
+    require_allowed(order, action)
     reject_while_settling(order)
     if amount is None:
         return order.amount_total, []
@@ -279,14 +279,14 @@ def _excess_refund_message(order: Order, requested_amount: int) -> str:
 
 def _require_supported_amount(amount: int, order: Order) -> None:
     """Raise `Invalid` if the provider does not support this amount in the order's currency."""
-    reason = amounts_of(order.payment_handler).refusal(amount, order.currency)
+    reason = amounts_of(order.payment_handler).limit_error(amount, order.currency)
     if reason is not None:
         raise Invalid(reason, errors={"amount": [reason]})
 
 
-def target_status_of(verb: str) -> str:
+def target_status_of(action: str) -> str:
     """Return an action's target status. Only a full refund reaches `refunded`."""
-    return str(TARGET_STATUSES.get(verb, Order.Status.REFUNDED))
+    return str(TARGET_STATUSES.get(action, Order.Status.REFUNDED))
 
 
 def _unresolved_operation(order: Order, *types: Operation.Type) -> Operation | None:

@@ -137,27 +137,27 @@ def can_transition(order: Order, to: str) -> list[str]:
     return violations
 
 
-def checks(order: Order, verb: str) -> list[dict[str, Any]]:
+def checks(order: Order, action: str) -> list[dict[str, Any]]:
     """Return each precondition of an action, and whether it passes.
 
-    `verb` is one of confirm, capture, ship, refund and void.
+    `action` is one of confirm, capture, ship, refund and void.
     """
-    rules = MONEY_RULES.get(verb)
+    rules = MONEY_RULES.get(action)
     if rules is None:
-        return preconditions(order, TARGET_STATUSES[verb])
+        return preconditions(order, TARGET_STATUSES[action])
     return [{"name": name, "passed": passes(order)} for name, passes, _ in rules]
 
 
-def obstacles(order: Order, verb: str) -> list[str]:
+def obstacles(order: Order, action: str) -> list[str]:
     """Return the reasons why an action is not allowed on the order; empty if it is allowed.
 
-    `verb` is one of confirm, capture, ship, refund and void.
+    `action` is one of confirm, capture, ship, refund and void.
     """
-    rules = MONEY_RULES.get(verb)
+    rules = MONEY_RULES.get(action)
     if rules is None:
-        return [EXCLUDED] if order.is_excluded else can_transition(order, TARGET_STATUSES[verb])
+        return [EXCLUDED] if order.is_excluded else can_transition(order, TARGET_STATUSES[action])
     if order.is_free:
-        return [f"The order is free, so there is no payment to {verb}."]
+        return [f"The order is free, so there is no payment to {action}."]
     # Report only the first failure. The others follow from it and would be confusing.
     return [message(order) for _, passes, message in rules if not passes(order)][:1]
 

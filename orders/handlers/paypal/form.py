@@ -33,7 +33,7 @@ class PayPalForm(RedirectForm):
         self.client = client
 
     def start(self, visit: Visit, *, return_url: str, cancel_url: str) -> Redirect:
-        if reason := AMOUNTS.refusal(visit.amount, visit.currency, charge=True):
+        if reason := AMOUNTS.limit_error(visit.amount, visit.currency, charge=True):
             raise FormUnavailable(reason)
         order = self._create_order(visit, {"return_url": return_url, "cancel_url": cancel_url})
         url, order_id = link(order, "payer-action") or link(order, "approve"), text(order, "id")

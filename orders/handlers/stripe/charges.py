@@ -52,7 +52,7 @@ def create_payment(client: stripe.StripeClient, request: ChargeRequest) -> Outco
             intent: Any = client.raw_request("post", "/v1/payment_intents", **params).data
             is_ours = operation_of(intent) == operation
             attempt.outcome = read(intent) if is_ours else wrong_object(WRONG_PAYMENT)
-    rejected_intent = nested(body_of(attempt.refusal), "payment_intent") if attempt.refusal else {}
+    rejected_intent = nested(body_of(attempt.error), "payment_intent") if attempt.error else {}
     if rejected_intent and operation_of(rejected_intent) != operation:
         return wrong_object(WRONG_PAYMENT)
     if request.needs_challenge and attempt.outcome.needs_cancel:  # the buyer is waiting on the page

@@ -31,7 +31,7 @@ class Attempt:
     """The outcome of a request that moves money. `refusal` is Stripe's error for a decline."""
 
     outcome: Outcome
-    refusal: stripe.StripeError | None = None
+    error: stripe.StripeError | None = None
 
 
 @contextmanager
@@ -45,7 +45,7 @@ def sending(classify: Classifier = modification_rejection) -> Iterator[Attempt]:
         yield attempt
     except stripe.StripeError as error:
         attempt.outcome = outcome_of_error(error, classify)
-        attempt.refusal = error if attempt.outcome.result is Result.DECLINED else None
+        attempt.error = error if attempt.outcome.result is Result.DECLINED else None
     except Exception as error:
         # The response could not be parsed, but Stripe may have executed the request.
         log.exception("stripe_answer_unreadable")

@@ -73,9 +73,9 @@ def update(client: stripe.StripeClient, request: CardUpdate) -> Outcome:
         if is_ours and is_replay:
             # The stored response predates any later change.
             attempt.outcome = query(lambda: _succeeded(_retrieve(client, request.reference)[0]))
-    if attempt.refusal is None:
+    if attempt.error is None:
         return attempt.outcome
-    if body_of(attempt.refusal).get("code") == "resource_missing":
+    if body_of(attempt.error).get("code") == "resource_missing":
         message = f"Stripe cannot find {request.reference} with the merchant's current key."
         return misconfigured(message)
     current = query(lambda: _if_canceled(_retrieve(client, request.reference)[0], request.state))

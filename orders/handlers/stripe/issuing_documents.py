@@ -120,5 +120,5 @@ def _id(value: Any) -> str:
 
 def _seller(document: dict[str, Any]) -> str:
     return text(
-        optional_text(nested(document, "merchant_data").get("name")), most=MAX_SELLER_LENGTH
+        optional_text(nested(document, "merchant_data").get("name")), max_length=MAX_SELLER_LENGTH
     )

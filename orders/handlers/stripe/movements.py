@@ -93,7 +93,7 @@ def refund(client: stripe.StripeClient, request: ModificationRequest) -> Outcome
         is_same_operation = operation_of(response) == request.metadata.get("sarvex_operation", "")
         is_ours = is_same_payment and is_same_operation
         attempt.outcome = refund_outcome(response) if is_ours else wrong_object(WRONG_PAYMENT)
-    return _check_refund(client, request, attempt.outcome) if attempt.refusal else attempt.outcome
+    return _check_refund(client, request, attempt.outcome) if attempt.error else attempt.outcome
 
 
 def _intent_outcome(
@@ -144,7 +144,7 @@ def _check_rejection(
     to_outcome: Callable[[dict[str, Any]], Outcome],
 ) -> Outcome:
     """Return the attempt's outcome, checking a rejection against the payment's current state."""
-    error = attempt.refusal
+    error = attempt.error
     if error is None:
         return attempt.outcome
     error_body = body_of(error)

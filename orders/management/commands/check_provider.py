@@ -263,6 +263,6 @@ def _amount(handler: Handler, amount: int | None, currency: str) -> int:
         amount = max(DEFAULT_AMOUNT, handler.amounts.minimums.get(currency, 0))
     if amount <= 0:
         raise CommandError("--amount must be positive")
-    if reason := handler.amounts.refusal(amount, currency, charge=True):
+    if reason := handler.amounts.limit_error(amount, currency, charge=True):
         raise CommandError(reason)
     return amount

@@ -32,7 +32,7 @@ class Command(SarvexCommand):
             f"{pruned.lines} audit entries, {pruned.rest.arrivals} logged requests,"
             f" {pruned.rest.events} events, {pruned.merchant_events} merchants' events and"
             f" {pruned.rest.keys} keys deleted;"
-            f" {pruned.rest.answers} stored responses cleared"
+            f" {pruned.rest.responses} stored responses cleared"
         )
         if pruned.guest_carts or pruned.sessions:
             self.stdout.write(

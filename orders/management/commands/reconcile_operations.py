@@ -26,14 +26,14 @@ class Command(SarvexCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         count = 0
-        for operation_id, status in look_up.look_up_due(actor=ACTOR, at_most=DAY):
+        for operation_id, status in look_up.look_up_due(actor=ACTOR, time_limit=DAY):
             count += 1
             self.stdout.write(f"{count} {operation_id} {status}")
         unknown = Operation.objects.filter(IS_UNKNOWN).count()
         self.stdout.write(f"{count} looked up, {unknown} still of unknown outcome")
         if waiting := Operation.objects.filter(IS_WAITING).count():
             self.stdout.write(f"{waiting} waiting for the buyer or the provider")
-        if events := recover_due_events(at_most=DAY):
+        if events := recover_due_events(time_limit=DAY):
             self.stdout.write(f"{events} provider events applied")
-        if synced := sync_due(at_most=DAY):
+        if synced := sync_due(time_limit=DAY):
             self.stdout.write(f"{synced} cards and card authorisations synced")

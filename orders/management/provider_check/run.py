@@ -127,7 +127,7 @@ class Run:
     def charge_saved(
         self, name: str, method: SavedMethod, *, is_present: bool = False, **fields: Any
     ) -> Attempt:
-        """Charge a saved method, in the buyer's absence unless `is_current_key`."""
+        """Charge a saved method, in the buyer's absence unless `is_present`."""
         if name not in self.attempts and self.remover_of(method) == BY_CLEANUP:
             raise NotCheckable("The saved method has been removed. Start a new check.")
         fields["is_saved_method"] = True

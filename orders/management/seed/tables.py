@@ -26,8 +26,8 @@ created_at, shipping_address"""
 RECORDS = """merchant, key, generation, fingerprint, actor, route, subject, request_id, traceparent,
 state, operation_id, result_id, first_seen_at, answered_at, expires_at, answer_status,
 answer_headers"""
-LOGGED_REQUESTS = """merchant, key, route, subject, actor, request_id, traceparent, fingerprint, outcome,
-arrived_at"""
+LOGGED_REQUESTS = """merchant, key, route, subject, actor, request_id, traceparent, fingerprint,
+outcome, arrived_at"""
 OPERATIONS = """id, merchant_id, type, status, amount, currency, handler, handler_key,
 handler_request, reference, checkout_id, order_id, planned_order_id, record_id, idempotency_key,
 generation, mutation_id, root_id, retry_count, actor, request_id, traceparent, error_code,

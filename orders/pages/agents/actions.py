@@ -51,13 +51,13 @@ class AgentsAction(Action[Merchant]):
         """Apply the form's values. `context` has `merchant_id`, `actor` and `now`."""
         raise NotImplementedError
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         now = timezone.now()
 
         def change(key: ClaimedKey | None) -> Change:
             values = {name: value for name, value in form_data.items() if name != "intent"}
             self.write(values, merchant_id=self.row.id, actor=claim.actor, now=now)
-            return Change(answer=success_response({}))
+            return Change(response=success_response({}))
 
         return respond_once(claim, change, now=now)
 

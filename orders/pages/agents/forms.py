@@ -47,7 +47,7 @@ class SettingsForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.fields |= self.step.fields()
+        self.fields |= self.action.fields()
 
 
 class AccessForm(ActionForm):
@@ -96,7 +96,7 @@ class PlatformForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        if self.step.platform:
+        if self.action.platform:
             del self.fields["name"]
 
     def clean(self) -> None:

@@ -16,7 +16,7 @@ class ConnectProvider(CredentialsAction):
     section, about = SECTION, "Setup"
     back_name = "setup"
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [
             (
                 f"Payments go to the {self.label} account of these credentials. Sarvex checks them"

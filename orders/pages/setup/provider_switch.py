@@ -43,7 +43,7 @@ class SwitchProvider(Action[ProviderCredential]):
     def title(self) -> str:
         return f"{'Disable' if self.disables else 'Enable'} {self.label}"
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         now = timezone.now()
 
         def change(key: ClaimedKey | None) -> Change:
@@ -54,7 +54,7 @@ class SwitchProvider(Action[ProviderCredential]):
                 actor=claim.actor,
                 now=now,
             )
-            return Change(answer=success_response({}))
+            return Change(response=success_response({}))
 
         return respond_once(claim, change, now=now)
 
@@ -65,7 +65,7 @@ class SwitchProvider(Action[ProviderCredential]):
 class DisableProvider(SwitchProvider):
     route, disables = "disable_provider", True
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [
             f"Sarvex will reject new payments, payouts and cards at {self.label}.",
             (
@@ -83,5 +83,5 @@ class EnableProvider(SwitchProvider):
     route, disables = "enable_provider", False
     needs_password = True
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [f"Sarvex will accept new payments at {self.label} with the stored credentials."]

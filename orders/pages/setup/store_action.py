@@ -39,11 +39,11 @@ def store_choices() -> list[tuple[str, str]]:
 class StoreForm(ActionForm):
     """A store's settings. Stored secrets are never reused, since the URL can change."""
 
-    step: ConnectStore
+    action: ConnectStore
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        for name in option_names(self.step.kind):
+        for name in option_names(self.action.kind):
             if name == "url":
                 widget = forms.TextInput({"inputmode": "url", "spellcheck": "false"})
                 self.fields[name] = forms.CharField(
@@ -55,7 +55,7 @@ class StoreForm(ActionForm):
                     widget=forms.PasswordInput({"autocomplete": "new-password"}),
                     help_text=RETYPE if self.data.get(name) else "",
                 )
-        if self.step.current:
+        if self.action.current:
             self.fields["moved"] = forms.BooleanField(
                 label="My store has moved to this URL",
                 required=False,
@@ -93,7 +93,7 @@ class ConnectStore(Action[Merchant]):
     def instructions(self) -> list[str]:
         return [INSTRUCTIONS[self.kind]] if self.kind in INSTRUCTIONS else []
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         sentences = self.instructions()
         if self.kind != CATALOGUE:
             sentences.append("Sarvex checks the connection and stores the secrets encrypted.")
@@ -107,7 +107,7 @@ class ConnectStore(Action[Merchant]):
         is_public = self.current and self.current.url == self.current.public_url
         return {"url": self.current.url} if self.current and is_public else {}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         options = {name: form_data[name] for name in option_names(self.kind)}
         return self.connect(options, moved=form_data.get("moved", False))
 

@@ -33,14 +33,14 @@ def callback_url(request: HttpRequest) -> str:
 
 
 class WooCommerceForm(StoreForm):
-    step: ConnectWooCommerce
+    action: ConnectWooCommerce
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         self.fields["url"].help_text = "Such as shop.example or example.com/shop."
         self.has_key = any(self.data.get(name) for name in WooCommerce.secret_names)
         for name in WooCommerce.secret_names:
-            self.fields[name].required = self.has_key or not self.step.offers_approval
+            self.fields[name].required = self.has_key or not self.action.offers_approval
 
 
 class ConnectWooCommerce(ConnectStore):
@@ -81,11 +81,11 @@ class ConnectWooCommerce(ConnectStore):
             return {"url": site_url(self.unfinished.url), "moved": self.unfinished.moved}
         return super().initial()
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         url, moved = site_url(form_data["url"]), form_data.get("moved", False)
         known = self._known_urls()
         if form_data["consumer_key"]:
-            message = super().do(form_data | {"url": known.get(url, url)}, claim)
+            message = super().perform(form_data | {"url": known.get(url, url)}, claim)
             self.request.session.pop(LAST_STATE, None)
             return message
         # Following a connected store to another URL would leave its orders behind.

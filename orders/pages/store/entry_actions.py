@@ -82,12 +82,12 @@ class EntryAction(Action[Merchant]):
         self.pages, self.entry = pages, entry
 
     @property
-    def verb(self) -> str:
+    def slug(self) -> str:
         raise NotImplementedError
 
     @property
     def route(self) -> str:  # type: ignore[override]
-        return f"{self.verb}_{entry_type(self.pages.model)}"
+        return f"{self.slug}_{entry_type(self.pages.model)}"
 
     @property
     def back(self) -> str:
@@ -100,12 +100,14 @@ class EntryAction(Action[Merchant]):
     def write(self, values: dict[str, Any], claim: Claim) -> Entry:
         raise NotImplementedError
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         def change(key: ClaimedKey | None) -> Change:
             values = {name: value for name, value in form_data.items() if name != "intent"}
             entry = self.write(values, claim)
             return Change(
-                answer=success_response({"sku": entry.sku if isinstance(entry, Product) else None})
+                response=success_response(
+                    {"sku": entry.sku if isinstance(entry, Product) else None}
+                )
             )
 
         return respond_once(claim, change, now=timezone.now())
@@ -117,7 +119,7 @@ class SaveEntry(EntryAction):
         return self.pages.form_class
 
     @property
-    def verb(self) -> str:
+    def slug(self) -> str:
         return "update" if self.entry else "create"
 
     @property
@@ -141,9 +143,9 @@ class SaveEntry(EntryAction):
         assert isinstance(form, EntryForm)
         if amounts := form.ambiguous_amounts():
             return Button(
-                words=f"Save with {' and '.join(amounts)}", explanation="Check the amount."
+                label=f"Save with {' and '.join(amounts)}", explanation="Check the amount."
             )
-        return Button(words="Save")
+        return Button(label="Save")
 
     def write(self, values: dict[str, Any], claim: Claim) -> Entry:
         actor, now, model = claim.actor, timezone.now(), self.pages.model
@@ -169,7 +171,7 @@ class SaveEntry(EntryAction):
 
 
 class DeleteEntry(EntryAction):
-    verb, is_destructive = "delete", True
+    slug, is_destructive = "delete", True
 
     @property
     def title(self) -> str:
@@ -179,7 +181,7 @@ class DeleteEntry(EntryAction):
     def submit_label(self) -> str:
         return f"Delete the {self.pages.noun}"
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         sentences = ["New and open checkouts can no longer use it. Existing orders do not change."]
         if isinstance(self.entry, Product):
             sentences.append("To stop selling it for a while, edit it and clear “For sale”.")

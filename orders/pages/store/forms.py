@@ -91,33 +91,33 @@ class EntryForm(ActionForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         for name, field in self.fields.items():
-            field.show_hidden_initial |= self.step.entry is not None and name != "intent"
+            field.show_hidden_initial |= self.action.entry is not None and name != "intent"
             if isinstance(field, AmountField):
-                field.in_currency(self.step.row.currency)
+                field.in_currency(self.action.row.currency)
             if not field.required and not isinstance(field, forms.BooleanField):
                 field.label = f"{field.label} (optional)"
 
     def full_clean(self) -> None:
         """Read times in the merchant's time zone, and drop the fields that were not edited."""
-        with timezone.override(self.step.viewer.clock.zone):
+        with timezone.override(self.action.viewer.clock.zone):
             super().full_clean()
             for name, field in self.fields.items():
                 was_shown = name in self.data or self.add_initial_prefix(name) in self.data
                 if self.is_bound and isinstance(field, OnByDefaultField) and not was_shown:
                     del self.cleaned_data[name]
-            if self.is_bound and self.step.entry is not None:
+            if self.is_bound and self.action.entry is not None:
                 kept = {"intent", *self.changed_data}
                 values = self.cleaned_data.items()
                 self.cleaned_data = {name: value for name, value in values if name in kept}
 
     def body(self) -> dict[str, Any]:
-        entry = self.step.entry
+        entry = self.action.entry
         values = {name: str(value) for name, value in super().body().items()}
         return values | {"entry": str(entry.pk) if entry else ""}
 
     def typed(self) -> dict[str, Any]:
         """Restart an edit from the stored values, as prefilled input would count as unchanged."""
-        if self.step.entry:
+        if self.action.entry:
             return {}
         # A browser does not send a cleared checkbox.
         shown = [name for name in self.fields if self.add_initial_prefix(name) in self.data]
@@ -125,7 +125,7 @@ class EntryForm(ActionForm):
 
     def ambiguous_amounts(self) -> list[str]:
         """Return the parsed values of ambiguous amounts, such as `1.000` in USD."""
-        currency = self.step.row.currency
+        currency = self.action.row.currency
         if get_currency(currency).decimals == 0 or not self.is_valid():
             return []
         return [
@@ -213,12 +213,12 @@ class ProductForm(EntryForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         for name in SALE_TIMES:
-            self.fields[name].help_text = f"In {self.step.row.time_zone}."
-        if product := self.step.entry:
+            self.fields[name].help_text = f"In {self.action.row.time_zone}."
+        if product := self.action.entry:
             del self.fields["sku"]
             if (price := current_price(product, timezone.now())) != product.unit_amount:
                 self.fields["unit_amount"].help_text = (
-                    f"Buyers now pay {format_amount(price, self.step.row.currency)}. A new price"
+                    f"Buyers now pay {format_amount(price, self.action.row.currency)}. A new price"
                     " ends the sale, unless you change the sale too."
                 )
 
@@ -316,7 +316,7 @@ class DiscountCodeForm(EntryForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.fields["expires_at"].help_text = f"In {self.step.row.time_zone}."
-        if code := self.step.entry:
+        self.fields["expires_at"].help_text = f"In {self.action.row.time_zone}."
+        if code := self.action.entry:
             count = times_used([code])[code.id]
             self.fields["max_uses"].help_text += f" Used {count:,} time{pluralize(count)} so far."

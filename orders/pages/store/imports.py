@@ -120,7 +120,7 @@ def product_import(request: HttpRequest, viewer: Viewer, import_id: UUID) -> Htt
     if saved.total and "preview" not in request.POST:
         if not saved.done:
             remember_stock_answer(merchant, saved.summary.get("questions", []))
-        apply_import(saved, actor=viewer.actor, now=timezone.now(), at_most=TIME_PER_REQUEST)
+        apply_import(saved, actor=viewer.actor, now=timezone.now(), time_limit=TIME_PER_REQUEST)
     return redirect(request.path)
 
 

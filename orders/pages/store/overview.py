@@ -17,7 +17,7 @@ from orders.ui.spending.lists import paginate
 from orders.ui.stores.sync_status import PROBLEMS, store_orders, sync_status
 from orders.ui.viewer import Viewer
 
-LABELS = {name: state.word for name, (state, _) in PROBLEMS.items()} | {"pending": "Waiting"}
+LABELS = {name: state.label for name, (state, _) in PROBLEMS.items()} | {"pending": "Waiting"}
 # Problems that no order's sync state shows.
 FINDINGS, MAX_FINDINGS = (*EXTRA_COPIES, NEGATIVE_STOCK), 20
 

@@ -28,11 +28,11 @@ TIMEOUT = 10.0  # seconds
 
 
 class StatusesForm(ActionForm):
-    step: ChooseShippedStatuses
+    action: ChooseShippedStatuses
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        names, _ = self.step.listing
+        names, _ = self.action.listing
         self.fields["statuses"] = forms.MultipleChoiceField(
             label="Statuses that mean the whole order has shipped",
             choices=list(names.items()),
@@ -76,7 +76,7 @@ class ChooseShippedStatuses(Action[Merchant]):
     def initial(self) -> dict[str, Any]:
         return {"statuses": self.row.store.shipped_statuses} if self.row.store else {}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         if self.obstacles() or self.row.store is None:
             raise Invalid(" ".join(self.obstacles()))
         statuses = set(form_data["statuses"])

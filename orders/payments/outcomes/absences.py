@@ -81,7 +81,7 @@ def _is_key_expired(operation: Operation, handler: Handler, *, age: timedelta) -
 def _inconclusive_reason(
     absent_at: datetime | None, operation: Operation, *, handler: Handler, age: timedelta
 ) -> str:
-    """Return the `INCONCLUSIVE_REASONS` code for an empty look-up, or an empty string if it is conclusive."""
+    """Return the `INCONCLUSIVE_REASONS` code for an empty look-up, or empty if it has none."""
     is_untimed = operation.provider_sent_at is None
     movement = SUBJECT_MOVEMENTS.get(operation.type)
     if not (
@@ -135,7 +135,7 @@ def _events_about(operation: Operation) -> QuerySet[ProviderEvent]:
 
 
 def account_mismatch_code(operation: Operation, handler: Handler) -> str:
-    """Return a `INCONCLUSIVE_REASONS` code if the handler's account may not be the operation's; else empty."""
+    """Return a reason's code if the handler's account may not be the operation's; else empty."""
     current_account = account_of(handler)
     is_same_key = operation.credentials == handler.credentials or untimed.used_current_key(
         operation

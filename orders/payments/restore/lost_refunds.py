@@ -31,21 +31,21 @@ def may_have_lost_refunds(claim: Claim) -> bool:
     return charge is not None and charge.recovers_lost_operation
 
 
-def lost_refund(turn: AttemptContext, order: Order) -> Operation | None:
+def lost_refund(context: AttemptContext, order: Order) -> Operation | None:
     """Return an unsaved operation for the lost refund that this request created, if any.
 
     It serves as the earlier attempt, so the new operation recovers the refund and is not sent. The
     order must be locked.
     """
-    claim = turn.claim
+    claim = context.claim
     request_digest = request_digits(
-        merchant=claim.merchant, key=claim.key, generation=turn.key.generation
+        merchant=claim.merchant, key=claim.key, generation=context.key.generation
     )
     movement = ExternalMovement.lost_refunds(order).filter(request_digits=request_digest).first()
     if movement is None:
         return None
     return Operation(
-        id=turn.operation_id,
+        id=context.operation_id,
         merchant_id=claim.merchant,
         type=Operation.Type.REFUND,
         status=Operation.Status.FAILED,
@@ -56,7 +56,7 @@ def lost_refund(turn: AttemptContext, order: Order) -> Operation | None:
         request_id=claim.request_id,
         traceparent=claim.traceparent,
         idempotency_key=claim.key,
-        generation=turn.key.generation,
+        generation=context.key.generation,
         root_id=movement.operation_name,
         contradicted_by=movement.reference,
     )

@@ -33,10 +33,10 @@ def wait_for_original(claim: Claim, first: Flight, *, now: datetime) -> ActionRe
     """Wait briefly for the original request in this process; return its response, or None."""
     connection.close()  # the original request may need this connection
     first.ended.wait(min(MAX_ORIGINAL_WAIT, settings.SARVEX_DUPLICATE_WAIT).total_seconds())
-    if first.answer is None:
+    if first.response is None:
         return None
-    if first.answer.final:
-        return _response_after_wait(claim, replace(first.answer, replayed=True), now=now)
+    if first.response.final:
+        return _response_after_wait(claim, replace(first.response, replayed=True), now=now)
     try:
         key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
         has_ended = key and key.fingerprint == claim.fingerprint and key.state != State.OPEN
@@ -44,7 +44,7 @@ def wait_for_original(claim: Claim, first: Flight, *, now: datetime) -> ActionRe
     except (OperationalError, InterfaceError, Operation.DoesNotExist):
         # A 202 is safe to repeat without the database. "Not sent" is not, because another request
         # may have retried since.
-        return first.answer if first.answer.status == HTTPStatus.ACCEPTED else None
+        return first.response if first.response.status == HTTPStatus.ACCEPTED else None
 
 
 def respond_to_duplicate(
@@ -91,7 +91,7 @@ def _wait_or_look_up(
         return current_response(operation)
     if key.state == State.UNRESOLVED or look_up.is_submission_stale(operation, now=database_now()):
         return _look_up(claim, key, now=now)
-    if owner_result := wait_for_owner(claim, at_most=timeout):
+    if owner_result := wait_for_owner(claim, time_limit=timeout):
         return _response_after_wait(claim, owner_result, now=now)
     response = look_up.look_up(key.operation_id, actor=claim.actor, now=database_now())
     if response.final:
@@ -105,7 +105,7 @@ def _response_after_wait(
     claim: Claim, owner_result: ActionResponse | ClaimedKey, *, now: datetime
 ) -> ActionResponse:
     """Return the response to a duplicate that waited for the original request to finish."""
-    response = owner_result if isinstance(owner_result, ActionResponse) else owner_result.answer
+    response = owner_result if isinstance(owner_result, ActionResponse) else owner_result.response
     if response is not None:
         request_log.log_request(claim, "waited", now=now)
         return response

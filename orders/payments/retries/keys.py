@@ -54,16 +54,16 @@ def get_cached_response(claim: Claim, *, now: datetime) -> ActionResponse | None
     return response
 
 
-def cache_response(claim: Claim, answer: ActionResponse, *, now: datetime) -> ActionResponse:
+def cache_response(claim: Claim, result: ActionResponse, *, now: datetime) -> ActionResponse:
     """Cache the response for retries if it is final, and return it."""
     replay_cache.put(
         merchant=claim.merchant,
         key=claim.key,
         fingerprint=claim.fingerprint,
-        answer=answer,
+        result=result,
         now=now,
     )
-    return answer
+    return result
 
 
 def reject_reused_key(claim: Claim, key: ClaimedKey) -> None:
@@ -103,7 +103,7 @@ class Change:
     `result_id` is the affected object's id. `is_noop` marks a no-op, which leaves the key free.
     """
 
-    answer: ActionResponse
+    response: ActionResponse
     result_id: str = ""
     rows: Rows = field(default_factory=list)
     is_noop: bool = False
@@ -119,8 +119,8 @@ def change_once(
     """Apply a change at most once per key, and store its response in the same transaction.
 
     `change` receives the claimed key, or None if the request has no key. It locks, decides and
-    returns the rows to write, and is called again after it raises `NeedsPrerequisite`. If it locks a
-    mandate, pass `mandate_id`, because a mandate must be locked before the key.
+    returns the rows to write, and is called again after it raises `NeedsPrerequisite`. If it locks
+    a mandate, pass `mandate_id`, because a mandate must be locked before the key.
 
     Raises:
         KeyReused: the key was used for a different request.
@@ -131,7 +131,7 @@ def change_once(
             return _change_once(claim, change, mandate_id=mandate_id, now=now)
         except NeedsPrerequisite as prerequisite:
             connection.close()
-            prerequisite.ask()
+            prerequisite.resolve()
 
 
 def _change_once(
@@ -148,14 +148,14 @@ def _change_once(
         result = change(key)
         if result.is_noop:
             transaction.set_rollback(True)
-            return result.answer
+            return result.response
         if key is None:
             write(result.rows)
-            return result.answer
+            return result.response
         row = claimed_record(key.record_id, min_window=claim.min_window)
-        set_response(row, result.answer, result.result_id, settings.SARVEX_REPLAY_WINDOW)
+        set_response(row, result.response, result.result_id, settings.SARVEX_REPLAY_WINDOW)
         write([*result.rows, row])
-        return replace(result.answer, final=True, expires_at=row.expires_at)
+        return replace(result.response, final=True, expires_at=row.expires_at)
 
 
 def respond_once(
@@ -174,56 +174,54 @@ def respond_once(
     return finish(claim, response, now=now)
 
 
-def finish(claim: Claim, answer: ActionResponse, *, now: datetime) -> ActionResponse:
+def finish(claim: Claim, result: ActionResponse, *, now: datetime) -> ActionResponse:
     """Log the request if it was a replay, cache the response for retries, and return it."""
     if not claim.key:
-        return answer
-    if answer.replayed:
+        return result
+    if result.replayed:
         request_log.log_request(claim, "replayed", now=now)
-    return cache_response(claim, answer, now=now)
+    return cache_response(claim, result, now=now)
 
 
 def record_rejection(
     claim: Claim,
-    refusal: ServiceError,
-    line: MutationAttempt | None,
+    error: ServiceError,
+    entry: MutationAttempt | None,
     *,
     also_write: Callable[[], None] | None = None,
     now: datetime,
 ) -> None:
-    """Log a rejected request and write its audit entry (`line`), if any. The key stays free.
+    """Log a rejected request and write its audit entry (`entry`), if any. The key stays free.
 
     `also_write` runs in the entry's transaction, and saves changes that must survive the error.
     """
-    outcome = "mismatch" if isinstance(refusal, KeyReused) else f"refused:{refusal.code}"
+    outcome = "mismatch" if isinstance(error, KeyReused) else f"refused:{error.code}"
     request_log.log_request(claim, outcome, now=now)
-    if line is not None:
+    if entry is not None:
         with transaction.atomic(durable=True):
             if also_write is not None:
                 also_write()
-            record([line])
+            record([entry])
 
 
 def record_checkout_rejection(
-    claim: Claim, refusal: ServiceError, *, mutation_type: str, order_id: str = "", now: datetime
+    claim: Claim, error: ServiceError, *, mutation_type: str, order_id: str = "", now: datetime
 ) -> None:
     """Log a rejected checkout request, with an audit entry for a state conflict or mandate error.
 
     Other errors, such as an unknown checkout id, do not count as attempted mutations.
     """
     entry = None
-    if isinstance(refusal, MandateError):
-        entry = audit_entries.denied_by_mandate(
-            claim, refusal, mutation_type=mutation_type, now=now
-        )
-    elif refusal.code in PRECONDITION_BY_ERROR:
+    if isinstance(error, MandateError):
+        entry = audit_entries.denied_by_mandate(claim, error, mutation_type=mutation_type, now=now)
+    elif error.code in PRECONDITION_BY_ERROR:
         entry = audit_entries.rejected(
             claim,
             mutation_type=mutation_type,
-            code=refusal.code,
-            reason=refusal.detail,
-            preconditions=[{"name": PRECONDITION_BY_ERROR[refusal.code], "passed": False}],
+            code=error.code,
+            reason=error.detail,
+            preconditions=[{"name": PRECONDITION_BY_ERROR[error.code], "passed": False}],
             order_id=order_id,
             now=now,
         )
-    record_rejection(claim, refusal, entry, now=now)
+    record_rejection(claim, error, entry, now=now)

@@ -32,7 +32,7 @@ def replay_response(key: ClaimedKey, *, actor: str, now: datetime) -> ActionResp
     Within the replay window, the response is repeated byte for byte. Afterwards the status is the
     same, but the body shows the current state: the order may have been refunded since.
     """
-    response = key.answer
+    response = key.response
     if response is None or not key.is_past_window:
         return response
     body = _current_body(key, response, actor=actor, now=now)

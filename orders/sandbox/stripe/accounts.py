@@ -26,7 +26,6 @@ from .records import (
     Dispute,
     Event,
     FraudWarning,
-    Kept,
     PaymentIntent,
     PaymentMethod,
     Payout,
@@ -35,6 +34,7 @@ from .records import (
     RestrictedKey,
     Review,
     SharedToken,
+    StoredResponse,
     Token,
 )
 from .rendering import Document, render
@@ -236,7 +236,7 @@ class Account:
 
 
 def entry_of(
-    account: Account, records: Any, results: list[Kept], events: list[Event]
+    account: Account, records: Any, results: list[StoredResponse], events: list[Event]
 ) -> dict[str, Any]:
     entry: dict[str, Any] = {"a": account.key}
     for record in records:

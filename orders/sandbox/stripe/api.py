@@ -6,7 +6,7 @@ from email.utils import formatdate
 
 from aiohttp import web
 
-from ..arrivals import Arrival
+from ..arrivals import LoggedRequest
 from ..faults import Fault, fault_from
 from ..identifiers import new_id
 from ..pipeline import Dropped
@@ -14,9 +14,9 @@ from ..world import World
 from .accounts import API_VERSION, Account, Accounts
 from .authentication import check_permission, identify
 from .browser import account_of
-from .cards import rehearsal
-from .errors import Refused, invalid
-from .exchanges import Exchange, Reply, refusal
+from .cards import card_fault
+from .errors import ApiError, invalid
+from .exchanges import Exchange, Reply, error_reply
 from .forms import parse
 from .routes import API, find
 
@@ -27,7 +27,7 @@ async def serve(world: World, accounts: Accounts, request: web.BaseRequest) -> w
     """Raises: Dropped."""
     path = request.path.rstrip("/")
     request_id = new_id("req")
-    logged = Arrival(world.clock.time(), request.method, path, request_id)
+    logged = LoggedRequest(world.clock.time(), request.method, path, request_id)
     world.arrivals.newest.append(logged)
     try:
         exchange = await _exchange(world, accounts, request, logged)
@@ -35,8 +35,8 @@ async def serve(world: World, accounts: Accounts, request: web.BaseRequest) -> w
     except Dropped:
         logged.state = "dropped"
         raise
-    except Refused as api_error:
-        reply = refusal(api_error)
+    except ApiError as api_error:
+        reply = error_reply(api_error)
         if reply.status == 409 and logged.account is not None:
             accounts.of(logged.account).conflicts += 1
     logged.state, logged.status = "answered", reply.status
@@ -44,7 +44,7 @@ async def serve(world: World, accounts: Accounts, request: web.BaseRequest) -> w
 
 
 async def _exchange(
-    world: World, accounts: Accounts, request: web.BaseRequest, logged: Arrival
+    world: World, accounts: Accounts, request: web.BaseRequest, logged: LoggedRequest
 ) -> Exchange:
     """Authenticate and parse a request; find its endpoint and the faults that apply to it.
 
@@ -84,7 +84,7 @@ async def _exchange(
     return exchange
 
 
-def _kind(logged: Arrival) -> str:
+def _kind(logged: LoggedRequest) -> str:
     if logged.method == "GET":
         return "read"
     if logged.path == "/v1/refunds":
@@ -105,7 +105,7 @@ def _text(body: bytes) -> str:
         raise invalid("The request is not valid UTF-8.") from None
 
 
-def _card_name(account: Account, logged: Arrival, object_id: str) -> str:
+def _card_name(account: Account, logged: LoggedRequest, object_id: str) -> str:
     """Return the name of the test card behind a request or its payment intent."""
     intent = account.intents.get(object_id or str(logged.params.get("payment_intent")))
     token = logged.token or (intent.payment_method if intent else None) or ""
@@ -113,7 +113,7 @@ def _card_name(account: Account, logged: Arrival, object_id: str) -> str:
     return stored.card if stored else token
 
 
-def _metadata(account: Account, logged: Arrival, object_id: str) -> dict[str, str]:
+def _metadata(account: Account, logged: LoggedRequest, object_id: str) -> dict[str, str]:
     """Return the metadata of the request, and of the payment intent that it is about."""
     request_metadata = logged.params.get("metadata")
     intent = account.intents.get(object_id or str(logged.params.get("payment_intent")))
@@ -143,7 +143,7 @@ def _response(request: web.BaseRequest, request_id: str, reply: Reply, now: int)
     return web.Response(status=reply.status, body=reply.body, headers=headers)
 
 
-def payment_token(arrival: Arrival) -> str | None:
+def payment_token(arrival: LoggedRequest) -> str | None:
     """Return the payment method or shared payment token that a request names."""
     token = arrival.params.get("payment_method")
     if isinstance(fields := arrival.params.get("payment_method_data"), dict):
@@ -153,5 +153,5 @@ def payment_token(arrival: Arrival) -> str | None:
 
 def card_faults(payment_method: str) -> list[Fault]:
     """Return the fault that a `pm_sandbox_…` payment method triggers when charged."""
-    settings = rehearsal(payment_method)
+    settings = card_fault(payment_method)
     return [fault_from({**settings, "id": payment_method})] if settings else []

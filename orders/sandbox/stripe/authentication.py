@@ -9,7 +9,7 @@ import base64
 import binascii
 
 from .accounts import Account, Accounts
-from .errors import Refused, rate_limited
+from .errors import ApiError, rate_limited
 from .records import RestrictedKey
 
 INVALID, LIMITED, FORBIDDEN = "sk_test_invalid", "sk_test_ratelimited", "sk_test_forbidden"
@@ -57,7 +57,7 @@ def check_permission(account: Account, key: RestrictedKey, kind: str, access: st
     """Raise ApiError 403 unless the key may `read` or `write` a kind. Writing includes reading."""
     resource, name = PERMISSIONS[kind.removesuffix("[]")]
     if f"{resource}:{access}" in key.without or f"{resource}:read" in key.without:
-        raise Refused(
+        raise ApiError(
             403,
             f"The provided key '{_masked(key.id)}' does not have the required permissions for this "
             f"endpoint on account '{account.id}'. Having the 'rak_{name}_{access}' permission "
@@ -72,13 +72,13 @@ def secret_key(header: str | None) -> str:
     """
     key = _key_in(header)
     if key is None:
-        raise Refused(401, "No API key was given: Authorization: Bearer sk_test_…")
+        raise ApiError(401, "No API key was given: Authorization: Bearer sk_test_…")
     if key.startswith(LIMITED):
         raise rate_limited()
     if key.startswith((FORBIDDEN, "rk_test_")):
-        raise Refused(403, f"The key '{_masked(key)}' may not use this endpoint.")
+        raise ApiError(403, f"The key '{_masked(key)}' may not use this endpoint.")
     if not key.startswith("sk_test_") or key.startswith(INVALID) or len(key) < 12:
-        raise Refused(401, f"Invalid API Key provided: {_masked(key)}")
+        raise ApiError(401, f"Invalid API Key provided: {_masked(key)}")
     return key.partition("_rolled")[0]
 
 

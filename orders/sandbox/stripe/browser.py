@@ -11,7 +11,7 @@ from ..scripts import provider_script
 from ..world import World
 from .accounts import Account, accounts_in
 from .authentication import secret_key
-from .errors import Refused
+from .errors import ApiError
 from .forms import Form, metadata, missing, one_of, parse, required, string
 from .records import PaymentMethod
 from .rendering import Document, render
@@ -38,7 +38,7 @@ def publishable_key(world: World, account: Account) -> str:
 
 def account_of(world: World, key: str) -> Account:
     if not key.startswith("pk_test_"):
-        raise Refused(401, "Stripe.js needs a publishable key: pk_test_…")
+        raise ApiError(401, "Stripe.js needs a publishable key: pk_test_…")
     secret = world.demo_key if key == DEMO_KEY and world.demo_key else "sk" + key.removeprefix("pk")
     return accounts_in(world).of(secret_key(f"Bearer {secret}"))
 
@@ -52,7 +52,7 @@ async def create_payment_method(world: World, request: web.BaseRequest) -> web.R
     try:
         form, _ = parse((await request.read()).decode(errors="replace"))
         return web.json_response(_create(world, form), headers=CORS)
-    except Refused as api_error:
+    except ApiError as api_error:
         return web.json_response({"error": api_error.error}, status=api_error.status, headers=CORS)
 
 

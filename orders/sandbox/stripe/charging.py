@@ -9,7 +9,7 @@ from ..identifiers import new_id
 from . import balance, disputes, payment_methods, radar
 from .calls import Call
 from .cards import AUTHENTICATION_REQUIRED, OFF_SESSION_DECLINE, Card, Decline, stored_card
-from .errors import Refused, cannot
+from .errors import ApiError, state_error
 from .intent_params import Confirmation
 from .records import Charge, PaymentIntent, PaymentMethod
 from .rendering import render
@@ -76,13 +76,15 @@ def authenticate(call: Call, intent: PaymentIntent, *, succeed: bool) -> None:
     """
     is_open = intent.status in ("requires_action", "requires_payment_method")
     if intent.challenged_method is None or not is_open:
-        raise cannot(f"{intent.id} has no challenge to complete: its status is {intent.status}")
+        raise state_error(
+            f"{intent.id} has no challenge to complete: its status is {intent.status}"
+        )
     method = payment_methods.find(call.account, intent.challenged_method)
     if succeed:
-        with suppress(Refused):  # the decline is recorded in `last_payment_error`
+        with suppress(ApiError):  # the decline is recorded in `last_payment_error`
             charge_card(call, intent, stored_card(method.card), method)
     else:
-        failure = Refused(
+        failure = ApiError(
             400,
             "The payment method failed authentication.",
             code="payment_intent_authentication_failure",
@@ -156,7 +158,7 @@ def _declined(
     charge: Charge | None,
     method: PaymentMethod,
     decline: Decline,
-) -> Refused:
+) -> ApiError:
     """Record a decline and return its error. `charge` is None if the issuer was not contacted."""
     if charge is not None:
         charge.status, charge.paid = "failed", False
@@ -164,7 +166,7 @@ def _declined(
         charge.decline_code, charge.advice_code = decline.decline_code, decline.advice
         intent.latest_charge = charge.id
         call.save(charge)
-    api_error = Refused(
+    api_error = ApiError(
         402,
         decline.message,
         kind="card_error",
@@ -183,7 +185,7 @@ def _declined(
     return api_error
 
 
-def _fail(call: Call, intent: PaymentIntent, failure: Refused) -> None:
+def _fail(call: Call, intent: PaymentIntent, failure: ApiError) -> None:
     intent.status, intent.last_payment_error = "requires_payment_method", dict(failure.error)
     intent.payment_method = intent.next_action = None
     call.save(intent)

@@ -11,7 +11,7 @@ from ..webhooks import SEND_ERRORS
 from . import control_accounts, control_money
 from .accounts import event_document
 from .commands import Command
-from .errors import Refused, invalid
+from .errors import ApiError, invalid
 from .rendering import render_event
 from .signatures import signature, webhook_headers
 from .summaries import summary
@@ -35,7 +35,7 @@ async def forge(command: Command) -> Any:
     try:
         status = await command.world.webhooks.post(url, body, webhook_headers(str(signed)))
     except SEND_ERRORS as error:
-        raise Refused(502, f"the event could not be delivered: {error!r}") from None
+        raise ApiError(502, f"the event could not be delivered: {error!r}") from None
     return {"status": status, "event": event.get("id")}
 
 

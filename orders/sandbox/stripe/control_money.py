@@ -10,7 +10,7 @@ from . import balance, charging, disputes, radar, refunds, settling
 from .accounts import Account, accounts_in
 from .calls import Call
 from .commands import Command
-from .errors import Refused, cannot, invalid
+from .errors import ApiError, invalid, state_error
 from .forms import from_json, metadata, one_of, only, string
 from .records import Charge
 from .rendering import render
@@ -44,7 +44,7 @@ async def complete_deferred(command: Command) -> Any:
         try:
             await endpoint.prepare(command.world, call)
             results.append(endpoint(call))
-        except Refused as api_error:
+        except ApiError as api_error:
             results.append({"error": api_error.error})
         command.world.commit(account)
     return {"data": results}
@@ -93,7 +93,7 @@ def _charge(command: Command) -> tuple[Account, Charge]:
     account, intent = command.find("intents", str(command.body.get("payment_intent")))
     charge = account.charge_of(intent)
     if charge is None:
-        raise cannot("this payment intent has no charge")
+        raise state_error("this payment intent has no charge")
     return account, charge
 
 
@@ -143,7 +143,7 @@ async def refund_outside(command: Command) -> Any:
     """Simulate a Dashboard refund of a `payment_intent`, for an `amount` or in full."""
     account, charge = _charge(command)
     if not charge.paid:
-        raise cannot("a failed charge cannot be refunded")
+        raise state_error("a failed charge cannot be refunded")
     refund = refunds.refund_payment(
         Call(account),
         charge.payment_intent,
@@ -174,7 +174,7 @@ async def return_payout(command: Command) -> Any:
     """Set a payout's `status` to failed (the default) or canceled."""
     account, payout = command.find("payouts", command.id)
     if payout.failure_balance_transaction:
-        raise cannot(f"{payout.id} is {payout.status} already")
+        raise state_error(f"{payout.id} is {payout.status} already")
     status = one_of(command.body, "status", ("failed", "canceled")) or "failed"
     balance.payout_returned(account, payout, status)
     command.world.commit(account)
@@ -186,7 +186,7 @@ async def expire(command: Command) -> Any:
     account, intent = command.find("intents", command.id)
     charge = account.charge_of(intent)
     if intent.status != "requires_capture" or charge is None:
-        raise cannot(f"{intent.id} holds no authorisation: it is {intent.status}")
+        raise state_error(f"{intent.id} holds no authorisation: it is {intent.status}")
     if command.body.get("canceled", True):
         settling.release(Call(account), intent, reason="automatic")
     else:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from ..world import World
 from . import expansion
 from .calls import Call
-from .errors import Refused
+from .errors import ApiError
 from .forms import Form, many
 from .rendering import Document
 
@@ -33,7 +33,7 @@ class Endpoint:
 
     def __call__(self, call: Call) -> Document:
         if self.preview and not call.is_preview:
-            raise Refused(404, "Unrecognized request URL: it needs a preview Stripe-Version.")
+            raise ApiError(404, "Unrecognized request URL: it needs a preview Stripe-Version.")
         self.expanded(call.form)  # before any money moves
         document = self.execute(call)
         for path in many(call.form, "expand"):

@@ -6,7 +6,7 @@ import logging
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..arrivals import Arrival
+from ..arrivals import LoggedRequest
 from ..encoding import encoded
 from ..faults import Fault
 from ..messages import Response
@@ -15,9 +15,9 @@ from ..world import World
 from .accounts import Account
 from .calls import Call
 from .endpoints import Endpoint
-from .errors import Refused, key_in_use, rate_limited, server_error
+from .errors import ApiError, key_in_use, rate_limited, server_error
 from .idempotency import fingerprint
-from .records import DeferredRequest, Kept
+from .records import DeferredRequest, StoredResponse
 
 log = logging.getLogger(__name__)
 
@@ -34,7 +34,7 @@ class Exchange(Pipeline):
 
     world: World
     account: Account
-    arrival: Arrival
+    arrival: LoggedRequest
     endpoint: Endpoint
     object_id: str
     pairs: tuple[tuple[str, str], ...]
@@ -42,7 +42,7 @@ class Exchange(Pipeline):
     origin: str = ""
     _digest: str = ""
     _call: Call = field(init=False)
-    _prepare_error: Refused | None = None
+    _prepare_error: ApiError | None = None
     _original: str | None = None
 
     async def answer(self) -> Reply:
@@ -85,7 +85,9 @@ class Exchange(Pipeline):
         if key is not None and (not executed or (isinstance(response, Reply) and response.began)):
             result, now = stored_error or response, self.account.clock.now()
             self.account.keys.keep(
-                Kept(key, now, self._digest, self.arrival.request_id, result.status, result.body)
+                StoredResponse(
+                    key, now, self._digest, self.arrival.request_id, result.status, result.body
+                )
             )
         self.world.commit(self.account)
 
@@ -123,7 +125,7 @@ class Exchange(Pipeline):
         )
         try:
             await self.endpoint.prepare(self.world, self._call)
-        except Refused as api_error:
+        except ApiError as api_error:
             self._prepare_error = api_error
 
     def execute(self) -> Reply:
@@ -132,7 +134,7 @@ class Exchange(Pipeline):
             return error_reply(self._prepare_error)
         try:
             return Reply(200, encoded(self.endpoint(self._call)))
-        except Refused as api_error:
+        except ApiError as api_error:
             return error_reply(api_error)
         except Exception:
             log.exception("the Stripe simulator failed on %s %s", logged.method, logged.path)
@@ -143,12 +145,12 @@ class Exchange(Pipeline):
 
 def fault_reply(fault: Fault, reply: Reply | None = None) -> Reply:
     """Return the error that a fault describes, in place of `reply`."""
-    error = error_reply(Refused(fault.status, fault.message, kind=fault.type, code=fault.code))
+    error = error_reply(ApiError(fault.status, fault.message, kind=fault.type, code=fault.code))
     error.original = reply.original if reply else None
     return error
 
 
-def error_reply(refused: Refused) -> Reply:
+def error_reply(refused: ApiError) -> Reply:
     """Return the error envelope."""
     body: dict[str, Any] = {"error": refused.error}
     return Reply(refused.status, encoded(body), began=refused.began)

@@ -120,7 +120,7 @@ def missing(name: str) -> Exception:
     return invalid(f"Missing required param: {name}.", param=name, code="parameter_missing")
 
 
-def integer(form: Form, name: str, *, least: int | None = None) -> int | None:
+def integer(form: Form, name: str, *, minimum: int | None = None) -> int | None:
     """Return an integer, or raise 400 `parameter_invalid_integer`."""
     value = form.get(name)
     if value is None:
@@ -130,9 +130,9 @@ def integer(form: Form, name: str, *, least: int | None = None) -> int | None:
     if not (digits.isascii() and digits.isdigit() and len(digits) < 19):
         raise invalid(f"Invalid integer: {text}", param=name, code="parameter_invalid_integer")
     number = int(text)
-    if least is not None and number < least:
+    if minimum is not None and number < minimum:
         raise invalid(
-            f"This value must be greater than or equal to {least}.",
+            f"This value must be greater than or equal to {minimum}.",
             param=name,
             code="parameter_invalid_integer",
         )
@@ -141,7 +141,7 @@ def integer(form: Form, name: str, *, least: int | None = None) -> int | None:
 
 def positive(form: Form, name: str, *, default: int | None = None) -> int:
     """Return a positive integer, which is required unless it has a default."""
-    value = integer(form, name, least=1) or default
+    value = integer(form, name, minimum=1) or default
     if value is None:
         raise missing(name)
     return value

@@ -11,7 +11,7 @@ import hashlib
 from collections.abc import Iterable
 
 from .errors import invalid, key_in_use, key_reused
-from .records import Kept
+from .records import StoredResponse
 
 MAX_KEY_LENGTH = 255
 DAY = 24 * 3600
@@ -25,12 +25,14 @@ def fingerprint(method: str, path: str, pairs: Iterable[tuple[str, str]]) -> str
 
 class Keys:
     def __init__(self) -> None:
-        self.kept: dict[str, Kept] = {}  # oldest first
+        self.kept: dict[str, StoredResponse] = {}  # oldest first
         self.seen: set[str] = set()  # includes expired keys
-        self.changed: list[Kept] = []
+        self.changed: list[StoredResponse] = []
         self._in_progress: dict[str, str] = {}  # key → fingerprint
 
-    def begin(self, key: str, digest: str, *, now: int, keep_for: int = DAY) -> Kept | None:
+    def begin(
+        self, key: str, digest: str, *, now: int, keep_for: int = DAY
+    ) -> StoredResponse | None:
         """Reserve the key for a request, or return its stored result.
 
         Raises: ApiError 400 if a different request used the key, or 409 if the key is in use.
@@ -55,12 +57,12 @@ class Keys:
         """Release the key. Without a stored result, a retry executes again."""
         self._in_progress.pop(key, None)
 
-    def keep(self, result: Kept) -> None:
+    def keep(self, result: StoredResponse) -> None:
         """Store a key's first result."""
         self.kept[result.key] = result
         self.changed.append(result)
 
-    def newer_than(self, time: int) -> list[Kept]:
+    def newer_than(self, time: int) -> list[StoredResponse]:
         """Return the results stored after a Unix time."""
         return [result for result in self.kept.values() if result.created > time]
 

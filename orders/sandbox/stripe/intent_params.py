@@ -14,13 +14,13 @@ from .forms import (
     Form,
     boolean,
     exclusive,
-    filled,
     integer,
     many,
     merged_metadata,
     missing,
     names,
     nested,
+    non_empty,
     one_of,
     only,
     qualified,
@@ -91,13 +91,13 @@ def check_names(call: Call, known: frozenset[str]) -> None:
 def apply(call: Call, intent: PaymentIntent) -> None:
     """Set the fields that the request names. May raise halfway, so pass an unsaved intent."""
     form = call.form
-    intent.amount = integer(form, "amount", least=1) or intent.amount
-    intent.currency = check_currency(filled(form, "currency") or intent.currency)
+    intent.amount = integer(form, "amount", minimum=1) or intent.amount
+    intent.currency = check_currency(non_empty(form, "currency") or intent.currency)
     check_amount(intent.amount, intent.currency)
     intent.capture_method = one_of(form, "capture_method", CAPTURE_METHODS) or intent.capture_method
     intent.metadata = merged_metadata(form, intent.metadata)
     if "description" in form:
-        intent.description = filled(form, "description", max_length=MAX_DESCRIPTION_LENGTH)
+        intent.description = non_empty(form, "description", max_length=MAX_DESCRIPTION_LENGTH)
     if "receipt_email" in form:
         intent.receipt_email = string(form, "receipt_email")
     if usage := one_of(form, "setup_future_usage", ("off_session", "on_session")):
@@ -107,9 +107,9 @@ def apply(call: Call, intent: PaymentIntent) -> None:
     if preference := _three_d_secure(form):
         intent.requests_three_d_secure = preference != "automatic"
     _apply_types(form, intent)
-    method = filled(form, "payment_method") or payment_methods.inline_card(form)
+    method = non_empty(form, "payment_method") or payment_methods.inline_card(form)
     intent.payment_method = method or intent.payment_method
-    if customer := filled(form, "customer"):
+    if customer := non_empty(form, "customer"):
         intent.customer = payment_methods.find_customer(call.account, customer).id
 
 
@@ -168,7 +168,7 @@ def _types(form: Form, name: str) -> list[str]:
 
 
 def confirmation(form: Form, intent: PaymentIntent) -> Confirmation:
-    return_url = filled(form, "return_url")
+    return_url = non_empty(form, "return_url")
     if return_url is not None and not _URL.fullmatch(return_url):
         raise invalid(
             "return_url must be an absolute URL in ASCII.", param="return_url", code="url_invalid"

@@ -9,7 +9,7 @@ from typing import Any
 from .accounts import Account, entry_of
 from .idempotency import DAY
 from .journal_upgrade import upgrade
-from .records import TYPES_BY_PREFIX, Event, Kept
+from .records import TYPES_BY_PREFIX, Event, StoredResponse
 
 
 def snapshot(account: Account) -> Iterator[dict[str, Any]]:
@@ -32,7 +32,7 @@ def restore(account: Account, entry: dict[str, Any]) -> None:
         for values in entry[prefix]:
             account.put(record_type(**{name: values[name] for name in known & values.keys()}))
     for values in entry.get("keys", ()):
-        result = Kept(**{**values, "body": values["body"].encode()})
+        result = StoredResponse(**{**values, "body": values["body"].encode()})
         account.keys.kept[result.key] = result
         account.keys.seen.add(result.key)
     for values in entry.get("events", ()):

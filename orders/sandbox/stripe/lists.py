@@ -9,25 +9,25 @@ from collections.abc import Callable
 from itertools import islice
 from typing import Any, TypeVar
 
-from .accounts import Named, Shelf
+from .accounts import Identifiable, Table
 from .errors import invalid, no_such
 from .forms import Form, exclusive, integer, nested, only, string
 from .rendering import Document, render
 
-T = TypeVar("T", bound=Named)
+T = TypeVar("T", bound=Identifiable)
 COMMON = frozenset({"limit", "starting_after", "ending_before", "created"})
 _MAX_TIMESTAMP = 1 << 60
 
 
 def page(
-    shelf: Shelf[T],
+    shelf: Table[T],
     form: Form,
     *,
     url: str,
     show: Callable[[T], Document],
     matches: Callable[[T], bool] = lambda _: True,
 ) -> Document:
-    limit = integer(form, "limit", least=1) or 10
+    limit = integer(form, "limit", minimum=1) or 10
     if limit > 100:
         raise invalid("This value must be less than or equal to 100.", param="limit",
                       code="parameter_invalid_integer")  # fmt: skip
@@ -65,14 +65,14 @@ def filters(form: Form, *names: str) -> Callable[[Any], bool]:
 
 
 def filtered(
-    shelf: Shelf[Any], form: Form, *names: str, url: str, show: Callable[[Any], Document] = render
+    shelf: Table[Any], form: Form, *names: str, url: str, show: Callable[[Any], Document] = render
 ) -> Document:
     """Return one page of a list that can be filtered by the named fields."""
     only(form, COMMON.union(names))
     return page(shelf, form, url=url, show=show, matches=filters(form, *names))
 
 
-def page_of_payment(shelf: Shelf[Any], form: Form, *, url: str) -> Document:
+def page_of_payment(shelf: Table[Any], form: Form, *, url: str) -> Document:
     return filtered(shelf, form, "payment_intent", "charge", url=url)
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from ..identifiers import new_id
 from . import charging, intent_params, lists, payment_methods, shared_tokens
 from .calls import Call
-from .errors import cannot, invalid
+from .errors import invalid, state_error
 from .forms import boolean, integer, missing, only, required
 from .records import PaymentIntent, PaymentMethod
 from .rendering import Document, render
@@ -101,7 +101,7 @@ def _await_confirmation(call: Call, intent: PaymentIntent) -> None:
 
 def _check_charges_enabled(call: Call) -> None:
     if not call.account.options.charges_enabled:
-        raise cannot(
+        raise state_error(
             "Your account cannot currently make live charges.", code="testmode_charges_only"
         )
 
@@ -110,14 +110,14 @@ def _check_method(intent: PaymentIntent, method: PaymentMethod) -> None:
     if method.id != intent.challenged_method:
         payment_methods.check_usable(method, intent.customer)
     if method.type not in intent.payment_method_types:
-        raise cannot(
+        raise state_error(
             f"The PaymentMethod provided ({method.type}) is not allowed for this PaymentIntent. "
             f"Allowed types: {', '.join(intent.payment_method_types)}.",
             code="payment_intent_incompatible_payment_method",
             param="payment_method",
         )
     if method.type not in payment_methods.ACTIVE_TYPES:
-        raise cannot(
+        raise state_error(
             f"{method.type} is not activated for this account.",
             code="payment_method_unactivated",
             param="payment_method",

@@ -7,7 +7,7 @@ from . import lists
 from .accounts import Account
 from .calls import Call
 from .cards import NUMBERS, card_named
-from .errors import cannot, invalid
+from .errors import invalid, state_error
 from .forms import Form, merged_metadata, metadata, names, only, qualified, required, string
 from .records import Customer, PaymentMethod, Token
 from .rendering import Document, render
@@ -47,20 +47,20 @@ def check_usable(method: PaymentMethod, customer: str | None) -> None:
     """Reject a method that is used up or belongs to a customer other than the given one."""
     if method.used:
         # No code and no param: a client can recognise this error by its message only.
-        raise cannot(
+        raise state_error(
             "The provided PaymentMethod was previously used with a PaymentIntent without Customer "
             "attachment, or was detached from a Customer. It may not be used again."
         )
     if method.customer in (None, customer):
         return
     if customer is None:
-        raise cannot(
+        raise state_error(
             f"The payment_method {method.id} belongs to the Customer {method.customer}. "
             "Send that Customer in the `customer` parameter.",
             code="parameter_missing",
             param="payment_method",
         )
-    raise cannot(
+    raise state_error(
         f"The PaymentMethod {method.id} does not belong to the Customer you supplied {customer}.",
         param="payment_method",
     )
@@ -112,7 +112,7 @@ def _redeem(call: Call, token_id: str) -> Token:
         return Token(token_id, call.now, card_name)
     token = call.account.tokens.require("token", token_id, param="card[token]", status=400)
     if token.used:
-        raise cannot(f"The token {token_id} has already been used.", code="token_already_used")
+        raise state_error(f"The token {token_id} has already been used.", code="token_already_used")
     token.used = True
     call.save(token)
     return token
@@ -166,7 +166,7 @@ def update(call: Call) -> Document:
 def _attached(call: Call) -> PaymentMethod:
     method = find(call.account, call.id, status=404)
     if method.customer is None:
-        raise cannot(f"The PaymentMethod {method.id} is not attached to a Customer.")
+        raise state_error(f"The PaymentMethod {method.id} is not attached to a Customer.")
     return method
 
 

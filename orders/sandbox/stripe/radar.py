@@ -6,7 +6,7 @@ from ..identifiers import new_id
 from . import lists
 from .accounts import Account
 from .calls import Call
-from .errors import cannot
+from .errors import state_error
 from .forms import only
 from .records import Charge, FraudWarning, Review
 from .rendering import Document, render
@@ -19,7 +19,7 @@ CLOSED_REASONS = (
 
 def open_review(account: Account, charge: Charge) -> Review:
     if charge.review is not None and account.reviews[charge.review].open:
-        raise cannot(f"{charge.payment_intent} already has an open review")
+        raise state_error(f"{charge.payment_intent} already has an open review")
     review = Review(new_id("prv"), account.clock.now(), charge.id, charge.payment_intent)
     intent = account.intents[charge.payment_intent]
     intent.review = charge.review = review.id
@@ -31,7 +31,7 @@ def open_review(account: Account, charge: Charge) -> Review:
 
 def close_review(account: Account, review: Review, reason: str) -> None:
     if not review.open:
-        raise cannot(f"{review.id} is already closed")
+        raise state_error(f"{review.id} is already closed")
     review.open, review.reason, review.closed_reason = False, reason, reason
     account.save(review)
     account.emit("review.closed", review)

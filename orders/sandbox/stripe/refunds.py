@@ -10,14 +10,14 @@ from .accounts import Account
 from .calls import Call
 from .cards import stored_card
 from .currencies import check_divisible
-from .errors import cannot
+from .errors import state_error
 from .forms import (
     exclusive,
-    filled,
     integer,
     merged_metadata,
     metadata,
     names,
+    non_empty,
     one_of,
     only,
     required,
@@ -39,11 +39,11 @@ def create(call: Call) -> Document:
     disputed (`charge_disputed`), or if `amount` exceeds the refundable amount.
     """
     only(call.form, CREATE)
-    amount = integer(call.form, "amount", least=1)
+    amount = integer(call.form, "amount", minimum=1)
     reason = one_of(call.form, "reason", REASONS)
     refund_metadata = metadata(call.form)
     exclusive(call.form, "charge", "payment_intent")
-    if charge_id := filled(call.form, "charge"):
+    if charge_id := non_empty(call.form, "charge"):
         charge = call.account.charges.require("charge", charge_id, param="charge")
         _refundable(call.account, charge, amount)  # an earlier, failed charge of a paid intent
         intent_id = charge.payment_intent
@@ -67,7 +67,7 @@ def refund_payment(
     account = call.account
     charge = account.charge_of(account.intent(intent_id, param="payment_intent"))
     if charge is None:
-        raise cannot(f"This PaymentIntent ({intent_id}) has no successful charge to refund.")
+        raise state_error(f"This PaymentIntent ({intent_id}) has no successful charge to refund.")
     amount = _refundable(account, charge, amount)
     card = stored_card(charge.card)
     refund = _new_refund(call, charge, amount, reason)
@@ -120,24 +120,26 @@ def _new_refund(call: Call, charge: Charge, amount: int, reason: str | None) -> 
 def _refundable(account: Account, charge: Charge, amount: int | None) -> int:
     """Validate and return the amount to refund."""
     if not charge.paid or not charge.captured:
-        raise cannot("Only a captured charge can be refunded; cancel the payment intent instead.")
+        raise state_error(
+            "Only a captured charge can be refunded; cancel the payment intent instead."
+        )
     refundable = _unrefunded(account, charge)
     for dispute in account.disputes if charge.dispute else ():
         if dispute.charge != charge.id:
             continue
         if not dispute.is_charge_refundable:
-            raise cannot("The charge has been disputed.", code="charge_disputed")
+            raise state_error("The charge has been disputed.", code="charge_disputed")
         if dispute.status == "lost":
             refundable -= dispute.amount
     if refundable <= 0:
-        raise cannot(
+        raise state_error(
             f"Charge {charge.id} has already been refunded.", code="charge_already_refunded"
         )
     if amount is None:
         return refundable
     check_divisible(amount, charge.currency)
     if amount > refundable:
-        raise cannot(
+        raise state_error(
             f"Refund amount ({amount}) is more than what is left ({refundable}).", param="amount"
         )
     return amount
@@ -210,7 +212,9 @@ def cancel(call: Call) -> Document:
     only(call.form, ())
     refund = call.account.refunds.require("refund", call.id, param="refund")
     if refund.status != "requires_action":
-        raise cannot(f"Only a refund that requires action can be canceled: it is {refund.status}.")
+        raise state_error(
+            f"Only a refund that requires action can be canceled: it is {refund.status}."
+        )
     end(call.account, refund, "canceled")
     return render(refund)
 

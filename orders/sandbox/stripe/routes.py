@@ -19,7 +19,7 @@ from . import (
 )
 from .connect import routes as connect
 from .endpoints import Endpoint
-from .errors import Refused
+from .errors import ApiError
 from .issuing import routes as issuing
 from .readings import retriever
 from .records import BalanceTransaction, Charge, Customer, Dispute, FraudWarning, Review
@@ -89,4 +89,4 @@ def find(table: Mapping[tuple[str, str], T], method: str, path: str) -> tuple[T,
     """
     if found := match(table, method, path):
         return found
-    raise Refused(404, f"Unrecognized request URL ({method}: {path}).")
+    raise ApiError(404, f"Unrecognized request URL ({method}: {path}).")

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from ..clock import Clock
-from .accounts import Account, Shelf
+from .accounts import Account, Table
 
 SAMPLE_METADATA = {"sandbox_sample": "true"}  # summaries leave these payments out
 
@@ -18,7 +18,7 @@ def backdated(account: Account, at: int | None) -> Iterator[None]:
         yield
         return
     clock, events, new_events = account.clock, account.events, account.new_events
-    account.clock, account.events, account.new_events = _StoppedClock(at), Shelf(), []
+    account.clock, account.events, account.new_events = _StoppedClock(at), Table(), []
     try:
         yield
     finally:

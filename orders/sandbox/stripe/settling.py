@@ -6,7 +6,7 @@ from . import balance, disputes, radar, refunds
 from .calls import Call
 from .cards import card_named
 from .currencies import check_divisible
-from .errors import Refused, cannot
+from .errors import ApiError, state_error
 from .forms import boolean, integer, merged_metadata, one_of, only
 from .records import PaymentIntent
 from .rendering import Document, render
@@ -26,8 +26,8 @@ def capture(call: Call) -> Document:
     """
     only(call.form, ("amount_to_capture", "final_capture", "metadata"))
     if "final_capture" in call.form and not boolean(call.form, "final_capture"):
-        raise cannot("Multicapture is not available for this payment.", param="final_capture")
-    amount = integer(call.form, "amount_to_capture", least=1)
+        raise state_error("Multicapture is not available for this payment.", param="final_capture")
+    amount = integer(call.form, "amount_to_capture", minimum=1)
     intent = call.account.intent(call.id)
     metadata = merged_metadata(call.form, intent.metadata)
     expire_if_due(call, intent)
@@ -35,14 +35,14 @@ def capture(call: Call) -> Document:
     if intent.status != "requires_capture" or charge is None:
         raise unexpected_state(intent, "captured", ("requires_capture",))
     if charge.expired:
-        raise cannot("The authorization has expired.", code="charge_expired_for_capture")
+        raise state_error("The authorization has expired.", code="charge_expired_for_capture")
     amount = intent.amount_capturable if amount is None else amount
     check_divisible(amount, intent.currency, param="amount_to_capture")
     capturable = intent.amount_capturable
     if call.account.key.startswith(OVERCAPTURING):
         capturable += capturable * 15 // 100
     if amount > capturable:
-        raise cannot(
+        raise state_error(
             f"Only {capturable} can be captured.",
             code="amount_too_large",
             param="amount_to_capture",
@@ -84,9 +84,9 @@ def _lists_release_as_refund(call: Call) -> bool:
     return call.account.options.legacy_partial_capture or call.version < RELEASE_REFUNDS_REMOVED_IN
 
 
-def unexpected_state(intent: PaymentIntent, verb: str, allowed: tuple[str, ...]) -> Refused:
+def unexpected_state(intent: PaymentIntent, verb: str, allowed: tuple[str, ...]) -> ApiError:
     """Return a state conflict error that includes the current intent."""
-    error = cannot(
+    error = state_error(
         f"This PaymentIntent could not be {verb}: its status is {intent.status}; "
         f"it would have to be one of {', '.join(allowed)}.",
         code="payment_intent_unexpected_state",

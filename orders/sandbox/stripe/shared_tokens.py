@@ -6,8 +6,8 @@ from ..identifiers import new_id
 from . import payment_methods
 from .calls import Call
 from .currencies import check_currency
-from .errors import cannot
-from .forms import filled, integer, metadata, missing, only, qualified, required
+from .errors import state_error
+from .forms import integer, metadata, missing, non_empty, only, qualified, required
 from .records import PaymentIntent, PaymentMethod, SharedToken
 from .rendering import Document, render
 
@@ -19,11 +19,11 @@ def create(call: Call) -> Document:
     """Grant a token to the caller's own account, as Stripe's test helper does."""
     only(call.form, ("payment_method", "usage_limits", "customer", "shared_metadata"))
     limits = qualified(call.form, "usage_limits", ("currency", "max_amount", "expires_at"))
-    max_amount = integer(limits, "usage_limits[max_amount]", least=1)
+    max_amount = integer(limits, "usage_limits[max_amount]", minimum=1)
     if max_amount is None:
         raise missing("usage_limits[max_amount]")
     method = payment_methods.find(call.account, required(call.form, "payment_method"))
-    payment_methods.check_usable(method, filled(call.form, "customer"))
+    payment_methods.check_usable(method, non_empty(call.form, "customer"))
     token = SharedToken(
         id=new_id("spt"),
         created=call.now,
@@ -63,7 +63,7 @@ def requested(call: Call, intent: PaymentIntent) -> SharedToken | None:
     _check_active(token)
     currency, max_amount = token.usage_limits["currency"], token.usage_limits["max_amount"]
     if intent.currency != currency or intent.amount > max_amount:
-        raise cannot(
+        raise state_error(
             f"The shared payment token is limited to {max_amount} in the minor unit of {currency}.",
             param=PARAM,
         )
@@ -90,7 +90,7 @@ def _find(call: Call, token_id: str, *, param: str = "id", status: int = 404) ->
 
 def _check_active(token: SharedToken) -> None:
     if reason := token.deactivated_reason:
-        raise cannot(
+        raise state_error(
             f"The shared payment granted token is already in a deactivated state ({reason})."
         )
 

@@ -28,7 +28,7 @@ class ReadRejected(StoreUnavailable):
     def __init__(self, message: str, error: Fields) -> None:
         super().__init__(message)
         self.error = error
-        self.code = error.text("code", most=64)
+        self.code = error.text("code", max_length=64)
 
 
 def signing_key(secret: str) -> bytes:
@@ -108,8 +108,8 @@ def _failure(action: str, response: Response, *, is_write: bool) -> StoreError:
         return unknown(f"{summary} Sarvex does not follow redirects: use the final URL.")
     try:
         error = _body(response).nested("error")
-        code = error.text("code", most=64)
-        reason = error.text("message", most=300, required=False) or code
+        code = error.text("code", max_length=64)
+        reason = error.text("message", max_length=300, required=False) or code
     except Malformed:
         return unknown(summary)
     if response.status not in (400, 422):

@@ -166,7 +166,7 @@ def parse_lookup(body: Fields, *, order_id: str) -> StoredOrder | None:
     """Return None only for an explicit null that names the order, never for a default body."""
     if not body.is_null("order"):
         return parse_copy(body, order_id=order_id)
-    if body.key("order_id", most=255) != order_id:
+    if body.key("order_id", max_length=255) != order_id:
         raise body.error("order_id", "must be the requested order_id")
     return None
 
@@ -209,7 +209,9 @@ def confirm_shipping(body: Fields, *, order_id: str, reference: str) -> StoredOr
 def parse_changes(body: Fields, *, cursor: str) -> Changes:
     """An empty last page may omit its cursor, which then stays the same."""
     copies, has_more = tuple(map(_copy, body.objects("orders"))), body.boolean("has_more")
-    next_cursor = body.key("cursor", most=MAX_CURSOR, required=bool(copies) or has_more) or cursor
+    next_cursor = (
+        body.key("cursor", max_length=MAX_CURSOR, required=bool(copies) or has_more) or cursor
+    )
     if has_more and next_cursor == cursor:
         raise body.error("cursor", "must advance while has_more is true")
     return Changes(orders=copies, cursor=next_cursor, has_more=has_more)
@@ -217,22 +219,22 @@ def parse_changes(body: Fields, *, cursor: str) -> Changes:
 
 def _copy(order: Fields) -> StoredOrder:
     try:
-        status = StoredStatus(order.text("status", most=20))
+        status = StoredStatus(order.text("status", max_length=20))
     except ValueError:
         raise order.error("status", f"must be one of {', '.join(StoredStatus)}") from None
-    stored_id = order.key("id", most=255)
+    stored_id = order.key("id", max_length=255)
     address: dict[str, Any] = order.added("shipping_address", {})
     return StoredOrder(
         id=stored_id,
-        number=order.text("number", most=255, required=False) or stored_id,
-        order_id=order.key("order_id", most=255),
+        number=order.text("number", max_length=255, required=False) or stored_id,
+        order_id=order.key("order_id", max_length=255),
         status=status,
         is_paid=order.boolean("paid"),
         currency=order.currency("currency"),
         total=order.integer("total"),
         refunds=tuple(map(_refund, order.objects("refunds"))),
-        carrier=order.text("carrier", most=100, required=False) or None,
-        tracking_number=order.text("tracking_number", most=200, required=False) or None,
+        carrier=order.text("carrier", max_length=100, required=False) or None,
+        tracking_number=order.text("tracking_number", max_length=200, required=False) or None,
         shipping_reference=_reference(order, "shipping_reference"),
         items_reference=_reference(order, "items_reference"),
         holds_reference=_reference(order, "holds_reference"),
@@ -246,6 +248,8 @@ def _reference(order: Fields, name: str) -> str | None:
 
 def _refund(refund: Fields) -> Refund:
     reference = (
-        "" if refund.is_null("reference") else refund.key("reference", most=300, required=False)
+        ""
+        if refund.is_null("reference")
+        else refund.key("reference", max_length=300, required=False)
     )
     return Refund(reference=reference, amount=refund.integer("amount"))

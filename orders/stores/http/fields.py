@@ -50,27 +50,27 @@ class Fields:
         value = self._values.get(name)
         return value if isinstance(value, type(default)) else default
 
-    def integer(self, name: str, *, default: int | None = None, least: int = 0) -> int:
+    def integer(self, name: str, *, default: int | None = None, minimum: int = 0) -> int:
         """Reject 19.0 too: a float suggests major units."""
         value = self._values[name] if self.has(name) else default
-        if type(value) is not int or not least <= value <= MAX_AMOUNT:
-            raise self.error(name, f"must be an integer from {least} to {MAX_AMOUNT}")
+        if type(value) is not int or not minimum <= value <= MAX_AMOUNT:
+            raise self.error(name, f"must be an integer from {minimum} to {MAX_AMOUNT}")
         return value
 
-    def text(self, name: str, *, most: int, required: bool = True) -> str:
-        """Return display text as one line, cut to `most` characters."""
+    def text(self, name: str, *, max_length: int, required: bool = True) -> str:
+        """Return display text as one line, cut to `max_length` characters."""
         text = single_line(self._string(name))
         if required and not text:
             raise self.error(name, "is required")
-        return storable.text(text, most=most)
+        return storable.text(text, max_length=max_length)
 
-    def key(self, name: str, *, most: int, required: bool = True) -> str:
+    def key(self, name: str, *, max_length: int, required: bool = True) -> str:
         """Return an identifier or cursor unchanged, since truncation would change its meaning."""
         key = self._string(name)
         if required and not key.strip():
             raise self.error(name, "is required")
-        if key != storable.text(key, most=most):
-            raise self.error(name, f"must have at most {most} characters, and no NUL")
+        if key != storable.text(key, max_length=max_length):
+            raise self.error(name, f"must have at most {max_length} characters, and no NUL")
         return key
 
     def currency(self, name: str) -> str:

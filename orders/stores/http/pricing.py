@@ -35,21 +35,21 @@ def parse_products(body: Fields, *, sku: str, limit: int) -> ProductPage:
         raise body.error("products", "must not have more entries than limit")
     if sku and any(product.sku != sku for product in products):
         raise body.error("products", "must have only the requested sku")
-    cursor = body.key("next_cursor", most=MAX_CURSOR, required=False)
+    cursor = body.key("next_cursor", max_length=MAX_CURSOR, required=False)
     return ProductPage(products=products, next_cursor=cursor or None)
 
 
 def _product(product: Fields) -> ListedProduct:
-    image_url = product.text("image_url", most=2001, required=False)
+    image_url = product.text("image_url", max_length=2001, required=False)
     is_usable = image_url.startswith(("https://", "http://")) and len(image_url) <= 2000
     return ListedProduct(
-        sku=product.key("sku", most=100),
-        name=product.text("name", most=200),
+        sku=product.key("sku", max_length=100),
+        name=product.text("name", max_length=200),
         currency=product.currency("currency"),
         unit_amount=product.integer("unit_amount"),
         regular_amount=min(product.added("regular_amount", 0), MAX_AMOUNT),
         stock=_stock(product),
-        description=product.text("description", most=2000, required=False),
+        description=product.text("description", max_length=2000, required=False),
         image_url=image_url if is_usable else "",
         requires_shipping=product.added("requires_shipping", True),
         taxable=product.added("taxable", True),
@@ -76,14 +76,16 @@ def _options(item: Fields) -> dict[str, str]:
 
 def _stock(item: Fields) -> int | None:
     """Read an oversold product's negative count as zero."""
-    return None if item.is_null("stock") else max(0, item.integer("stock", least=-MAX_AMOUNT))
+    return None if item.is_null("stock") else max(0, item.integer("stock", minimum=-MAX_AMOUNT))
 
 
 def parse_quote(body: Fields, *, cart: Cart) -> Quote:
     """Return a quote that is for this cart and whose parts add up to the store's own total."""
-    option = body.key("shipping_option", most=100, required=False)
+    option = body.key("shipping_option", max_length=100, required=False)
     discounts = tuple(
-        AppliedDiscount(code=discount.key("code", most=100), amount=discount.integer("amount"))
+        AppliedDiscount(
+            code=discount.key("code", max_length=100), amount=discount.integer("amount")
+        )
         for discount in body.objects("discounts", required=False)
     )
     errors = [_error(error) for error in body.objects("errors", required=False)]
@@ -94,7 +96,7 @@ def parse_quote(body: Fields, *, cart: Cart) -> Quote:
     rates = tuple(map(_rate, body.objects("shipping_options", required=False)))
     if rates and all(rate.is_pickup for rate in rates) and not (option or errors):
         errors.append(quotes.pickup_only() if cart.address else quotes.address_required())
-    reference = body.key("reference", most=2000, required=False)
+    reference = body.key("reference", max_length=2000, required=False)
     quote = Quote(
         currency=body.currency("currency"),
         lines=lines,
@@ -125,8 +127,8 @@ def _tax_lines(body: Fields) -> tuple[TaxLine, ...]:
     with suppress(Malformed):
         lines = tuple(
             TaxLine(
-                name=line.text("name", most=100),
-                rate=line.key("rate", most=10),
+                name=line.text("name", max_length=100),
+                rate=line.key("rate", max_length=10),
                 base=line.integer("base") if line.has("base") else None,
                 amount=line.integer("amount"),
             )
@@ -148,7 +150,7 @@ def _lines(body: Fields, cart: Cart) -> tuple[QuotedLine, ...]:
 
 
 def _line(line: Fields) -> QuotedLine:
-    quantity, unit_amount = line.integer("quantity", least=1), line.integer("unit_amount")
+    quantity, unit_amount = line.integer("quantity", minimum=1), line.integer("unit_amount")
     subtotal = line.integer("subtotal", default=quantity * unit_amount)
     # A rounded unit price is off by less than one minor unit.
     if abs(subtotal - quantity * unit_amount) >= quantity:
@@ -157,8 +159,8 @@ def _line(line: Fields) -> QuotedLine:
     if discount > subtotal:
         raise line.error("discount", "must not exceed subtotal")
     return QuotedLine(
-        sku=line.key("sku", most=100),
-        name=line.text("name", most=200),
+        sku=line.key("sku", max_length=100),
+        name=line.text("name", max_length=200),
         quantity=quantity,
         unit_amount=unit_amount,
         subtotal=subtotal,
@@ -172,17 +174,20 @@ def _line(line: Fields) -> QuotedLine:
 
 def _rate(rate: Fields) -> ShippingRate:
     return ShippingRate(
-        id=rate.key("id", most=100),
-        name=rate.text("name", most=200),
+        id=rate.key("id", max_length=100),
+        name=rate.text("name", max_length=200),
         amount=rate.integer("amount"),
-        description=rate.text("description", most=500, required=False),
+        description=rate.text("description", max_length=500, required=False),
         is_pickup=rate.added("pickup", False),
     )
 
 
 def _error(error: Fields) -> Message:
     """An unknown code also prevents completion."""
-    code, message = error.text("code", most=64), error.text("message", most=300, required=False)
+    code, message = (
+        error.text("code", max_length=64),
+        error.text("message", max_length=300, required=False),
+    )
     if code == "address_required":
         return quotes.address_required()
     if code == "address_undeliverable":
@@ -195,7 +200,7 @@ def _unapplied_codes(
 ) -> list[Message]:
     applied = {discount.code.casefold() for discount in discounts}
     reasons = {
-        rejection.key("code", most=100).casefold(): rejection.text("message", most=300)
+        rejection.key("code", max_length=100).casefold(): rejection.text("message", max_length=300)
         for rejection in body.objects("rejected_discounts", required=False)
     }
     default = cart_text("code_not_accepted")

@@ -32,7 +32,7 @@ def address_fields(address: Mapping[str, str]) -> dict[str, str]:
 
 def stored_address(fields: Mapping[str, object]) -> dict[str, str]:
     return {
-        sarvex_field: plain_name(fields[store_field], most=500)
+        sarvex_field: plain_name(fields[store_field], max_length=500)
         for store_field, sarvex_field in FIELDS.items()
         if sarvex_field in ADDRESS_FIELDS and store_field in fields
     }
@@ -43,7 +43,9 @@ def recipient_of(fields: Mapping[str, object]) -> dict[str, str]:
     values = {name: fields.get(store_field) for store_field, name in FIELDS.items()}
     values["name"] = f"{fields.get('first_name') or ''} {fields.get('last_name') or ''}"
     values["phone"] = fields.get("phone")
-    return {name: plain_name(values[name], most=MAX_LENGTHS.get(name, 200)) for name in values}
+    return {
+        name: plain_name(values[name], max_length=MAX_LENGTHS.get(name, 200)) for name in values
+    }
 
 
 def contact_fields(*sources: Mapping[str, str]) -> dict[str, str]:

@@ -40,7 +40,7 @@ class ApiError:
         params = details.get("params")
         reasons = dict.fromkeys(map(str, params.values())) if isinstance(params, dict) else {}
         message = plain_text(" ".join(reasons) or body["message"])
-        return cls(code=plain_text(body["code"], most=100), message=message, details=details)
+        return cls(code=plain_text(body["code"], max_length=100), message=message, details=details)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -84,8 +84,8 @@ class Reply:
         if 300 <= self.status < 400:
             target = re.split(r"/wp-json|[?#]", self.headers.get("Location", ""))[0]
             return (
-                f"The store redirects to {plain_text(target, most=200) or 'another URL'}. Use the"
-                " Site Address from WordPress's general settings as the store's URL."
+                f"The store redirects to {plain_text(target, max_length=200) or 'another URL'}."
+                " Use the Site Address from WordPress's general settings as the store's URL."
             )
         if self.status in (200, 404):
             return (

@@ -35,10 +35,10 @@ def minor(value: object, currency: str) -> int:
     return int(decimal(value).scaleb(get_currency(currency).exponent).quantize(1, ROUND_HALF_UP))
 
 
-def plain_name(markup: object, *, most: int = 200) -> str:
+def plain_name(markup: object, *, max_length: int = 200) -> str:
     """Return a title as text. WordPress stores some with entities, and some without."""
-    return storable.text(" ".join(html.unescape(str(markup or "")).split()), most=most)
+    return storable.text(" ".join(html.unescape(str(markup or "")).split()), max_length=max_length)
 
 
-def plain_text(markup: object, *, most: int = 500) -> str:
-    return plain_name(strip_tags(str(markup or "")[:10_000]), most=most)
+def plain_text(markup: object, *, max_length: int = 500) -> str:
+    return plain_name(strip_tags(str(markup or "")[:10_000]), max_length=max_length)

@@ -57,7 +57,7 @@ class AcceptForm(MessageForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        action: AcceptRequest = self.step
+        action: AcceptRequest = self.action
         is_new = action.request.status == OrderRequest.Status.PENDING
         has_stock = action.row.checkout.pricing is not None and action.plan.items is not None
         self.show_only_if("message", is_asked=is_new)
@@ -99,8 +99,8 @@ class AcceptForm(MessageForm):
     def _offer_deduction(self, plan: Acceptance) -> None:
         self.fields["deduct"].widget.choices = [
             ("", "Choose"),
-            ("yes", f"Yes, deduct it: refund {self.step.money(plan.if_deducted)}"),
-            ("no", f"No: refund {self.step.money(plan.in_full)}"),
+            ("yes", f"Yes, deduct it: refund {self.action.money(plan.if_deducted)}"),
+            ("no", f"No: refund {self.action.money(plan.in_full)}"),
         ]
 
     def clean(self) -> None:
@@ -114,7 +114,7 @@ class AcceptForm(MessageForm):
         if counts and self.expected and not (received or self.errors):
             raise forms.ValidationError("If no item has arrived, decline the return instead.")
         values["received"] = [] if received == self.expected else [*map(list, received.items())]
-        if not self.errors and (plan := self.step.adjusted_plan(values)):
+        if not self.errors and (plan := self.action.adjusted_plan(values)):
             self._offer_deduction(plan)
             if plan.needs_choice and not values["deduct"]:
                 self.add_error("deduct", CHOOSE)
@@ -131,7 +131,7 @@ def _options(form_data: dict[str, Any]) -> Options:
 
 
 class AcceptRequest(RequestAction):
-    verb, route, form_class = "accept-order-request", "accept_request", AcceptForm
+    slug, route, form_class = "accept-order-request", "accept_request", AcceptForm
     latest: Operation | None
     plan: Acceptance
     with_shipping: int
@@ -205,7 +205,7 @@ class AcceptRequest(RequestAction):
             return ""
         return f"Earlier refunds come to {self.money(paid_back)}. This refund is in addition."
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         money = self.money(self.plan.amount)
         if self.plan.action == VOID:
             return [f"The {money} on hold is released, and the order is cancelled."]
@@ -238,20 +238,20 @@ class AcceptRequest(RequestAction):
         """Use the displayed amounts, so that a resubmitted form's label still matches."""
         if form.is_valid() and (plan := self.adjusted_plan(form.cleaned_data)):
             if not is_open(self.request):
-                return Button(words=form.data.get("says") or "Accept")
+                return Button(label=form.data.get("says") or "Accept")
             outcome = f"and refund {self.money(plan.amount)}" if plan.action else "without a refund"
-            return Button(words=f"Accept {outcome}")
+            return Button(label=f"Accept {outcome}")
         if self.plan.needs_choice and is_open(self.request):
-            return Button(words="Continue")
+            return Button(label="Continue")
         action, amount = form["seen_action"].value(), str(form["seen_amount"].value())
         if amount != str(form["seen_with_shipping"].value()):
-            return Button(words="Accept and refund")
+            return Button(label="Accept and refund")
         if not (action and amount.isdecimal() and len(amount) < MAX_DIGITS):
-            return Button(words="Accept")
+            return Button(label="Accept")
         verb = "release" if action == VOID else "refund"
-        return Button(words=f"Accept and {verb} {self.money(int(amount))}")
+        return Button(label=f"Accept and {verb} {self.money(int(amount))}")
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         has_shipping = form_data["refund_shipping"]
         action = REFUND if has_shipping else form_data["seen_action"]
         amount = form_data["seen_with_shipping" if has_shipping else "seen_amount"]
@@ -286,7 +286,7 @@ class AcceptRequest(RequestAction):
         verb = "released" if self.latest.type == VOID else "refunded"
         return f"{accepted} {self.money(self.latest.amount)} {verb}."
 
-    def on_its_way(self, form_data: dict[str, Any]) -> str:
+    def pending_message(self, form_data: dict[str, Any]) -> str:
         return f"The {self.result.noun} is accepted. The payment provider is processing it."
 
     def unknown(self, form_data: dict[str, Any]) -> str:

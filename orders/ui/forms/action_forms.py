@@ -18,9 +18,9 @@ class ActionForm(forms.Form):
 
     intent = forms.CharField(widget=forms.HiddenInput, validators=[IS_INTENT])
 
-    def __init__(self, *args: Any, step: Any, **kwargs: Any) -> None:
+    def __init__(self, *args: Any, action: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.step = step
+        self.action = action
 
     def show_only_if(self, name: str, *, is_asked: bool) -> None:
         """Hide a field unless `is_asked` is true.
@@ -47,9 +47,9 @@ class ActionForm(forms.Form):
         visible = [name for name, field in self.fields.items() if not field.widget.is_hidden]
         return {name: self[name].data for name in visible if name in self.data}
 
-    def marked(self, refusal: Invalid) -> ActionForm:
+    def marked(self, error: Invalid) -> ActionForm:
         """Add the validation errors to their fields, and return the form."""
-        errors = refusal.members.get("errors") or {None: refusal.detail}
+        errors = error.fields.get("errors") or {None: error.detail}
         for name, problems in errors.items():
             self.add_error(name if name in self.fields else None, problems)
         return self
@@ -64,12 +64,12 @@ class AmountForm(ActionForm):
         super().__init__(*args, **kwargs)
         amount = self.fields["amount"]
         assert isinstance(amount, AmountField)
-        amount.in_currency(self.step.row.currency)
+        amount.in_currency(self.action.row.currency)
 
     def clean_amount(self) -> int:
         """Check the provider's limits. The order's balance is checked under its lock."""
         amount: int = self.cleaned_data["amount"]
-        order = self.step.row
-        if reason := amounts_of(order.payment_handler).refusal(amount, order.currency):
+        order = self.action.row
+        if reason := amounts_of(order.payment_handler).limit_error(amount, order.currency):
             raise ValidationError(reason)
         return amount

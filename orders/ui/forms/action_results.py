@@ -24,34 +24,34 @@ class Result(NamedTuple):
     sentence: str
 
 
-def result_of(answer: ActionResponse, *, done: str, on_its_way: str, unknown: str) -> Result:
+def result_of(result: ActionResponse, *, done: str, pending_message: str, unknown: str) -> Result:
     """Return the message for a response. An unknown outcome is never reported as a failure."""
-    if answer.status in (OK, CREATED):
-        if answer.replayed:
+    if result.status in (OK, CREATED):
+        if result.replayed:
             return Result(levels.INFO, f"{done} {ALREADY_SUBMITTED}")
         return Result(levels.SUCCESS, done)
-    body = orjson.loads(answer.body)
-    if answer.status == ACCEPTED:
+    body = orjson.loads(result.body)
+    if result.status == ACCEPTED:
         is_pending = (
             body.get("waiting_for") or (body.get("error") or {}).get("code") == REFUND_PENDING
         )
         if is_pending:
-            return Result(levels.SUCCESS, on_its_way)
+            return Result(levels.SUCCESS, pending_message)
         return Result(levels.WARNING, unknown)
     sentence = f"The payment provider declined it: {body.get('detail') or 'it gave no reason.'}"
-    return Result(levels.ERROR, f"{sentence} {ALREADY_SUBMITTED}" if answer.replayed else sentence)
+    return Result(levels.ERROR, f"{sentence} {ALREADY_SUBMITTED}" if result.replayed else sentence)
 
 
-def was_not_sent(answer: ActionResponse) -> bool:
+def was_not_sent(result: ActionResponse) -> bool:
     """Whether no money moved and the same form can be sent again."""
-    if answer.status == CONFLICT:
-        return bool(orjson.loads(answer.body).get("code") == NOT_SETTLED)
-    return answer.status in NOT_SENT
+    if result.status == CONFLICT:
+        return bool(orjson.loads(result.body).get("code") == NOT_SETTLED)
+    return result.status in NOT_SENT
 
 
-def not_sent_message(answer: ActionResponse) -> str:
+def not_sent_message(result: ActionResponse) -> str:
     """Return why nothing reached the provider, and what to do."""
-    error = orjson.loads(answer.body)
+    error = orjson.loads(result.body)
     if error["code"] == NOT_SETTLED:
         return after_settlement(error["operation"]["handler"])
     if error["code"] == "payment_handler_misconfigured":

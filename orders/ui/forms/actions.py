@@ -51,7 +51,7 @@ class Button:
     string. `any_amount` describes both actions, and is shown until the amount is known.
     """
 
-    words: str
+    label: str
     explanation: str = ""
     field: str = ""
     pattern: str = ""
@@ -62,7 +62,7 @@ class Button:
 
     def is_described_by(self, label: str) -> bool:
         """Whether the label that the user clicked matches the form's effect."""
-        return label in ("", self.words) or (label == self.any_amount and not self.is_ambiguous)
+        return label in ("", self.label) or (label == self.any_amount and not self.is_ambiguous)
 
 
 class Action(Generic[Row]):
@@ -134,7 +134,7 @@ class Action(Generic[Row]):
         """Whether to show the action's button. The row's page calls this for every action."""
         return self.may() and not self.obstacles()
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         """Describe the action's effects."""
         return list(self.effects)
 
@@ -151,10 +151,10 @@ class Action(Generic[Row]):
 
     def button(self, form: ActionForm) -> Button:
         """Return the button for the form's current values."""
-        return Button(words=self.submit_label)
+        return Button(label=self.submit_label)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
-        """Perform the action, and return its response or a success message. Raises `ServiceError`."""
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
+        """Return the action's response or a success message. Raises `ServiceError`."""
         raise NotImplementedError
 
     def next_url(self, response: ActionResponse | str, claim: Claim) -> str:
@@ -169,7 +169,7 @@ class Action(Generic[Row]):
         """Return the message for an unknown outcome."""
         return "It may have been done. It is being checked; do not do it again."
 
-    def on_its_way(self, form_data: dict[str, Any]) -> str:
+    def pending_message(self, form_data: dict[str, Any]) -> str:
         """Return the message for an operation that the provider accepted but is still pending."""
         return "The payment provider is processing it. Do not do it again."
 
@@ -178,15 +178,15 @@ class Action(Generic[Row]):
 class ActionView(Generic[Row]):
     """An action's view in both UIs. `find` loads the row from the URL parameters."""
 
-    step: type[Action[Row]]
+    action: type[Action[Row]]
     find: Callable[..., Row]
     writes_on_get: bool = False  # see `orders.ui.snapshots`
 
     def __call__(self, request: HttpRequest, viewer: Viewer, **kwargs: str) -> HttpResponse:
-        return serve(request, self.step(viewer, self.find(viewer, **kwargs)))
+        return serve(request, self.action(viewer, self.find(viewer, **kwargs)))
 
 
-def serve(request: HttpRequest, step: Action[Any]) -> HttpResponse:
+def serve(request: HttpRequest, action: Action[Any]) -> HttpResponse:
     """Show the form on GET, and perform the action on POST.
 
     The intent is in the URL, so the Back button returns to the same intent and cannot repeat the
@@ -194,26 +194,26 @@ def serve(request: HttpRequest, step: Action[Any]) -> HttpResponse:
     """
     if request.method not in {"GET", "HEAD", "POST"}:
         return HttpResponseNotAllowed(["GET", "HEAD", "POST"])
-    if not step.may():
-        lacks_permission = not step.viewer.may(step.permission)
-        raise PermissionDenied(step.permission if lacks_permission else "")
+    if not action.may():
+        lacks_permission = not action.viewer.may(action.permission)
+        raise PermissionDenied(action.permission if lacks_permission else "")
     is_post = request.method == "POST"
     if is_post and "intent" in request.POST:
-        return _submit(request, step)
+        return _submit(request, action)
     intent = request.GET.get("intent", "")
     if not is_intent(intent):
         return HttpResponseRedirect(
             f"{request.path}?intent={new_intent()}", preserve_request=is_post
         )
-    earlier = earlier_request(step.viewer, step.merchant_id, intent)
+    earlier = earlier_request(action.viewer, action.merchant_id, intent)
     # As in version 0.1.0, a post without an intent only fills in the form.
-    typed = step.form_class(request.POST, step=step).typed() if is_post else {}
-    return _render_form(request, step, initial={**typed, "intent": intent}, earlier=earlier)
+    typed = action.form_class(request.POST, action=action).typed() if is_post else {}
+    return _render_form(request, action, initial={**typed, "intent": intent}, earlier=earlier)
 
 
 def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
     """Validate the form, perform the action and report its result."""
-    form = action.form_class(request.POST, step=action)
+    form = action.form_class(request.POST, action=action)
     if not form.is_valid():
         return _render_form(request, action, form=form, status=UNPROCESSABLE)
     intent = form.cleaned_data["intent"]
@@ -234,7 +234,7 @@ def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
         body=form.body(),
     )
     try:
-        response = action.do(form.cleaned_data, claim)
+        response = action.perform(form.cleaned_data, claim)
     except Invalid as error:
         # Keep the input so that the user can correct it.
         return _render_form(request, action, form=form.marked(error), status=UNPROCESSABLE)
@@ -252,7 +252,7 @@ def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
         result = result_of(
             response,
             done=action.done(form.cleaned_data),
-            on_its_way=action.on_its_way(form.cleaned_data),
+            pending_message=action.pending_message(form.cleaned_data),
             unknown=action.unknown(form.cleaned_data),
         )
     messages.add_message(request, result.level, result.sentence)
@@ -297,7 +297,7 @@ def _render_form(
     """
     if form is None:
         defaults = {"intent": new_intent(), **action.initial(), **(initial or {})}
-        form = action.form_class(step=action, initial=defaults)
+        form = action.form_class(action=action, initial=defaults)
     if first_empty := form.first_empty_field():
         form.fields[first_empty].widget.attrs["autofocus"] = True
     context = {
@@ -306,13 +306,13 @@ def _render_form(
         "facts": action.facts(),
         "anew": request.path,
         "obstacles": [] if is_open else action.obstacles(),
-        "sentences": action.sentences(),
+        "sentences": action.get_effects(),
         "form": form,
         "problem": problem,
         "is_open": is_open,
         "is_changed": is_changed,
         "was_sent": earlier is not None,
-        "is_answered": earlier is not None and earlier.answer is not None,
+        "is_answered": earlier is not None and earlier.response is not None,
         "is_pending": earlier is not None
         and Operation.objects.filter(IS_WAITING, id=earlier.operation_id).exists(),
         "button": button or action.button(form),

@@ -44,7 +44,7 @@ class AssignForm(ItemFields):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        order = self.step.row
+        order = self.action.row
         dates, unassigned = Dates.of(order), read_account(order).unassigned
         self.fields["refund"].initial = unassigned[-1].reference if unassigned else ""
         self.fields["refund"].widget.choices = [
@@ -63,7 +63,7 @@ class AssignForm(ItemFields):
 class Assign(OrderAction):
     """Assign an amount to units, or mark it as goodwill."""
 
-    verb, route, permission = "assign", "assign_amount", WITHOUT_LIMIT
+    slug, route, permission = "assign", "assign_amount", WITHOUT_LIMIT
     title, form_class, template = "Assign amount", AssignForm, "people/assign.html"
     phrase = "assign an amount of"
 
@@ -73,7 +73,7 @@ class Assign(OrderAction):
     def initial(self) -> dict[str, Any]:
         return {"seen_unassigned": account_of(self.row).amount_unassigned}
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [
             "The items that this money was for do not ship, and cannot be refunded again.",
             "This moves no money, and cannot be undone.",
@@ -84,7 +84,7 @@ class Assign(OrderAction):
         with suppress(ServiceError):  # pressing the button shows why
             if form.is_valid():
                 return self._confirmation(form.cleaned_data)
-        return Button(words="Review")
+        return Button(label="Review")
 
     def _confirmation(self, form_data: dict[str, Any]) -> Button:
         order = self.row
@@ -108,9 +108,9 @@ class Assign(OrderAction):
                 " It does not repay the failed refund. If it was meant to, assign that refund's"
                 " items first."
             )
-        return Button(words=f"Assign {money}", explanation=explanation)
+        return Button(label=f"Assign {money}", explanation=explanation)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return assign_amount(
             claim=claim,
             refund=form_data["refund"],

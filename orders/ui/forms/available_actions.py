@@ -43,7 +43,7 @@ class ActionLink:
     `is_main` marks the primary action, and `is_destructive` marks one that returns money.
     """
 
-    words: str
+    label: str
     address: str = ""
     is_main: bool = False
     is_destructive: bool = False
@@ -54,12 +54,12 @@ def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     classes = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
     possible = [action for cls in classes if not (action := cls(viewer, order)).obstacles()]
     allowed = [action for action in possible if action.may()]
-    fulfilling = [action for action in allowed if action.verb in FULFILMENT_ACTIONS]
+    fulfilling = [action for action in allowed if action.slug in FULFILMENT_ACTIONS]
     main = next((action for action in fulfilling if not action.warning()), None)
     offers = [
         ActionLink(
-            words=action.title,
-            address=viewer.address(action.verb, order_id=order.id),
+            label=action.title,
+            address=viewer.address(action.slug, order_id=order.id),
             is_main=action is main,
             is_destructive=action.is_destructive,
         )
@@ -68,9 +68,9 @@ def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     others: dict[str, list[str]] = {}
     for action in possible:
         if not action.may():
-            others.setdefault(action.who, []).append(action.phrase or action.verb)
+            others.setdefault(action.who, []).append(action.phrase or action.slug)
     return offers + [
-        ActionLink(words=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
+        ActionLink(label=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
         for role, verbs in others.items()
     ]
 
@@ -79,4 +79,4 @@ def edit_shipping_url(viewer: Viewer, order: Order | None) -> str:
     """Return the URL of the Edit shipping form, or "" if the viewer cannot use it."""
     if order is None or not EditShipping(viewer, order).is_offered():
         return ""
-    return viewer.address(EditShipping.verb, order_id=order.id)
+    return viewer.address(EditShipping.slug, order_id=order.id)

@@ -28,7 +28,7 @@ class CaptureItemsForm(ItemFields):
 
     def clean(self) -> dict[str, Any]:
         values = super().clean()
-        if not self.errors and not chosen_items(self.step.row, values).quantities:
+        if not self.errors and not chosen_items(self.action.row, values).quantities:
             raise forms.ValidationError("Enter a quantity. To capture nothing, void the order.")
         return values
 
@@ -36,7 +36,7 @@ class CaptureItemsForm(ItemFields):
 class CaptureItems(Capture):
     """Capture the price of chosen units. The amount is shown before anything is sent."""
 
-    verb, title, form_class = "capture-items", "Capture items", CaptureItemsForm
+    slug, title, form_class = "capture-items", "Capture items", CaptureItemsForm
     permission = Void.permission  # it releases the rest
 
     def may(self) -> bool:
@@ -56,7 +56,7 @@ class CaptureItems(Capture):
             "restock": True,
         }
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return ["The buyer pays for these items. The others are released, and do not ship."]
 
     def amount(self, form_data: dict[str, Any]) -> int:
@@ -69,9 +69,9 @@ class CaptureItems(Capture):
                 remainder = released_by(self.row, chosen_items(self.row, form.cleaned_data))
                 remainder = replace(remainder, is_goodwill=False)
                 released = "nothing" if remainder.is_everything else remainder.describe(self.row)
-                return Button(words=f"Capture {money}", explanation=f"This releases {released}.")
-        return Button(words="Calculate capture")
+                return Button(label=f"Capture {money}", explanation=f"This releases {released}.")
+        return Button(label="Calculate capture")
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         items = chosen_items(self.row, form_data)
         return capture_order(claim=claim, items=items, now=timezone.now())

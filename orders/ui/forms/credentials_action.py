@@ -40,20 +40,20 @@ RETYPE = "Enter it again: secrets are never sent back to the browser."
 class CredentialsForm(ActionForm):
     """The fields of a handler's schema, which also validates them. Secrets are never rendered."""
 
-    step: CredentialsAction
+    action: CredentialsAction
     # The secrets of a rejected form. Left empty now, they would silently keep their old values.
     entered = forms.CharField(required=False, widget=forms.HiddenInput)
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        secrets = {field.name for field in self.step.fields if field.secret}
+        secrets = {field.name for field in self.action.fields if field.secret}
         entered = secrets & set(self.data.get("entered", "").split())
         to_retype = entered | {name for name in secrets if self.data.get(name)}
-        for field in self.step.fields:
+        for field in self.action.fields:
             self.fields[field.name] = self._field(
                 field, required=field.name in entered, must_retype=field.name in to_retype
             )
-        if key_field := self.step.key_field:
+        if key_field := self.action.key_field:
             self.fields[PAGE_KEY] = self._field(key_field, required=False, must_retype=False)
         self.fields["confirmed"] = forms.BooleanField(
             label="Save the credentials despite this warning", required=False
@@ -67,7 +67,7 @@ class CredentialsForm(ActionForm):
         note = ""
         if field.secret:
             widget = forms.PasswordInput({"autocomplete": "new-password"})
-            is_stored = field.name in self.step.stored.sealed
+            is_stored = field.name in self.action.stored.sealed
             note = RETYPE if must_retype else "Leave empty to keep it." if is_stored else ""
         elif field.choices:
             widget = forms.Select(choices=[("", "–"), *((name, name) for name in field.choices)])
@@ -80,22 +80,22 @@ class CredentialsForm(ActionForm):
 
     def clean(self) -> dict[str, Any] | None:
         """Reject a malformed public key without rendering it: it may be a secret."""
-        if key_field := self.step.key_field:
+        if key_field := self.action.key_field:
             try:
-                key = key_field.clean(self.data.get(PAGE_KEY, self.step.stored_key))
+                key = key_field.clean(self.data.get(PAGE_KEY, self.action.stored_key))
                 self.cleaned_data[PAGE_KEY] = key
             except ValueError as error:
                 self.add_error(PAGE_KEY, str(error))
-                self.data = {**self.data, PAGE_KEY: self.step.stored_key}
+                self.data = {**self.data, PAGE_KEY: self.action.stored_key}
         return super().clean()
 
     def sections(self) -> dict[str, list[forms.BoundField]]:
         """Split the fields at the webhook's secret, which follows the webhook's instructions."""
-        fields = [self[field.name] for field in self.step.fields]
-        names, secret = [field.name for field in fields], self.step.schema.webhook.secret_field
+        fields = [self[field.name] for field in self.action.fields]
+        names, secret = [field.name for field in fields], self.action.schema.webhook.secret_field
         split = names.index(secret) if secret in names else len(names)
         return {
-            "first": fields[:split] + ([self[PAGE_KEY]] if self.step.key_field else []),
+            "first": fields[:split] + ([self[PAGE_KEY]] if self.action.key_field else []),
             "webhook": fields[split : split + 1],
             "other": fields[split + 1 :],
         }
@@ -104,11 +104,11 @@ class CredentialsForm(ActionForm):
         """Keep the values out of the request's fingerprint."""
         return {}
 
-    def marked(self, refusal: Invalid) -> ActionForm:
+    def marked(self, error: Invalid) -> ActionForm:
         """Offer the confirmation only together with its warning."""
-        if isinstance(refusal, Unconfirmed):
+        if isinstance(error, Unconfirmed):
             self.fields["confirmed"].widget = forms.CheckboxInput()
-        return super().marked(refusal)
+        return super().marked(error)
 
 
 class Unconfirmed(Invalid):
@@ -159,7 +159,7 @@ class CredentialsAction(Action[Merchant]):
         shown = {field.name: values.get(field.name) for field in self.fields if not field.secret}
         return {PAGE_KEY: self.stored_key, **shown}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         if obstacles := self.obstacles():
             raise Invalid(obstacles[0])
         names = [field.name for field in self.fields if form_data[field.name] or not field.secret]

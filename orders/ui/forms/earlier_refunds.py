@@ -23,7 +23,7 @@ class ApprovalForm(ActionForm):
         super().__init__(*args, **kwargs)
         field, repaid = self.fields["is_additional"], 0
         # Without a request, this is a resubmission, and its own refund is among the earlier ones.
-        if (request := self.step.request) and request.is_from_store:
+        if (request := self.action.request) and request.is_from_store:
             repaid = request.order.amount_total - amount_charged(request.order)
             money = format_amount(repaid, request.currency)
             field.label = f"This is in addition to the {money} already returned"

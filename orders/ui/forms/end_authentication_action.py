@@ -23,7 +23,7 @@ class EndAuthentication(OperationForm):
         reason = why_cannot_end(self.row)
         return [reason] if reason else super().obstacles()
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [
             (
                 f"Sarvex asks {label_of(self.row.handler)} to cancel this payment. Once that is"
@@ -32,7 +32,7 @@ class EndAuthentication(OperationForm):
             "If the buyer has already paid, the order is created instead.",
         ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
         charge = end_hand_off(operation_id=self.row.id, claim=claim)
         if charge.status == Operation.Status.SUCCEEDED:
             return "The buyer had already paid, so the order was created. Nothing was cancelled."
@@ -44,4 +44,4 @@ class EndAuthentication(OperationForm):
             " stays on hold, and the payment may still go through."
         )
 
-    on_its_way = unknown
+    pending_message = unknown

@@ -31,7 +31,7 @@ class RestockForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.show_only_if("restock", is_asked=has_stock(self.step.row))
+        self.show_only_if("restock", is_asked=has_stock(self.action.row))
 
 
 class ItemFields(RestockForm):
@@ -45,7 +45,7 @@ class ItemFields(RestockForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        order: Order = self.step.row
+        order: Order = self.action.row
         self.account = account_of(order)
         self._add_shipping(order)
         for field in self.fields.values():
@@ -79,11 +79,11 @@ class ItemFields(RestockForm):
 
     def _add_quantities(self, units: Units) -> list[forms.BoundField]:
         added = []
-        is_download = units.index in digital_lines(self.step.row)
+        is_download = units.index in digital_lines(self.action.row)
         for kind, label, maximum in (
             (
                 "unshipped",
-                self.unshipped_label or f"Not {shipped_label(self.step.row)}",
+                self.unshipped_label or f"Not {shipped_label(self.action.row)}",
                 units.to_ship,
             ),
             ("returned", "Returned", units.refundable - units.to_ship),

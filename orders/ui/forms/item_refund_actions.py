@@ -50,7 +50,7 @@ class ItemsForm(ItemFields, RefundReasonForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         unassigned = self.account.amount_unassigned
-        money = format_amount(unassigned, self.step.row.currency)
+        money = format_amount(unassigned, self.action.row.currency)
         self.fields["despite_unassigned"].label = f"The unassigned {money} was not for these items"
         self.show_only_if("despite_unassigned", is_asked=unassigned > 0)
 
@@ -60,7 +60,7 @@ class ItemsForm(ItemFields, RefundReasonForm):
 
     def clean(self) -> dict[str, Any]:
         values = super().clean()
-        if not self.errors and self.step.items(values).is_everything:
+        if not self.errors and self.action.items(values).is_everything:
             raise forms.ValidationError("Enter a quantity or a shipping amount.")
         if values.get("amount") == 0:
             self.add_error("amount", "Enter an amount above zero, or leave it empty.")
@@ -86,9 +86,9 @@ class ItemAction(Refund):
             return amount or self.row.amount_refundable
         return 0
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
         self._key = claim.key
-        return super().do(form_data, claim)
+        return super().perform(form_data, claim)
 
     def money(self, form_data: dict[str, Any]) -> str:
         """Return the amount that was sent or requested, also if the form was sent before."""
@@ -104,15 +104,15 @@ class ItemAction(Refund):
 class RefundItems(ItemAction):
     """Refund chosen units and shipping. The amount is shown before anything is sent."""
 
-    verb = "refund-items"
+    slug = "refund-items"
     form_class, template = ItemsForm, "people/refund_items.html"
 
     @property
     def title(self) -> str:
         return "Take off items" if self.row.is_free else "Refund items"
 
-    def sentences(self) -> list[str]:
-        return ["These items will not ship."] if self.row.is_free else super().sentences()
+    def get_effects(self) -> list[str]:
+        return ["These items will not ship."] if self.row.is_free else super().get_effects()
 
     def obstacles(self) -> list[str]:
         if account_of(self.row).has_free_units:
@@ -122,29 +122,29 @@ class RefundItems(ItemAction):
     def items(self, form_data: dict[str, Any]) -> ItemChoice:
         return chosen_items(self.row, form_data)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
         items = self.items(form_data)
         if are_free(self.row, items) and not form_data.get("amount"):
             remove_free_items(claim=claim, items=items, now=timezone.now())
             return f"{items.describe(self.row)} taken off the order."
         try:
-            return super().do(form_data, claim)
+            return super().perform(form_data, claim)
         except PossiblyRefunded as error:
-            errors = {"despite_unassigned": error.members["violations"]}
+            errors = {"despite_unassigned": error.fields["violations"]}
             raise Invalid(error.detail, errors=errors) from error
 
     def button(self, form: ActionForm) -> Button:
         if form.is_valid() and are_free(self.row, free := self.items(form.cleaned_data)):
             explanation = f"These items were free.{self._unused_shipping(free, 0)}"
-            return Button(words="Take off the order", explanation=explanation)
+            return Button(label="Take off the order", explanation=explanation)
         amount = self.amount(form.cleaned_data) if form.is_valid() else 0
         if not amount:  # pressing it shows why
-            return Button(words=CALCULATE)
+            return Button(label=CALCULATE)
         money = format_amount(amount, self.row.currency)
         items = self.items(form.cleaned_data)
         explanation = f"The refund for {items.describe(self.row)} comes to {money}."
         explanation += self._unused_shipping(items, amount)
-        return Button(words=f"{self.verb_for(amount)} {money}", explanation=explanation)
+        return Button(label=f"{self.verb_for(amount)} {money}", explanation=explanation)
 
     def _unused_shipping(self, items: ItemChoice, amount: int) -> str:
         """Warn of shipping that stays paid if this refund leaves the order without a parcel."""
@@ -161,7 +161,7 @@ class RefundItems(ItemAction):
 class CancelOrder(ItemAction):
     """Refund the remaining balance of an order that has not shipped."""
 
-    verb, title, form_class = "cancel-order", "Cancel order", CancelForm
+    slug, title, form_class = "cancel-order", "Cancel order", CancelForm
     template = "people/step.html"
 
     def obstacles(self) -> list[str]:
@@ -175,10 +175,10 @@ class CancelOrder(ItemAction):
     def initial(self) -> dict[str, Any]:
         return super().initial() | {"restock": True}
 
-    def sentences(self) -> list[str]:
-        return ["The order is refunded in full, and does not ship.", *super().sentences()]
+    def get_effects(self) -> list[str]:
+        return ["The order is refunded in full, and does not ship.", *super().get_effects()]
 
     def button(self, form: ActionForm) -> Button:
         amount = self.row.amount_refundable
         money, verb = format_amount(amount, self.row.currency), self.verb_for(amount)
-        return Button(words=f"{'Cancel order and refund' if verb == REFUND else verb} {money}")
+        return Button(label=f"{'Cancel order and refund' if verb == REFUND else verb} {money}")

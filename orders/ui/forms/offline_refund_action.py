@@ -29,13 +29,13 @@ class OfflineRefundForm(ActionForm):
         super().__init__(*args, **kwargs)
         amount = self.fields["amount"]
         assert isinstance(amount, AmountField)
-        amount.in_currency(self.step.row.currency)
+        amount.in_currency(self.action.row.currency)
 
 
 class RecordOfflineRefund(OrderAction):
     """Record that the buyer got a failed refund's money outside Sarvex."""
 
-    verb, route, permission = "paid-another-way", "offline_refund", WITHOUT_LIMIT
+    slug, route, permission = "paid-another-way", "offline_refund", WITHOUT_LIMIT
     title, form_class = "Paid another way", OfflineRefundForm
     effects = [
         "Use this after you have paid the buyer, such as by bank transfer. It moves no money.",
@@ -67,12 +67,12 @@ class RecordOfflineRefund(OrderAction):
     def button(self, form: ActionForm) -> Button:
         typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
         return Button(
-            words=f"Mark {amount_on_button(typed, currency)} as paid",
+            label=f"Mark {amount_on_button(typed, currency)} as paid",
             field="amount",
             pattern=f"Mark {{}} {currency.upper()} as paid",
         )
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return record_offline_refund(
             amount=form_data["amount"],
             note=form_data["note"],

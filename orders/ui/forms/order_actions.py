@@ -41,7 +41,7 @@ class OrderAction(Action[Order]):
     """An action on an order, offered when the order's preconditions allow it."""
 
     section = "orders"
-    verb: str
+    slug: str
     # Replaces `verb` in "A manager can … this" where the verb does not fit.
     phrase: str = ""
 
@@ -71,9 +71,9 @@ class OrderAction(Action[Order]):
 
     def obstacles(self) -> list[str]:
         """Return the preconditions that the order fails."""
-        if self.verb in ("capture", "void") and is_settling(self.row):
+        if self.slug in ("capture", "void") and is_settling(self.row):
             return [CHECKING]
-        return obstacles(self.row, self.verb)
+        return obstacles(self.row, self.slug)
 
     def identity(self) -> list[tuple[str, Any]]:
         order = self.row
@@ -127,15 +127,17 @@ class CaptureForm(AmountForm):
 
     def clean_amount(self) -> int:
         amount = super().clean_amount()
-        if amount < self.step.row.amount_total and not self.step.may_release:
-            raise forms.ValidationError(f"Only a manager can capture less than {self.step.money}.")
+        if amount < self.action.row.amount_total and not self.action.may_release:
+            raise forms.ValidationError(
+                f"Only a manager can capture less than {self.action.money}."
+            )
         return amount
 
 
 class Capture(OrderAction):
     """Capture the authorised amount, or a part of it."""
 
-    verb, route, permission = "capture", "capture_order", "orders.capture_order"
+    slug, route, permission = "capture", "capture_order", "orders.capture_order"
     title, template = "Capture", "people/capture.html"
     form_class: ClassVar[type[ActionForm]] = CaptureForm
 
@@ -157,12 +159,12 @@ class Capture(OrderAction):
 
     def button(self, form: ActionForm) -> Button:
         if "amount" not in form.fields:
-            return Button(words=f"Capture {self.money}")
+            return Button(label=f"Capture {self.money}")
         typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
         label = f"Capture {amount_on_button(typed, currency)}"
-        return Button(words=label, field="amount", pattern=f"Capture {{}} {currency.upper()}")
+        return Button(label=label, field="amount", pattern=f"Capture {{}} {currency.upper()}")
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         effect = (
             "is confirmed" if self.row.stock_available else "waits until its items are in stock"
         )
@@ -173,7 +175,7 @@ class Capture(OrderAction):
             else "Only a manager can capture a smaller amount.",
         ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return capture_order(claim=claim, amount=form_data.get("amount"), now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
@@ -190,7 +192,7 @@ class Capture(OrderAction):
 class Void(OrderAction):
     """Release the authorisation."""
 
-    verb, route, permission = "void", "void_order", "orders.void_order"
+    slug, route, permission = "void", "void_order", "orders.void_order"
     title, is_destructive = "Void", True
     effects = ["The buyer is not charged. A cancelled order cannot be reopened."]
 
@@ -203,7 +205,7 @@ class Void(OrderAction):
     def submit_label(self) -> str:
         return f"Release {self.money} and cancel the order"
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return void_order(claim=claim, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
@@ -221,13 +223,13 @@ class ConfirmForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.show_only_if("in_stock", is_asked=not self.step.row.stock_available)
+        self.show_only_if("in_stock", is_asked=not self.action.row.stock_available)
 
 
 class Confirm(OrderAction):
     """Confirm the order so that it can ship."""
 
-    verb, route, permission = "confirm", "confirm_order", "orders.confirm_order"
+    slug, route, permission = "confirm", "confirm_order", "orders.confirm_order"
     title, submit_label = "Confirm", "Confirm order"
     form_class = ConfirmForm
     effects = ["You can ship the order once it is confirmed. The buyer is not charged again."]
@@ -242,7 +244,7 @@ class Confirm(OrderAction):
         finally:
             self.row.stock_available = in_stock
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         """Keep the stock availability that the merchant reported, unless the user corrects it."""
         in_stock = True if form_data["in_stock"] else None
         return confirm_order(claim=claim, stock_available=in_stock, now=timezone.now())

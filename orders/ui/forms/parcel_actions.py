@@ -33,15 +33,15 @@ class DeliveryForm(ActionForm):
 
     def clean_delivered_on(self) -> date | None:
         day: date | None = self.cleaned_data["delivered_on"]
-        if day and day > self.step.day_of(timezone.now()):
+        if day and day > self.action.day_of(timezone.now()):
             raise forms.ValidationError("The delivery cannot be in the future.")
-        if day and day < self.step.day_of(self.step.row.created_at):
+        if day and day < self.action.day_of(self.action.row.created_at):
             raise forms.ValidationError("The delivery cannot be before the order was placed.")
         return day
 
     def body(self) -> dict[str, Any]:
         day = str(self.cleaned_data["delivered_on"])
-        return super().body() | {"delivered_on": day, "position": self.step.position}
+        return super().body() | {"delivered_on": day, "position": self.action.position}
 
 
 class TrackingForm(DeliveryForm, ParcelForm):
@@ -53,7 +53,7 @@ class TrackingForm(DeliveryForm, ParcelForm):
         self.fields["delivered_on"].required = False
 
     def stored_number(self) -> str | None:
-        parcel: Parcel = self.step.parcel
+        parcel: Parcel = self.action.parcel
         return parcel["tracking_number"]
 
 
@@ -105,7 +105,7 @@ class ParcelAction(OrderAction):
         at = max([noon, *(moment for moment in earlier if self.day_of(moment) == day)])
         return {"delivered_at": min(at, timezone.now())}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return update_shipping(
             claim=claim,
             changes={"shipment_id": self.parcel["id"], **self.changes(form_data)},
@@ -115,7 +115,7 @@ class ParcelAction(OrderAction):
 
 
 class MarkDelivered(ParcelAction):
-    verb, title, submit_label = "delivered", "Mark delivered", "Mark delivered"
+    slug, title, submit_label = "delivered", "Mark delivered", "Mark delivered"
     form_class = DeliveryForm
 
     def initial(self) -> dict[str, Any]:
@@ -127,7 +127,7 @@ class MarkDelivered(ParcelAction):
 
 
 class EditTracking(ParcelAction):
-    verb, title, submit_label = "tracking", "Edit tracking", "Save"
+    slug, title, submit_label = "tracking", "Edit tracking", "Save"
     form_class = TrackingForm
 
     def initial(self) -> dict[str, Any]:
@@ -153,9 +153,9 @@ PARCEL_ACTIONS: list[type[ParcelAction]] = [MarkDelivered, EditTracking]
 
 @dataclass(frozen=True)
 class ParcelView:
-    step: type[ParcelAction]
+    action: type[ParcelAction]
 
     def __call__(
         self, request: HttpRequest, viewer: Viewer, order_id: str, position: int
     ) -> HttpResponse:
-        return serve(request, self.step(viewer, viewer.order(order_id), position))
+        return serve(request, self.action(viewer, viewer.order(order_id), position))

@@ -51,7 +51,7 @@ class ParcelForm(ActionForm):
 
     def stored_number(self) -> str | None:
         """Return the number that needs no second confirmation."""
-        number: str | None = self.step.row.tracking_number
+        number: str | None = self.action.row.tracking_number
         return number
 
     def clean_tracking_number(self) -> str:

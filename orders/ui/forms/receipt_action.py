@@ -23,7 +23,7 @@ class ReceiptForm(ActionForm):
 class SendReceipt(OrderAction):
     """Email a receipt for the order."""
 
-    verb, route, permission = "receipt", "send_receipt", "orders.send_receipt"
+    slug, route, permission = "receipt", "send_receipt", "orders.send_receipt"
     phrase = "send a receipt for"
     title, submit_label = "Send receipt", "Send receipt"
     form_class = ReceiptForm
@@ -37,13 +37,13 @@ class SendReceipt(OrderAction):
         """Default to the buyer's email."""
         return {"recipient": self.row.buyer.get("email", "")}
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         before = [f"{title(mail)}." for mail in receipts_of(self.row.checkout_id)]
         email = self.row.merchant.support_email
         replies = f"Replies go to {email}." if email else NO_SUPPORT_EMAIL
         return [f"The receipt lists the items, shipping, tax and refunds. {replies}", *before]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return send_receipt(recipient=form_data["recipient"], claim=claim, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:

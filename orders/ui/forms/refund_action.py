@@ -60,7 +60,7 @@ class RefundReasonForm(ActionForm):
         super().__init__(*args, **kwargs)
         if self.is_bound and "seen_offline" not in self.data:  # a form of an earlier release
             del self.fields["seen_offline"]
-        if not self.step.viewer.is_staff:
+        if not self.action.viewer.is_staff:
             self.fields["reason"].required = False
             self.fields["reason"].label = "Reason (optional)"
 
@@ -70,7 +70,7 @@ class RefundForm(RefundReasonForm, AmountForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        if has_stock(self.step.row):
+        if has_stock(self.action.row):
             amount = self.fields["amount"]
             amount.help_text = f"{amount.help_text} {NO_RESTOCK}".strip()
 
@@ -78,7 +78,7 @@ class RefundForm(RefundReasonForm, AmountForm):
 class Refund(OrderAction):
     """Refund all or part of the remaining captured amount."""
 
-    verb, route, permission = "refund", "refund_order", "orders.refund_order"
+    slug, route, permission = "refund", "refund_order", "orders.refund_order"
     form_class: ClassVar[type[ActionForm]] = RefundForm
     template = "people/refund.html"
 
@@ -106,7 +106,7 @@ class Refund(OrderAction):
         return min(left_within_limit(self.row), refundable)
 
     def obstacles(self) -> list[str]:
-        return obstacles(self.row, Refund.verb)
+        return obstacles(self.row, Refund.slug)
 
     def initial(self) -> dict[str, Any]:
         """Default to the amount owed after failed refunds, or else the refundable amount.
@@ -146,9 +146,9 @@ class Refund(OrderAction):
         left = format_amount(self.row.amount_refundable, self.row.currency)
         return [*super().facts(), ("Refundable", left)]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         """Explain the refund's effects and the viewer's limit."""
-        return [self._limit_notice(), *(self._owed_notices() if self.verb == Refund.verb else ())]
+        return [self._limit_notice(), *(self._owed_notices() if self.slug == Refund.slug else ())]
 
     def _limit_notice(self) -> str:
         if self.viewer.may(WITHOUT_LIMIT):
@@ -185,12 +185,12 @@ class Refund(OrderAction):
         limit = self.alone
         if self.viewer.may(WITHOUT_LIMIT) or limit in (0, self.row.amount_refundable):
             verb = REFUND if limit or self.viewer.may(WITHOUT_LIMIT) else REQUEST_REFUND
-            return Button(words=f"{verb} {shown}", field="amount", pattern=f"{verb} {pattern}")
+            return Button(label=f"{verb} {shown}", field="amount", pattern=f"{verb} {pattern}")
         verb = REFUND
         with suppress(InvalidAmount):
             verb = REQUEST_REFUND if read_amount(typed, currency) > limit else REFUND
         return Button(
-            words=f"{verb} {shown}",
+            label=f"{verb} {shown}",
             field="amount",
             pattern=f"{REFUND} {pattern}",
             limit=decimal_text(limit, currency),
@@ -199,7 +199,7 @@ class Refund(OrderAction):
             is_ambiguous=shown != pattern.format(typed),
         )
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
         """Send the refund, or create a refund request if it needs approval."""
         snapshot = RefundTotalsSnapshot(
             refunded=form_data["seen_refunded"],
@@ -241,7 +241,7 @@ class Refund(OrderAction):
     def done(self, form_data: dict[str, Any]) -> str:
         return f"{self.money(form_data)} refunded. Banks take 5 to 10 days to show it."
 
-    def on_its_way(self, form_data: dict[str, Any]) -> str:
+    def pending_message(self, form_data: dict[str, Any]) -> str:
         """Report a refund that awaits the bank or the merchant's balance."""
         if unfunded := amounts_unfunded([self.row.id])[self.row.id]:
             money = format_amount(unfunded, self.row.currency)

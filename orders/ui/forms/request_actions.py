@@ -66,7 +66,7 @@ class RequestAction(OrderAction):
 
     @property
     def url(self) -> str:
-        return self.viewer.address(self.verb, order_id=self.row.id, request_id=self.request.id)
+        return self.viewer.address(self.slug, order_id=self.row.id, request_id=self.request.id)
 
     def may(self) -> bool:
         """An address change needs the same permission as editing the address."""
@@ -91,7 +91,7 @@ class MessageAction(RequestAction):
     form_class = MessageForm
     decide: Callable[..., ActionResponse]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         try:
             return self.decide(
                 claim=claim,
@@ -104,7 +104,7 @@ class MessageAction(RequestAction):
 
 
 class DeclineRequest(MessageAction):
-    verb, route = "decline-order-request", "decline_request"
+    slug, route = "decline-order-request", "decline_request"
     decide = staticmethod(decline_request)
 
     @property
@@ -114,7 +114,7 @@ class DeclineRequest(MessageAction):
     def obstacles(self) -> list[str]:
         return [] if is_open(self.request) else [f"The request is already {self.result.status}."]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if self.request.withdrawal:
             return [
                 "A valid withdrawal needs no consent.",
@@ -129,7 +129,7 @@ class DeclineRequest(MessageAction):
 
 
 class ApproveReturn(MessageAction):
-    verb, route = "approve-return", "approve_return"
+    slug, route = "approve-return", "approve_return"
     decide = staticmethod(approve_return)
     title = "Approve return"
     effects = [
@@ -143,7 +143,7 @@ class ApproveReturn(MessageAction):
 
 
 class AcceptAddress(RequestAction):
-    verb, route, form_class = "accept-order-request", "accept_request", MessageForm
+    slug, route, form_class = "accept-order-request", "accept_request", MessageForm
     title = "Accept address change"
     effects = [
         "Unshipped items go to the requested address. The total, tax and shipping cost stay.",
@@ -164,7 +164,7 @@ class AcceptAddress(RequestAction):
             return ""
         return "The address is in another state or region, where tax and shipping rates may differ."
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         decision = Decision(options=Options(), message=form_data["message"])
         try:
             return accept_request(
@@ -178,9 +178,9 @@ class AcceptAddress(RequestAction):
 class RequestView:
     """The page of a decision, in both UIs."""
 
-    step: type[RequestAction]
+    action: type[RequestAction]
 
     def __call__(
         self, request: HttpRequest, viewer: Viewer, order_id: str, request_id: str
     ) -> HttpResponse:
-        return serve(request, self.step.of(viewer, viewer.order(order_id), request_id))
+        return serve(request, self.action.of(viewer, viewer.order(order_id), request_id))

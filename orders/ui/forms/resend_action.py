@@ -35,11 +35,11 @@ class ResendForm(ParcelForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        allowed, names = self.step.units, []
-        for item in self.step.parcel["line_items"]:
+        allowed, names = self.action.units, []
+        for item in self.action.parcel["line_items"]:
             name, maximum = QUANTITY.format(item["index"]), allowed.get(item["index"], 0)
             self.fields[name] = forms.IntegerField(
-                label=line_name(self.step.row.line_items[item["index"]]),
+                label=line_name(self.action.row.line_items[item["index"]]),
                 help_text=f"{maximum} of {item['quantity']} can be sent again.",
                 min_value=0,
                 max_value=MAX_QUANTITY,
@@ -47,7 +47,7 @@ class ResendForm(ParcelForm):
             self.fields[name].widget.attrs |= {"max": maximum, "inputmode": "numeric"}
             names.append(name)
         self.order_fields(names)
-        for hold in self.step.holds():
+        for hold in self.action.holds():
             if hold.code in CHECKBOXES:
                 self.fields[CHECKBOXES[hold.code]] = checkbox = hold_checkbox(hold)
                 checkbox.required = False
@@ -55,11 +55,11 @@ class ResendForm(ParcelForm):
     def body(self) -> dict[str, Any]:
         fields = super().body().items()
         body = {name: value for name, value in fields if name not in CHECKBOXES.values()}
-        return body | {"replaces": self.step.parcel["id"]}
+        return body | {"replaces": self.action.parcel["id"]}
 
 
 class Resend(ParcelAction):
-    verb, route = "resend", "ship_order"
+    slug, route = "resend", "ship_order"
     title, submit_label = "Send again", "Send replacement"
     form_class = ResendForm
 
@@ -86,7 +86,7 @@ class Resend(ParcelAction):
         addresses = destinations(self.row.checkout.pricing, self.row.shipping_address)
         return [*super().facts(), *((name, ", ".join(lines)) for name, lines in addresses.items())]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         checkout = self.row.checkout
         stock = "The items are deducted from your stock."
         if checkout.pricing is None or checkout.pricing_store_id:
@@ -98,7 +98,7 @@ class Resend(ParcelAction):
         quantities = {QUANTITY.format(index): units.get(index, 0) for index in indexes}
         return {**quantities, "version": shipping_version(self.row)}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         counts = (form_data.get(QUANTITY.format(i)) for i in range(len(self.row.line_items)))
         return ship_order(
             claim=claim,

@@ -63,7 +63,7 @@ class CheckStatus(OperationForm):
         ("Sarvex fetches the status from the provider and records it. Nothing is sent again.")
     ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         look_up.look_up(self.row.id, actor=claim.actor, now=database_now())
         self.row.refresh_from_db()
         if self.row.is_final:
@@ -93,27 +93,27 @@ class SettleForm(ActionForm):
         super().__init__(*args, **kwargs)
         self.show_only_if(
             "accept_late_completion",
-            is_asked=may_still_complete(self.step.row) or is_owed_to_buyer(self.step.row),
+            is_asked=may_still_complete(self.action.row) or is_owed_to_buyer(self.action.row),
         )
         verdict = self.fields["verdict"]
         assert isinstance(verdict, forms.ChoiceField)
         self._reword()
-        if isinstance(self.step, Resolve) and not self.is_bound and not self.step.obstacles():
-            possible = [item for item in VERDICTS.items() if item[0] not in self.step.impossible]
+        if isinstance(self.action, Resolve) and not self.is_bound and not self.action.obstacles():
+            possible = [item for item in VERDICTS.items() if item[0] not in self.action.impossible]
             verdict.choices = [("", "–"), *possible]
             if len(possible) == 1:
                 self.initial["verdict"] = possible[0][0]
 
     def _reword(self) -> None:
         """Describe the fields for this provider and type of operation."""
-        operation = self.step.row
+        operation = self.action.row
         created = "charge or refund" if operation.checkout_id else "payout, card or account"
         self.fields[
             "reference"
         ].help_text = (
             f"From the {dashboard_name(operation.handler)}. Required for a successful {created}."
         )
-        if not self.step.row.amount and (field := self.fields.get("accept_late_completion")):
+        if not self.action.row.amount and (field := self.fields.get("accept_late_completion")):
             field.label = "I accept that the provider may still complete it"
 
 
@@ -156,7 +156,7 @@ class Resolve(OperationForm):
             return []
         return [self.provider_says(), *dict.fromkeys(self.impossible.values())]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         """Describe the provider's current status and the effects of a verdict."""
         if not can_be_settled(self.row) or self.staff_only:
             return []
@@ -214,7 +214,7 @@ class Resolve(OperationForm):
             sentences.append(f"Amount there: {format_amount(outcome.amount, outcome.currency)}.")
         return " ".join(sentences)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return resolve_operation(
             operation_id=self.row.id,
             claim=claim,

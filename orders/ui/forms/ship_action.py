@@ -86,8 +86,8 @@ class ShipForm(ParcelForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        order = self.step.row
-        lines, held = units_of(order), {hold.code for hold in self.step.holds}
+        order = self.action.row
+        lines, held = units_of(order), {hold.code for hold in self.action.holds}
         # These concern some units only, and the others ship without an override.
         optional = {
             Code.REFUND_PENDING: any(line.to_ship < line.unshipped for line in lines),
@@ -124,7 +124,7 @@ class ShipForm(ParcelForm):
 class Ship(OrderAction):
     """Mark items as shipped."""
 
-    verb, route, permission = "ship", "ship_order", "orders.ship_order"
+    slug, route, permission = "ship", "ship_order", "orders.ship_order"
     form_class = ShipForm
     effects = ["You cannot undo this, but you can edit the tracking later."]
 
@@ -170,7 +170,7 @@ class Ship(OrderAction):
     def notice(self) -> str:
         return adapt_advice(" ".join(map(str, self.holds)), self.viewer)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         shown_version = form_data["seen_units"]
         del self.holds  # an error shows the form again, with fresh holds
         return ship_order(

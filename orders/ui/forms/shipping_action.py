@@ -41,7 +41,7 @@ class ShippingForm(ParcelForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         for name in PARCEL_FIELDS:
-            self.show_only_if(name, is_asked=len(parcels_of(self.step.row)) == 1)
+            self.show_only_if(name, is_asked=len(parcels_of(self.action.row)) == 1)
 
     def body(self) -> dict[str, Any]:
         """Fingerprint the country as typed, so that "UK" matches a form that 0.5.0 accepted."""
@@ -49,7 +49,7 @@ class ShippingForm(ParcelForm):
 
     def clean_country(self) -> str:
         text: str = self.cleaned_data["country"]
-        if text in ("", (self.step.row.shipping_address or {}).get("country")):
+        if text in ("", (self.action.row.shipping_address or {}).get("country")):
             return text
         if code := country_code(text):
             return code
@@ -58,9 +58,9 @@ class ShippingForm(ParcelForm):
     def clean(self) -> dict[str, Any]:
         """An address can be added or changed, but not removed. A download's may have no street."""
         values = super().clean()
-        if _changes_address(self.step.row, values):
+        if _changes_address(self.action.row, values):
             blank = [name for name in ("line1", "country") if values.get(name) == ""]
-            errors = address_errors(self.step.row, _address(values))
+            errors = address_errors(self.action.row, _address(values))
             for name, message in (errors | dict.fromkeys(blank, "This field is required.")).items():
                 if name not in self.errors:
                     self.add_error(name, message)
@@ -68,7 +68,7 @@ class ShippingForm(ParcelForm):
 
 
 class EditShipping(OrderAction):
-    verb, route, permission = "shipping", "update_shipping", "orders.ship_order"
+    slug, route, permission = "shipping", "update_shipping", "orders.ship_order"
     title, submit_label = "Edit shipping", "Save"
     form_class = ShippingForm
 
@@ -87,12 +87,12 @@ class EditShipping(OrderAction):
         """An HTTP store takes corrections only if it implements the optional action."""
         return UPDATE_THE_STORE if StoreOrder.objects.filter(order=self.row).exists() else ""
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if parcels_of(self.row):
             return ["This corrects the order's record. It does not redirect a parcel."]
         return ["The total, tax and shipping cost stay the same."]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         changes = {name: form_data[name] for name in PARCEL_FIELDS}
         if _changes_address(self.row, form_data):
             changes["shipping_address"] = _address(form_data)

@@ -56,7 +56,7 @@ class Disable(EndpointAction):
     def obstacles(self) -> list[str]:
         return super().obstacles() or (["It is disabled."] if self.row.disabled_at else [])
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         disable_endpoint(
             merchant_id=self.row.merchant_id,
             endpoint_id=self.row.id,
@@ -78,7 +78,7 @@ class Enable(EndpointAction):
     def obstacles(self) -> list[str]:
         return super().obstacles() or ([] if self.row.disabled_at else ["It is enabled."])
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         enable_endpoint(
             merchant_id=self.row.merchant_id,
             endpoint_id=self.row.id,
@@ -99,7 +99,7 @@ class Delete(EndpointAction):
         """The endpoint's page, or the list after it is deleted."""
         return reverse("pages:webhooks") if self.row.deleted_at else super().back
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if self.row.platform:
             return [
                 (
@@ -113,7 +113,7 @@ class Delete(EndpointAction):
             "To pause deliveries and keep the events, disable it instead.",
         ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         try:
             delete_endpoint(
                 merchant_id=self.row.merchant_id,
@@ -141,11 +141,11 @@ class SinceForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.fields["since"].label = f"Since ({self.step.viewer.clock.zone.key})"
+        self.fields["since"].label = f"Since ({self.action.viewer.clock.zone.key})"
 
     def full_clean(self) -> None:
         """Read the time in the viewer's zone."""
-        with timezone.override(self.step.viewer.clock.zone):
+        with timezone.override(self.action.viewer.clock.zone):
             super().full_clean()
 
     def body(self) -> dict[str, Any]:
@@ -160,7 +160,7 @@ class RedeliverSince(EndpointAction):
     title, submit_label = "Resend events…", "Count the events"
     form_class = SinceForm
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if self.row.platform:
             return ["Resends the platform's orders that changed since then, in their latest state."]
         return [
@@ -173,16 +173,16 @@ class RedeliverSince(EndpointAction):
     def button(self, form: ActionForm) -> Button:
         """Offer to count the events first, and then to resend them."""
         if not form.is_bound or not form.is_valid():
-            return Button(words=self.submit_label)
+            return Button(label=self.submit_label)
         since: datetime = form.cleaned_data["since"]
         number = events_since(self.row, since).count()
         local = since.astimezone(self.viewer.clock.zone)
         return Button(
-            words=f"Resend all since {local:%Y-%m-%d %H:%M}",
+            label=f"Resend all since {local:%Y-%m-%d %H:%M}",
             explanation=f"That is {_events(number)} now.",
         )
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         redelivered = redeliver_since(
             merchant_id=self.row.merchant_id,
             endpoint_id=self.row.id,
@@ -209,13 +209,13 @@ class RedeliverWebhook(Action[WebhookDelivery]):
             ("Event", self.row.event.type),
             ("Endpoint", self.row.endpoint.url),
             ("Created", self.viewer.clock.exact(self.row.created_at)),
-            ("Status", delivery_state(self.row).word),
+            ("Status", delivery_state(self.row).label),
         ]
 
     def obstacles(self) -> list[str]:
         return [DELETED] if self.row.endpoint.deleted_at else []
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         redeliver(
             merchant_id=self.row.merchant_id,
             delivery_id=self.row.id,

@@ -51,7 +51,7 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "excludes_tests": len(counted) < len(purchases),
         "is_nothing_taken": all(each.state.is_nothing_taken for each in counted),
         "doubts": [each.state for each in counted if each.state.code in IN_DOUBT],
-        "refused": sum(each.state.word == DECLINED for each in counted),
+        "refused": sum(each.state.label == DECLINED for each in counted),
         "purchase_address": viewer.address("purchase", purchase_id=purchase.id),
         "are_all": len(purchases) < MAX_MATCHES,
         "most": MAX_MATCHES,

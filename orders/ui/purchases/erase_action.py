@@ -99,7 +99,7 @@ class EraseCustomer(Action[CheckoutSession]):
     def initial(self) -> dict[str, Any]:
         return {"email": self.email}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         if form_data["email"] != self.email:
             if entries_for_keys(claim.merchant, [claim.key], at_most=1):
                 return f"{ERASED} This form was already submitted."

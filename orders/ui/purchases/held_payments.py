@@ -26,7 +26,7 @@ def resolve_offers(viewer: Viewer, checkout: CheckoutSession) -> list[ActionLink
         if operation.is_waiting:
             if EndAuthentication(viewer, operation).is_offered():
                 url = viewer.address("cancel-payment", operation_id=operation.id)
-                offers.append(ActionLink(words="Cancel payment", address=url))
+                offers.append(ActionLink(label="Cancel payment", address=url))
             continue
         check, resolve = CheckStatus(viewer, operation), Resolve(viewer, operation)
         needs_review = operation.error_code in NEEDS_REVIEW
@@ -34,11 +34,11 @@ def resolve_offers(viewer: Viewer, checkout: CheckoutSession) -> list[ActionLink
         name = f"{resolve.noun} of {money}" if len(operations) > 1 else resolve.noun
         if resolve.is_offered():
             url = viewer.address("resolve-payment", operation_id=operation.id)
-            offers.append(ActionLink(words=f"Resolve {name}", address=url, is_main=needs_review))
+            offers.append(ActionLink(label=f"Resolve {name}", address=url, is_main=needs_review))
         elif needs_review:
             role = "Finance" if viewer.is_staff else "A manager"
-            offers.append(ActionLink(words=f"{role} can resolve this {name}."))
+            offers.append(ActionLink(label=f"{role} can resolve this {name}."))
         if check.is_offered():
             url = viewer.address("check-payment", operation_id=operation.id)
-            offers.append(ActionLink(words=f"Check {name}", address=url))
+            offers.append(ActionLink(label=f"Check {name}", address=url))
     return offers

@@ -43,7 +43,7 @@ BEING_CHECKED = "The outcome is unknown. Sarvex does not send it again."
 class MovementState(NamedTuple):
     """A status badge: its label, colour and icon."""
 
-    word: str
+    label: str
     tone: str  # good, warn, bad, busy or idle
     mark: str  # check, half, ring, cross, back or dot
 

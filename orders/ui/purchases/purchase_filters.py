@@ -70,14 +70,14 @@ CHIPS = {
 }
 
 
-def flag_label(sign: StatusFlag) -> str:
+def flag_label(flag: StatusFlag) -> str:
     """Return a state's label."""
-    if sign == StatusFlag.NOT_CHARGED:  # "Not paid" is also the label of another state
+    if flag == StatusFlag.NOT_CHARGED:  # "Not paid" is also the label of another state
         return "Not paid, resolved manually"
     facts = PurchaseFacts(
-        signs=frozenset([sign]), currency="usd", amount_total=0, unknown_operation_type="charge"
+        flags=frozenset([flag]), currency="usd", amount_total=0, unknown_operation_type="charge"
     )
-    return state_of(facts).word
+    return state_of(facts).label
 
 
 @cache
@@ -103,7 +103,7 @@ def _upgraded(query: Any) -> dict[str, str]:
 class Chip(NamedTuple):
     """An active filter's label, and the query string that removes it."""
 
-    words: str
+    label: str
     query: str
 
 
@@ -116,7 +116,7 @@ class PurchaseFilterForm(forms.Form):
 
     queue = forms.ChoiceField(
         required=False,
-        choices=[("", "All"), *((queue.name, queue.words) for queue in QUEUES)],
+        choices=[("", "All"), *((queue.name, queue.label) for queue in QUEUES)],
         widget=forms.HiddenInput,
     )
     q = forms.CharField(label="Search", required=False, max_length=MAX_TERM_LENGTH)

@@ -122,8 +122,8 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[ActionLi
         state.code == StatusFlag.REFUND_FAILED
         and (closing := RecordOfflineRefund(viewer, order)).is_offered()
     ):
-        url = viewer.address(closing.verb, order_id=order.id)
-        offers.insert(0, ActionLink(words=closing.title, address=url))
+        url = viewer.address(closing.slug, order_id=order.id)
+        offers.insert(0, ActionLink(label=closing.title, address=url))
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting and waiting.is_from_store:
         return [*_store_request_offers(viewer, order), *(replace(o, is_main=False) for o in offers)]
@@ -134,7 +134,7 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[ActionLi
         ("Approve refund", "approve") if may_approve else ("View refund request", "change")
     )
     url = reverse(f"admin:orders_refundrequest_{action}", args=[waiting.id])
-    decide = ActionLink(words=label, address=url, is_main=True)
+    decide = ActionLink(label=label, address=url, is_main=True)
     return [decide, *(replace(offer, is_main=False) for offer in offers)]
 
 
@@ -142,8 +142,8 @@ def _store_request_offers(viewer: Viewer, order: Order) -> list[ActionLink]:
     actions = [action_class(viewer, order) for action_class in STORE_REQUEST_ACTIONS]
     return [
         ActionLink(
-            words=action.title,
-            address=viewer.address(action.verb, order_id=order.id),
+            label=action.title,
+            address=viewer.address(action.slug, order_id=order.id),
             is_main=action is actions[0],
         )
         for action in actions
@@ -158,7 +158,7 @@ def _orphan_actions(viewer: Viewer, checkout: CheckoutSession) -> list[ActionLin
     may_settle = viewer.may("orders.resolve_operation")
     return [
         ActionLink(
-            words="Create order or release payment" if may_settle else "View payment",
+            label="Create order or release payment" if may_settle else "View payment",
             address=reverse("admin:orders_orphancharge_change", args=[charge.id]),
             is_main=True,
         )

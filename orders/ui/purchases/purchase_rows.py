@@ -103,7 +103,7 @@ def _other_holds(state: PurchaseState) -> list[Hold]:
 
 
 def _awaits_shipping(facts: PurchaseFacts, state: PurchaseState) -> bool:
-    has_units = StatusFlag.TO_SHIP in facts.signs and facts.progress.to_ship > facts.progress.owed
+    has_units = StatusFlag.TO_SHIP in facts.flags and facts.progress.to_ship > facts.progress.owed
     return (
         has_units
         and state.code in (StatusFlag.TO_SHIP, StatusFlag.REFUND_FAILED)
@@ -124,7 +124,7 @@ def _captured_in_part(facts: PurchaseFacts) -> str:
 def _hidden_status(facts: PurchaseFacts, state: PurchaseState) -> str:
     """Return the fulfilment or payment status if the displayed status omits it."""
     progress = facts.progress
-    if progress.label and progress.label != state.word:
+    if progress.label and progress.label != state.label:
         return progress.label
     if state.code not in (StatusFlag.TO_CONFIRM, StatusFlag.TO_SHIP, StatusFlag.SHIPPED):
         is_hidden = state.code != StatusFlag.ITEMS_REFUNDED and not progress.label

@@ -17,7 +17,7 @@ MAX_COUNT = 500
 class Tab:
     """A work queue's tab and count."""
 
-    words: str
+    label: str
     query: str
     count: Count | None
     is_current: bool
@@ -37,9 +37,9 @@ def tabs_of(filters: PurchaseFilters, *, merchant: str = "", has_list: bool = Tr
         is_current = filters.queue is queue
         if count.number or is_current or (filters.is_staff and not queue.is_hidden_when_empty):
             query = urlencode({"queue": queue.name, **kept})
-            tabs.append(Tab(words=queue.words, query=query, count=count, is_current=is_current))
+            tabs.append(Tab(label=queue.label, query=query, count=count, is_current=is_current))
     everything = Tab(
-        words="All",
+        label="All",
         query=urlencode(kept),
         count=None,
         is_current=has_list and not filters.queue,

@@ -63,7 +63,7 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
         title=title,
         note=" ".join([result.payment_message, *(obstacles if is_owed else ())]),
         needs_action=bool(is_owed or not obstacles),
-        offers=(ActionLink(words="Try again", address=accept.url, is_main=True),)
+        offers=(ActionLink(label="Try again", address=accept.url, is_main=True),)
         if accept.may() and not obstacles
         else (),
     )
@@ -86,13 +86,13 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     notes, offers = accept.obstacles(), []
     if accept.may() and not notes:
         label = "Items arrived" if request.approved_at else "Accept"
-        offers.append(ActionLink(words=label, address=accept.url, is_main=True))
+        offers.append(ActionLink(label=label, address=accept.url, is_main=True))
     elif not accept.may():
         notes.append(f"{'Finance' if viewer.is_staff else 'A manager'} can accept it.")
     if (approve := ApproveReturn(viewer, request.order, request.id)).is_offered():
-        offers.append(ActionLink(words="Approve, refund on arrival", address=approve.url))
+        offers.append(ActionLink(label="Approve, refund on arrival", address=approve.url))
     if decline.may():
-        offers.append(ActionLink(words="Decline", address=decline.url))
+        offers.append(ActionLink(label="Decline", address=decline.url))
     return RequestCard(
         result=result,
         title=_pending_title(result),

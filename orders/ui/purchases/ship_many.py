@@ -87,7 +87,7 @@ def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpRes
         ship_batch(
             batch,
             claim_of=lambda line: _claim_of(line, viewer, request),
-            at_most=TIME_LIMIT,
+            time_limit=TIME_LIMIT,
             now=timezone.now(),
         )
         return redirect(request.path)

@@ -188,4 +188,4 @@ def _obstacle(order: Order, state: PurchaseState) -> str:
     is_reviewable = all(hold.code in REVIEWABLE for hold in state.holds)
     if is_reviewable and order.status == Order.Status.CONFIRMED and left_to_ship(order):
         return ""
-    return EXCLUDED if state.is_excluded else f"{state.word}. {state.advice}".strip()
+    return EXCLUDED if state.is_excluded else f"{state.label}. {state.advice}".strip()

@@ -89,7 +89,7 @@ def offers(
     """Return the actions that the viewer can take on the row now."""
     actions = [kind(viewer, row) for kind in kinds] if row else []
     return [
-        ActionLink(words=action.title, address=action.url, is_main=isinstance(action, CreateAction))
+        ActionLink(label=action.title, address=action.url, is_main=isinstance(action, CreateAction))
         for action in actions
         if action.is_offered()
     ]

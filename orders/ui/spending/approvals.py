@@ -64,7 +64,7 @@ class Approve(Decision):
         reason = why_not_payable(self.row, now=timezone.now())
         return super().obstacles() or ([reason] if reason else [])
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if self.row.is_payment:
             return [
                 (
@@ -74,7 +74,7 @@ class Approve(Decision):
             ]
         return ["The API key can then send exactly this request, once, within ten minutes."]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return approve_confirmation(claim=claim, now=timezone.now())
 
 
@@ -84,14 +84,14 @@ class Reject(Decision):
     sources = (Status.PENDING, Status.APPROVED)
     success_message = "The request was rejected."
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return (
             ["The agent cannot request this payment again for a week."]
             if self.row.is_payment
             else []
         )
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return reject_confirmation(claim=claim, now=timezone.now())
 
 

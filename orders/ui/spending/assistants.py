@@ -98,6 +98,6 @@ class DisconnectAssistant(Action[Connection]):
             ("Budgets", budgets_of(self.row).count()),
         ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         disconnect(self.row.id, actor=claim.actor, now=timezone.now())
         return f"{self.row.label} is disconnected, and has no budget."

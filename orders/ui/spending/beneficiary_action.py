@@ -51,7 +51,9 @@ class BeneficiaryForm(ActionForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         field: Any = self.fields["handler"]
-        field.choices = [(name, label_of(name)) for name in payout_handlers(self.step.merchant_id)]
+        field.choices = [
+            (name, label_of(name)) for name in payout_handlers(self.action.merchant_id)
+        ]
 
     def clean_name(self) -> str:
         name = " ".join(self.cleaned_data["name"].split())
@@ -75,7 +77,7 @@ class CreateBeneficiary(CreateAction):
             return []
         return ["Payouts need Stripe or PayPal. Ask an administrator to configure one of them."]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         fields = {name: value for name, value in form_data.items() if name != "intent"}
         details = BeneficiaryDetails(**fields)
         return create_beneficiary(claim=claim, details=details, now=timezone.now())

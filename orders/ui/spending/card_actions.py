@@ -50,7 +50,7 @@ class CardForm(ActionForm):
         field: Any = self.fields["mandate"]
         field.choices = [("", "Choose")] + [
             (mandate.id, f"{mandate_name(mandate)} (…{mandate.id[-6:]})")
-            for mandate in _mandates(self.step.merchant_id)
+            for mandate in _mandates(self.action.merchant_id)
         ]
 
 
@@ -70,7 +70,7 @@ class CreateCard(CreateAction):
         latest = self.row.cards.exclude(reference="").order_by("-id").first()
         return {"cardholder": latest.cardholder} if latest else {}
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return create_card(
             claim=claim,
             mandate_id=form_data["mandate"],
@@ -119,7 +119,7 @@ class FreezeCard(CardAction):
         is_frozen = self.row.target == Card.Target.FROZEN and not is_temporary
         return super().obstacles() or (["The card is already frozen."] if is_frozen else [])
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return freeze_card(claim=claim, card_id=self.row.id, now=timezone.now())
 
 
@@ -136,7 +136,7 @@ class UnfreezeCard(CardAction):
         is_frozen = self.row.status in (Status.FROZEN, Status.FREEZE_PENDING)
         return super().obstacles() or ([] if is_frozen else ["The card is not frozen."])
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return unfreeze_card(claim=claim, card_id=self.row.id, now=timezone.now())
 
     def unknown(self, form_data: dict[str, Any]) -> str:
@@ -149,7 +149,7 @@ class CloseCard(CardAction):
     effects = ["New payments are declined permanently. You cannot undo this.", CAN_BE_CAPTURED]
     success_message = "The card was closed."
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return close_card(claim=claim, card_id=self.row.id, now=timezone.now())
 
 
@@ -158,7 +158,7 @@ class HoldForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        card, zone = self.step.row, self.step.viewer.clock.zone
+        card, zone = self.action.row, self.action.viewer.clock.zone
         kept = card.authorizations.exclude(hold_ends_at=None).order_by("id")
         field: Any = self.fields["authorization"]
         field.choices = [
@@ -190,7 +190,7 @@ class ReleaseHold(CardAction):
         kept = self.row.authorizations.filter(held__gt=0, hold_ends_at__isnull=False)
         return [] if kept.exists() else ["No amount is held for a late capture."]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return release_hold(
             claim=claim, authorization_id=form_data["authorization"], now=timezone.now()
         )

@@ -60,13 +60,13 @@ CAN_COMPLETE = (
 def _button(label: str, form: ActionForm) -> Button:
     """Ask for confirmation if there is no amount limit, or one is ambiguous, such as 1.000."""
     if not form.is_valid():
-        return Button(words=label)
+        return Button(label=label)
     assert isinstance(form, LimitsForm)
     currency = form.currency_code
     typed = {name: form.data[name].strip() for name in AMOUNTS if form.cleaned_data.get(name)}
     if typed.keys().isdisjoint(AMOUNT_LIMITS):
         return Button(
-            words=f"{label} without an amount limit",
+            label=f"{label} without an amount limit",
             explanation="With these terms, the agent can spend any amount.",
         )
     unclear = [
@@ -78,9 +78,9 @@ def _button(label: str, form: ActionForm) -> Button:
     ]
     if unclear:
         return Button(
-            words=f"{label} with {' and '.join(unclear)}", explanation="Check the amounts."
+            label=f"{label} with {' and '.join(unclear)}", explanation="Check the amounts."
         )
-    return Button(words=label)
+    return Button(label=label)
 
 
 def _create(
@@ -107,7 +107,7 @@ class CreateMandate(CreateAction):
     def button(self, form: ActionForm) -> Button:
         return _button(self.submit_label, form)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return _create(form_data, claim)
 
     def done(self, form_data: dict[str, Any]) -> str:
@@ -157,7 +157,7 @@ class ChangeLimits(MandateAction):
     def facts(self) -> list[tuple[str, Any]]:
         return [*super().facts(), *limit_facts(self.row)]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [
             (
                 "The new limits apply at once, and money that is already spent or held counts"
@@ -172,7 +172,7 @@ class ChangeLimits(MandateAction):
     def button(self, form: ActionForm) -> Button:
         return _button(self.submit_label, form)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         snapshot = form_data["seen"]
         edited = {name: form_data[name] for name in snapshot if form_data[name] != snapshot[name]}
         return change_limits(claim=claim, limits=edited, seen=snapshot, now=timezone.now())
@@ -206,7 +206,7 @@ class ReplaceMandate(ReportedAction):
     def obstacles(self) -> list[str]:
         return [NOT_REPLACEABLE] if self.row.owner_id else super().obstacles()
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         return [
             (
                 "This is a fresh start. It creates a new mandate with a new ID, and nothing spent"
@@ -221,7 +221,7 @@ class ReplaceMandate(ReportedAction):
     def button(self, form: ActionForm) -> Button:
         return _button(self.submit_label, form)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         if self.row.owner_id:
             raise Invalid(NOT_REPLACEABLE)
         is_replay = earlier_request(self.viewer, self.merchant_id, form_data["intent"])
@@ -239,7 +239,7 @@ class StopMandate(ReportedAction):
     action: ClassVar[str]
     permission = "orders.stop_mandate"
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         response = change_mandate(claim=claim, action=self.action, now=timezone.now())
         self.row = Mandate.objects.get(id=self.row.id)
         return response
@@ -257,7 +257,7 @@ class SuspendMandate(StopMandate):
         is_suspended = self.row.status == Status.SUSPENDED and not why_only_buyer_resumes(self.row)
         return ["The mandate is already suspended."] if is_suspended else super().obstacles()
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if self.row.owner_id:
             return [
                 "Nothing new can be spent under it until a manager resumes it.",
@@ -274,7 +274,7 @@ class RevokeMandate(StopMandate):
     name, route, action = "revoke-mandate", "revoke_mandate", REVOKE
     title, submit_label, is_destructive = "Revoke", "Revoke the mandate", True
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if self.row.owner_id:
             removal = "The buyer's saved payment method is removed at the provider."
             return [f"Nothing new can be spent. {removal} You cannot undo this.", CAN_COMPLETE]
@@ -300,12 +300,12 @@ class ResumeMandate(MandateAction):
     def facts(self) -> list[tuple[str, Any]]:
         return [*super().facts(), *limit_facts(self.row)]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if pauses_of(self.row) - LIFTED_BY_MERCHANT:
             return ["This lifts your pause. The budget stays suspended until the buyer acts too."]
         return ["The agent can spend within these limits again. Cancelled payments stay cancelled."]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return change_mandate(claim=claim, action=RESUME, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:

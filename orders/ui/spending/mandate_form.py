@@ -129,7 +129,7 @@ class LimitsForm(ActionForm):
         super().__init__(*args, **kwargs)
         fields: dict[str, Any] = self.fields
         chosen = self.data.get("currency", "") if "currency" in fields else ""
-        self.currency_code: str = chosen if chosen in TABLE else self.step.row.currency
+        self.currency_code: str = chosen if chosen in TABLE else self.action.row.currency
         for name in fields.keys() & AMOUNTS:
             fields[name].currency = self.currency_code
 
@@ -165,7 +165,7 @@ class MandateForm(LimitsForm):
         super().__init__(*args, **kwargs)
         fields: dict[str, Any] = self.fields
         fields["enforce"].initial = True
-        merchant_id, row = self.step.merchant_id, self.step.row
+        merchant_id, row = self.action.merchant_id, self.action.row
         replaced = row if isinstance(row, Mandate) else None
         agents = [replaced.agent] if replaced else agent_names(merchant_id)
         prompt = [("", "Choose")] if len(agents) > 1 else []
@@ -184,11 +184,11 @@ class MandateForm(LimitsForm):
 
     def full_clean(self) -> None:
         """Read times in the viewer's time zone."""
-        with timezone.override(self.step.viewer.clock.zone):
+        with timezone.override(self.action.viewer.clock.zone):
             super().full_clean()
 
     def clean_time_zone(self) -> str:
-        return str(self.cleaned_data["time_zone"] or self.step.row.time_zone)
+        return str(self.cleaned_data["time_zone"] or self.action.row.time_zone)
 
     def body(self) -> dict[str, Any]:
         """Leave out newer fields that were not sent, so that a form from 0.3.0 still replays."""

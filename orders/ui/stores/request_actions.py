@@ -70,7 +70,7 @@ class StoreRequestAction(OrderAction):
 
 
 class SendStoreRefund(StoreRequestAction):
-    verb, route = "store-refund", "approve_refund"
+    slug, route = "store-refund", "approve_refund"
     title, is_destructive = "Send the refund", True
     form_class = SendForm
     effects = [
@@ -87,7 +87,7 @@ class SendStoreRefund(StoreRequestAction):
     def button(self, form: ActionForm) -> Button:
         request = self.row.refund_requests.filter(id=storable.text(form["request"].value())).first()
         money = format_amount(request.amount, request.currency) if request else ""
-        return Button(words=f"Refund {money}".strip())
+        return Button(label=f"Refund {money}".strip())
 
     def notice(self) -> str:
         order, sentences = self.row, []
@@ -99,7 +99,7 @@ class SendStoreRefund(StoreRequestAction):
             sentences.append("Items of this order have shipped.")
         return " ".join(sentences)
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         request = self.shown(form_data)
         self._sent = {"amount": request.amount}
         return approve_refund(request_id=request.id, claim=claim, now=timezone.now())
@@ -107,15 +107,15 @@ class SendStoreRefund(StoreRequestAction):
     def done(self, form_data: dict[str, Any]) -> str:
         return Refund(self.viewer, self.row).done(self._sent)
 
-    def on_its_way(self, form_data: dict[str, Any]) -> str:
-        return Refund(self.viewer, self.row).on_its_way(self._sent)
+    def pending_message(self, form_data: dict[str, Any]) -> str:
+        return Refund(self.viewer, self.row).pending_message(self._sent)
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         return Refund(self.viewer, self.row).unknown(self._sent)
 
 
 class StoreRefundPaid(StoreRequestAction):
-    verb, route = "store-refund-paid", "offline_refund"
+    slug, route = "store-refund-paid", "offline_refund"
     title, submit_label = "Already paid another way", "Mark as paid"
     form_class = PaidForm
     effects = [
@@ -124,7 +124,7 @@ class StoreRefundPaid(StoreRequestAction):
     ]
     success_message = "The refund is marked as paid another way."
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return record_request_as_paid(
             request_id=self.shown(form_data).id,
             note=form_data["note"],
@@ -134,7 +134,7 @@ class StoreRefundPaid(StoreRequestAction):
 
 
 class StoreRefundMistake(StoreRequestAction):
-    verb, route = "store-refund-mistake", "refuse_refund"
+    slug, route = "store-refund-mistake", "refuse_refund"
     title, submit_label = "It was a mistake", "Close without a refund"
     effects = [
         "No money moves, and Sarvex does not ask about this change again.",
@@ -142,7 +142,7 @@ class StoreRefundMistake(StoreRequestAction):
         "The store may have told the buyer to expect a refund.",
     ]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         request, note = self.shown(form_data), "A mistake in the store."
         reject_refund(request_id=request.id, claim=claim, note=note, now=timezone.now())
         return "No refund was sent. Now undo the change in the store."

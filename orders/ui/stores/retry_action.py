@@ -50,12 +50,12 @@ class RetryStoreOrder(Action[StoreOrder]):
         facts = [
             ("Merchant", self.merchant_id if self.viewer.is_staff else ""),
             ("Store", f"{store_label(store)} at {store.public_url}"),
-            ("State", status.state.word),
+            ("State", status.state.label),
             ("Cause", status.cause),
         ]
         return [(label, value) for label, value in facts if value]
 
-    def sentences(self) -> list[str]:
+    def get_effects(self) -> list[str]:
         if recreates_copy(self.row, self.row.order):
             return [
                 "This writes the order to the store again, with its payment and refunds.",
@@ -71,9 +71,9 @@ class RetryStoreOrder(Action[StoreOrder]):
         The second click of a double click finds the order pending, and must not be asked again.
         """
         if recreates_copy(self.row, self.row.order) or form.data.get("says") == REWRITE:
-            return Button(words=REWRITE, explanation="The order has been deleted in the store.")
-        return Button(words="Retry now")
+            return Button(label=REWRITE, explanation="The order has been deleted in the store.")
+        return Button(label="Retry now")
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         retry_store_order(order_id=self.row.order_id, actor=claim.actor, now=timezone.now())
         return "The sync is queued. Reload this page to see the result."

@@ -33,7 +33,7 @@ def add_gallery(home: Path, state: demo.Demo, sandbox: SandboxControl, *, servic
         sandbox.pay_out(clients.account)
     _play(clients, [number for number in missing if number >= FIRST_AFTER_PAYOUT], home, state)
     # A worker would take minutes to read the fees and find the anomalies.
-    read_balance(Merchant.objects.get(id=demo.GALLERY_MERCHANT), at_most=TIMEOUT)
+    read_balance(Merchant.objects.get(id=demo.GALLERY_MERCHANT), time_limit=TIMEOUT)
     sandbox.webhooks(settled_within=TIMEOUT.total_seconds())
     watch_anomalies()
 

@@ -246,7 +246,7 @@ class History:
     def run_worker(self):
         self.log.append("the worker runs")
         reconcile_operations()
-        sync_due(at_most=timedelta(minutes=1))
+        sync_due(time_limit=timedelta(minutes=1))
         self.oracle.check()
 
     def wait(self, delay=None):

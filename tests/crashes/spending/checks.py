@@ -86,7 +86,7 @@ def _subject_status(operation):
 
 def _check_audit_log(scenario):
     mutation_type, operations = (
-        ACTION_LABELS[scenario.cell.operation_type].trail,
+        ACTION_LABELS[scenario.cell.operation_type].audit_type,
         scenario.operations(),
     )
     logged = [

@@ -292,7 +292,7 @@ class TestGranting:
         consents, earlier = assistant.connection.consents, timezone.now() - timedelta(hours=3)
         consents.update(given_at=earlier, next_sync_at=earlier)
 
-        saved_methods.sync_due(at_most=timedelta(minutes=1))
+        saved_methods.sync_due(time_limit=timedelta(minutes=1))
 
         assert consents.get().next_sync_at < timezone.now() + timedelta(minutes=2)
 

@@ -436,7 +436,7 @@ class TestReconcileCards:
         authorization = approved_on_timeout(card)
         capture = card.issuing.force_capture(card.reference, 900)["id"]
 
-        found = [(item.reference, item.mended) for item in reconcile(card)]
+        found = [(item.reference, item.repaired) for item in reconcile(card)]
 
         assert found == [(authorization, True), (capture, True)]
         assert (card.spent_and_held, reconcile(card)) == ((900, 4000), [])
@@ -456,7 +456,7 @@ class TestReconcileCards:
         for reference in (lost, foreign):
             card.issuing.force_capture(reference, 900)
 
-        assert [(item.reference, item.mended) for item in reconcile(card)] == [(lost, False)]
+        assert [(item.reference, item.repaired) for item in reconcile(card)] == [(lost, False)]
         assert synced(card) == (0, 0)
         assert not CardAuthorization.objects.filter(card=card.id).exists()
 

@@ -13,7 +13,7 @@ from orders.core.purchase_status.flags import PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import STATES, state_of
 
 PAID = PurchaseFacts(
-    signs=frozenset({StatusFlag.TO_SHIP}),
+    flags=frozenset({StatusFlag.TO_SHIP}),
     currency="usd",
     amount_total=3500,
     amount_captured=3500,
@@ -28,7 +28,7 @@ PAID = PurchaseFacts(
     disputed_at=datetime(2026, 12, 3, 12, tzinfo=UTC),
     answer_due_at=datetime(2026, 12, 17, 23, 30, tzinfo=UTC),
     differs="captured 10.00 USD",
-    refusal="The card has insufficient funds.",
+    decline_reason="The card has insufficient funds.",
 )
 # For each flag: the label, and fragments of the headline and the advice.
 EXPECTED_TEXT = {
@@ -104,7 +104,7 @@ class TestPurchaseState:
     def test_has_a_label_headline_and_advice(self, flag: StatusFlag) -> None:
         label, headline, advice = EXPECTED_TEXT[flag]
 
-        state = state_of(replace(PAID, signs=frozenset({flag})))
+        state = state_of(replace(PAID, flags=frozenset({flag})))
 
         assert (state.code, state.word) == (flag.value, label)
         assert headline.casefold() in state.headline.casefold()
@@ -114,14 +114,14 @@ class TestPurchaseState:
     def test_uses_the_most_severe_flag(self) -> None:
         for more_severe, other in combinations(StatusFlag, 2):
             assert (
-                state_of(replace(PAID, signs=frozenset({other, more_severe}))).code == more_severe
+                state_of(replace(PAID, flags=frozenset({other, more_severe}))).code == more_severe
             )
 
     def test_is_defined_for_every_flag(self) -> None:
         assert list(STATES) == list(StatusFlag)
 
     def test_shows_dates_in_the_readers_time_zone(self) -> None:
-        disputed = replace(PAID, signs=frozenset({StatusFlag.DISPUTED}))
+        disputed = replace(PAID, flags=frozenset({StatusFlag.DISPUTED}))
 
         assert "by 18 December" in state_of(disputed, zone=ZoneInfo("Asia/Tokyo")).advice
 
@@ -135,7 +135,7 @@ class TestPurchaseState:
         ],
     )
     def test_omits_the_shipping_warning_once_shipped(self, flag: StatusFlag) -> None:
-        shipped = replace(PAID, signs=frozenset({flag}), is_unshipped=False)
+        shipped = replace(PAID, flags=frozenset({flag}), is_unshipped=False)
 
         state = state_of(shipped)
 

@@ -180,7 +180,7 @@ def test_an_unlocked_charge_reads_the_same_as_a_locked_one(acme):
                 unlocked = None
 
             if unlocked:
-                assert comparable(unlocked.snapshot) == comparable(charge.read(unlocked.turn))
+                assert comparable(unlocked.snapshot) == comparable(charge.read(unlocked.context))
             assert (unlocked is None) == (change in needs_locks[kind])
 
     check()

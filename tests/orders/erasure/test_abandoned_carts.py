@@ -50,7 +50,7 @@ def test_deletes_abandoned_carts_with_the_buyers_name(acme, guest, monkeypatch):
     guest.call("cancel_checkout", checkout_id=cancelled["id"])
     tab = tab_of(acme, cart)
     rows = expired(cart) | expired(cancelled)
-    index_orders(at_most=timedelta(seconds=TEST_TIMEOUT))
+    index_orders(time_limit=timedelta(seconds=TEST_TIMEOUT))
     name = NameWord.objects.filter(word="quillonbrek")
     assert name.exists()
     size = CheckoutSession.objects.count() - 1

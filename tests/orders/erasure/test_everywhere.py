@@ -171,10 +171,10 @@ def write_notes(shop, order, other_checkout_id):
 def run_workers(shop):
     shop.deliver_events()
     OutboxEvent.objects.filter(topic__startswith="mail.").update(due_at=Now())
-    deliver_due(at_most=timedelta(minutes=5), apart=True)
+    deliver_due(time_limit=timedelta(minutes=5), apart=True)
     while send_due():
         pass
-    index_orders.index_orders(at_most=timedelta(minutes=5))
+    index_orders.index_orders(time_limit=timedelta(minutes=5))
     seal_audit_log()
 
 

@@ -51,13 +51,13 @@ def test_never_rounds_or_guesses(method, value, currency):
     [(1, "usd", True), (99, "eur", False), (1234, "kwd", True), (150050, "huf", False)],
 )
 def test_applies_only_the_providers_own_limits(amount, currency, is_accepted):
-    assert (RULES.refusal(amount, currency, charge=True) is None) == is_accepted
+    assert (RULES.limit_error(amount, currency, charge=True) is None) == is_accepted
 
 
 def test_rejects_a_currency_that_the_provider_lacks():
     rules = AmountRules(currencies=frozenset({"usd"}))
 
-    assert rules.refusal(100, "kwd") == "The payment provider does not support KWD."
+    assert rules.limit_error(100, "kwd") == "The payment provider does not support KWD."
 
 
 @pytest.mark.parametrize("charge", [True, False])
@@ -65,4 +65,4 @@ def test_defaults_are_the_limits_of_earlier_releases(charge):
     for currency in TABLE:
         for amount in (1, 49, 50, 1234, 17500, 99_999_999, 100_000_000):
             expected = amount_limit_error(amount, currency, charge=charge)
-            assert DEFAULT_AMOUNTS.refusal(amount, currency, charge=charge) == expected
+            assert DEFAULT_AMOUNTS.limit_error(amount, currency, charge=charge) == expected

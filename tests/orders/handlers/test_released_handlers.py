@@ -166,7 +166,7 @@ class TestWithoutClockAccountAndBalance:
         shop.bought()
         acme.bought()
 
-        read_balance(shop.merchant, at_most=timedelta(minutes=1))
+        read_balance(shop.merchant, time_limit=timedelta(minutes=1))
 
         reading = BalanceReading.objects.get(merchant=shop.id, handler="examplepay")
         assert reading.error == "The examplepay handler does not report balance transactions."
@@ -176,7 +176,7 @@ class TestWithoutClockAccountAndBalance:
     def test_other_merchants_exports_stay_complete(self, shop, rival):
         now = timezone.now()
 
-        read_balance(Merchant.objects.get(id=rival.id), at_most=timedelta(minutes=1))
+        read_balance(Merchant.objects.get(id=rival.id), time_limit=timedelta(minutes=1))
 
         assert known_until([rival.id]) >= now
 
@@ -195,6 +195,6 @@ class TestWithClockAccountAndBalance:
     def test_the_balance_is_read(self, shop):
         shop.bought()
 
-        read_balance(shop.merchant, at_most=timedelta(minutes=1))
+        read_balance(shop.merchant, time_limit=timedelta(minutes=1))
 
         assert BalanceTransaction.objects.get(merchant=shop.id).gross == 3500

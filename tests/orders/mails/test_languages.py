@@ -70,7 +70,7 @@ def test_every_status_is_translated_and_addresses_the_buyer():
     def render(_):
         texts = []
         for flag, fields in product(ORDER_FLAGS, VARIANTS):
-            facts = replace(PAID, signs=frozenset({flag, StatusFlag.SHIPPED}), **fields)
+            facts = replace(PAID, flags=frozenset({flag, StatusFlag.SHIPPED}), **fields)
             status = order_status(facts, UTC)
             texts += [status.title, status.message, status.advice]
         for state, refunded in product(("authorized", "captured", "voided", "returned"), range(3)):

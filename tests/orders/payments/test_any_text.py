@@ -164,7 +164,7 @@ def test_a_purchase_stuck_before_the_upgrade_recovers_without_a_retry(acme, stri
     acme.let_time_pass(30 * 86_400)
     assert acme.operations()[0]["status"] == "submitting"
 
-    list(look_up.look_up_due(actor="system:tests", at_most=timedelta(minutes=1)))
+    list(look_up.look_up_due(actor="system:tests", time_limit=timedelta(minutes=1)))
 
     assert [order["buyer"] for order in acme.orders()] == [buyer]
     assert acme.complete(checkout, key, buyer=buyer).status == 200

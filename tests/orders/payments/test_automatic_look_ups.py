@@ -29,7 +29,7 @@ class TestAnOperationOfUnknownOutcome:
         held = acme.complete(checkout, new_key())
         acme.let_time_pass(60)
 
-        statuses = dict(look_up.look_up_due(actor="system:test", at_most=timedelta(hours=1)))
+        statuses = dict(look_up.look_up_due(actor="system:test", time_limit=timedelta(hours=1)))
 
         [operation] = acme.operations()
         assert held.json()["code"] == "checkout_in_progress"

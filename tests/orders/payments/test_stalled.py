@@ -23,6 +23,6 @@ def test_is_sent_by_another_worker_once_it_is_stale(alone, acme, settings, secon
     )
 
     reconcile_operations()
-    deliver_due(at_most=timedelta(hours=1))
+    deliver_due(time_limit=timedelta(hours=1))
 
     assert (acme.provider().summary().charges, len(acme.orders())) == (charges, charges)

@@ -25,11 +25,11 @@ def test_clears_finished_purchases_together_once_due(acme, django_assert_max_num
     acme.bought()
     acme.bought()
     acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined")
-    deliver_due(at_most=timedelta(hours=1))
+    deliver_due(time_limit=timedelta(hours=1))
     assert pending_events(acme).update(due_at=Now()) == 3
 
     with django_assert_max_num_queries(3):
-        assert deliver_due(at_most=timedelta(hours=1)).delivered == 3
+        assert deliver_due(time_limit=timedelta(hours=1)).delivered == 3
 
     assert not pending_events(acme)
 
@@ -42,7 +42,7 @@ def test_leaves_queued_and_unknown_payments_to_the_subscriber(acme):
     sweep_finished()
     assert pending_events(acme).count() == 2
 
-    deliver_due(at_most=timedelta(hours=1))
+    deliver_due(time_limit=timedelta(hours=1))
     assert len(acme.orders()) == 2
 
 

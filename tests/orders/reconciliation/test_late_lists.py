@@ -39,7 +39,7 @@ def test_the_schedule_never_passes_the_end_of_the_lists(merchant):
         merchant=merchant, handler="stripe", compared_until=begin, due_at=begin
     )
 
-    reconcile_due_providers(actor="system:tests", now=now, at_most=timedelta(minutes=1))
+    reconcile_due_providers(actor="system:tests", now=now, time_limit=timedelta(minutes=1))
 
     cursor.refresh_from_db()
     assert begin < cursor.compared_until <= datetime.now(UTC) - LAG
@@ -61,7 +61,7 @@ def test_balances_count_as_read_only_as_far_as_they_are_listed(merchant):
         merchant=merchant, handler="stripe", begins_at=begin, read_until=begin, due_at=begin
     )
 
-    read_balance(merchant, at_most=timedelta(minutes=1))
+    read_balance(merchant, time_limit=timedelta(minutes=1))
 
     reading.refresh_from_db()
     assert abs(reading.read_until - (now - LAG)) < timedelta(seconds=30)
@@ -92,7 +92,7 @@ def read_since(merchant, settings, handler, *, days):
     reading = BalanceReading.objects.create(
         merchant=merchant, handler="stripe", begins_at=begin, read_until=begin, due_at=begin
     )
-    read_balance(merchant, at_most=timedelta(minutes=1))
+    read_balance(merchant, time_limit=timedelta(minutes=1))
     reading.refresh_from_db()
     return reading
 

@@ -47,7 +47,7 @@ def spending_calls(shop, stripe):
 
 def run_nightly(stripe):
     """Run the scheduled reconciliation now, and again when the current period is due."""
-    run = partial(reconcile_due_providers, actor="system:test", at_most=timedelta(minutes=1))
+    run = partial(reconcile_due_providers, actor="system:test", time_limit=timedelta(minutes=1))
     run(now=timezone.now())
     stripe.shift_clock(86_400)
     with time_machine.travel(timezone.now() + timedelta(days=1)):

@@ -78,7 +78,7 @@ def around_now():
 
 def sync(shop):
     merchant = Merchant.objects.get(id=shop.id)
-    read_balance(merchant, at_most=timedelta(seconds=TEST_TIMEOUT))
+    read_balance(merchant, time_limit=timedelta(seconds=TEST_TIMEOUT))
     return merchant
 
 

@@ -187,7 +187,7 @@ def test_only_workers_write_to_the_provider(assistant, acme, stripe, options):
     backup.recover(*options)
 
     assert {row["method"] for row in stripe.requests(account=acme.account)[before:]} == {"GET"}
-    sync_due(at_most=HOUR)
+    sync_due(time_limit=HOUR)
     run_outbox(acme)
     assert card.issuing.card(card.reference)["spending_controls"] == limits
 

@@ -30,7 +30,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 @pytest.fixture(autouse=True)
 def _no_backlog(alone: None, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(indexer, "CHECKOUT_DELAY", timedelta(days=-1))
-    index_orders(at_most=TIME_LIMIT)
+    index_orders(time_limit=TIME_LIMIT)
     NameWord.objects.all().delete()
 
 
@@ -84,7 +84,7 @@ class TestAPurchase:
             assert {text: found(text, acme) for text in expected} == expected
             assert search("xenia", merchants=None).is_complete
             assert not found("quist", rival)
-            assert index_orders(at_most=TIME_LIMIT) == backlog
+            assert index_orders(time_limit=TIME_LIMIT) == backlog
         assert names() == {"xenia", "yusuf", "quist"}
 
     def test_is_found_by_each_declined_attempt(self, acme: Shop) -> None:
@@ -92,7 +92,7 @@ class TestAPurchase:
         for key in keys:
             assert acme.complete(checkout, key, "pm_card_chargeDeclined").status == 402
             assert found(key[-8:], acme) == {checkout}
-            assert index_orders(at_most=TIME_LIMIT) == 1
+            assert index_orders(time_limit=TIME_LIMIT) == 1
 
         assert [found(key[-8:], acme) for key in keys] == [{checkout}, {checkout}]
 
@@ -110,7 +110,7 @@ class TestAPurchase:
         assert len(found("xq@example.com", acme)) == 2
         assert warnings(acme) == [True] * 8
 
-        assert index_orders(at_most=TIME_LIMIT) == 2
+        assert index_orders(time_limit=TIME_LIMIT) == 2
         result = search("xenia", merchants=[acme.id])
         assert (len(result.purchases), result.is_complete) == (2, True)
         assert warnings(acme) == [False] * 8
@@ -133,7 +133,7 @@ class TestTheIndexer:
         acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined")
 
         with CaptureQueriesContext(connection) as queries:
-            assert index_orders(at_most=TIME_LIMIT) == 2
+            assert index_orders(time_limit=TIME_LIMIT) == 2
 
         assert len(queries) == 2 * 3
 
@@ -143,7 +143,7 @@ class TestTheIndexer:
 
         with psycopg.connect(database_url_of(connection.settings_dict["NAME"])) as other:
             other.execute("""UPDATE orders_order SET buyer = '{"name": "Zora"}'""")
-            assert index_orders(at_most=TIME_LIMIT) == 0
+            assert index_orders(time_limit=TIME_LIMIT) == 0
         assert write_terms(ORDERS, stale) == 0
         assert not names()
 
@@ -157,7 +157,7 @@ class TestTheIndexer:
     ) -> None:
         monkeypatch.setattr(indexer, "CHECKOUT_DELAY", timedelta(days=1))
         checkout = acme.checkout(buyer=XENIA)
-        assert index_orders(at_most=TIME_LIMIT) == 0
+        assert index_orders(time_limit=TIME_LIMIT) == 0
 
         stale = CHECKOUTS.terms_of(CHECKOUTS.newest_first())
         assert acme.complete(checkout, new_key()).status == 200

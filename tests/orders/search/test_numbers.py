@@ -86,5 +86,5 @@ def test_every_parcel_is_found_before_and_after_indexing(acme):
     Order.objects.filter(id=order.id).update(search=None)
 
     assert found("AB111111111GB", acme) == [order.checkout_id]
-    index_orders(at_most=timedelta(seconds=30))
+    index_orders(time_limit=timedelta(seconds=30))
     assert found("AB111111111GB", acme) == found("CD222222222GB", acme) == [order.checkout_id]

@@ -45,7 +45,7 @@ def hand_off(shop, **checkout_fields):
 
 def concern_titles(shop):
     """Return a merchant's alerts on the back office's home page, except outbox delays."""
-    titles = [concern.words for concern in attention_items(shop.id, now=timezone.now())]
+    titles = [concern.label for concern in attention_items(shop.id, now=timezone.now())]
     return [title for title in titles if not title.startswith("notifications")]
 
 

@@ -129,7 +129,7 @@ def test_reconciliation_is_scheduled_and_its_lag_is_reported(shop, stripe):
     shop.buy()
     shop.catch_up()
     now, label = timezone.now(), label_of(shop.handler)
-    reconcile_due_providers(actor="system:test", now=now, at_most=timedelta(minutes=1))
+    reconcile_due_providers(actor="system:test", now=now, time_limit=timedelta(minutes=1))
     cursor = ProviderComparison.objects.filter(merchant=shop.id)
     assert cursor.get().handler == shop.handler
 
@@ -141,7 +141,7 @@ def test_reconciliation_is_scheduled_and_its_lag_is_reported(shop, stripe):
     assert [name for name, lag in lags.items() if lag > 2 * 86400] == [shop.handler]
     assert f"{shop.id} at {label}" in staff_of("support").see(f"/admin/?merchant={shop.id}")
 
-    reconcile_due_providers(actor="system:test", now=now, at_most=timedelta(minutes=1))
+    reconcile_due_providers(actor="system:test", now=now, time_limit=timedelta(minutes=1))
     assert cursor.get().compared_until > now - timedelta(days=2)
 
     output = StringIO()

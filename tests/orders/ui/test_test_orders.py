@@ -43,7 +43,7 @@ MARK = ">Test</span>"
 
 def queue_counts(shop):
     tabs = tabs_of(PurchaseFilters(merchants=[shop.id]))
-    return {tab.words: tab.count.number for tab in tabs if tab.count and tab.count.number}
+    return {tab.label: tab.count.number for tab in tabs if tab.count and tab.count.number}
 
 
 def marked_pages(user, order_id):

@@ -74,7 +74,7 @@ def stocked(shop):
 def sync_consents():
     """Sync all scheduled consents now, as a worker would."""
     Consent.objects.exclude(next_sync_at=None).update(next_sync_at=timezone.now() - timedelta(1))
-    saved_methods.sync_due(at_most=timedelta(minutes=1))
+    saved_methods.sync_due(time_limit=timedelta(minutes=1))
 
 
 @dataclass

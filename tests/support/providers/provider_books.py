@@ -21,7 +21,7 @@ def read(shop, *, days_ago=None):
         begin = timezone.now() - timedelta(days=days_ago)
         times = dict.fromkeys(("begins_at", "read_until", "due_at"), begin)
         BalanceReading.objects.update_or_create(**reading, defaults=times)
-    read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(seconds=60))
+    read_balance(Merchant.objects.get(id=shop.id), time_limit=timedelta(seconds=60))
     return BalanceReading.objects.get(**reading)
 
 

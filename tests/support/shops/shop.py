@@ -291,7 +291,7 @@ class Shop:
         """Make the deferred provider events due, and apply them as a worker would."""
         waiting = ProviderEvent.objects.filter(merchant=self.id, processed_at=None)
         waiting.update(due_at=database_now() - timedelta(days=1))
-        recover_due_events(at_most=timedelta(minutes=5))
+        recover_due_events(time_limit=timedelta(minutes=5))
 
     def another_key(self, role: str, name: str = "") -> str:
         """Create and return another API key for the merchant."""

@@ -61,7 +61,7 @@ def run_periodic_sync(shop):
         scheduled = model.objects.exclude(next_sync_at=None)
         scheduled.exclude(**{owner: shop.id}).update(next_sync_at=F("next_sync_at") + future)
         scheduled.filter(**{owner: shop.id}).update(next_sync_at=past)
-    return sync_due(at_most=timedelta(seconds=30))
+    return sync_due(time_limit=timedelta(seconds=30))
 
 
 def resolve(card, verdict, operation_id="", reference=""):

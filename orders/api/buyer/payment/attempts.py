@@ -193,7 +193,7 @@ def start_redirect(
     names = attempt.keys() & {"total", "version", "handler", "repeat_of"}
     stored = {name: attempt[name] for name in names}
     stored |= {"key": ticket.id, "token": redirect.token, APPROVAL: approval}
-    change = keys.Change(answer=success_response(stored))
+    change = keys.Change(response=success_response(stored))
     keys.change_once(_storage(request, purchase, ticket), lambda key: change, now=timezone.now())
     return redirect.url
 
@@ -204,7 +204,7 @@ def returned_attempt(
     """Return the attempt that `start_redirect` stored. A token in the URL is ignored."""
     claim = _storage(request, purchase, ticket)
     key = read_key(merchant=claim.merchant, key=claim.key)
-    stored = orjson.loads(key.answer.body) if key and key.answer else {}
+    stored = orjson.loads(key.response.body) if key and key.response else {}
     approval = {APPROVAL: stored.pop(APPROVAL, None)}
     return validated(AttemptInput, stored | {"email": request.GET.get("email")}) | approval
 

@@ -7,7 +7,7 @@ from .. import lists, readings
 from ..accounts import Account
 from ..calls import Call
 from ..currencies import check_currency
-from ..errors import Refused, invalid
+from ..errors import ApiError, invalid
 from ..fields import nulls
 from ..forms import (
     Form,
@@ -107,7 +107,7 @@ def retrieve(call: Call) -> Document:
     connected = call.account.connected.get(call.id)
     if connected is None:
         message = f"The key does not have access to account '{call.id}', or it does not exist."
-        raise Refused(403, message, code="account_invalid", began=True)
+        raise ApiError(403, message, code="account_invalid", began=True)
     return render(connected)
 
 

@@ -6,7 +6,7 @@ from ...identifiers import new_id
 from .. import balance, lists
 from ..calls import Call
 from ..currencies import check_currency, check_divisible
-from ..errors import cannot
+from ..errors import state_error
 from ..forms import metadata, names, one_of, only, positive, required, string
 from ..rendering import Document, render
 from .records import Transfer, TransferReversal
@@ -40,12 +40,12 @@ def create(call: Call) -> Document:
         "destination", transfer.destination, param="destination", status=400
     )
     if connected.capabilities.get("transfers") != "active":
-        raise cannot(
+        raise state_error(
             "The destination account needs the transfers capability to be active.",
             code="insufficient_capabilities_for_transfer",
         )
     if account.options.insufficient_balance:
-        raise cannot("The available balance is too low.", code="balance_insufficient")
+        raise state_error("The available balance is too low.", code="balance_insufficient")
     transfer.balance_transaction = balance.transferred(account, transfer)
     call.save(transfer)
     call.emit("transfer.created", transfer)
@@ -71,9 +71,9 @@ def reverse(call: Call) -> Document:
     amount = positive(call.form, "amount", default=remaining)
     check_divisible(amount, transfer.currency)
     if not remaining:
-        raise cannot(f"Transfer {transfer.id} is already fully reversed.")
+        raise state_error(f"Transfer {transfer.id} is already fully reversed.")
     if amount > remaining:
-        raise cannot(f"Only {remaining} of the transfer can be reversed.", param="amount")
+        raise state_error(f"Only {remaining} of the transfer can be reversed.", param="amount")
     reversal = TransferReversal(
         id=new_id("trr"),
         created=call.now,

@@ -10,7 +10,7 @@ from .. import lists
 from ..accounts import Account
 from ..calls import Call
 from ..currencies import check_currency
-from ..errors import cannot
+from ..errors import state_error
 from ..forms import boolean, integer, missing, names, one_of, only, positive, string
 from ..rendering import Document
 from . import real_time, transactions
@@ -30,7 +30,7 @@ async def create(world: World, call: Call) -> None:
     form = call.form
     only(form, CREATE)
     card = named_card(call)
-    amount = integer(form, "merchant_amount" if "merchant_amount" in form else "amount", least=0)
+    amount = integer(form, "merchant_amount" if "merchant_amount" in form else "amount", minimum=0)
     if amount is None:
         raise missing("amount")
     currency = string(form, "merchant_currency") or string(form, "currency") or card.currency
@@ -144,7 +144,7 @@ def capture(call: Call) -> Document:
     amount = positive(call.form, "capture_amount", default=remaining)
     closes = boolean({"close_authorization": "true", **call.form}, "close_authorization")
     if amount <= 0:
-        raise cannot("Nothing is left to capture: give capture_amount.")
+        raise state_error("Nothing is left to capture: give capture_amount.")
     transactions.capture(call, authorization, amount)
     return _updated(call, authorization, "closed" if closes else authorization.status)
 
@@ -155,7 +155,7 @@ def reverse(call: Call) -> Document:
     authorization = _find(call, "pending")
     amount = positive(call.form, "reverse_amount", default=authorization.held)
     if amount > authorization.held:
-        raise cannot(f"Only {authorization.held} can be reversed.", param="reverse_amount")
+        raise state_error(f"Only {authorization.held} can be reversed.", param="reverse_amount")
     authorization.amount = authorization.merchant_amount = authorization.amount - amount
     final_status = "closed" if authorization.captured else "reversed"
     return _updated(call, authorization, "pending" if authorization.held else final_status)
@@ -169,9 +169,9 @@ def expire(call: Call) -> Document:
 def _find(call: Call, *statuses: str) -> Authorization:
     authorization = call.account.authorizations.require("issuing authorization", call.id)
     if authorization.pending_request is not None:
-        raise cannot(f"Authorization {authorization.id} is waiting for a decision.")
+        raise state_error(f"Authorization {authorization.id} is waiting for a decision.")
     if authorization.status not in statuses:
-        raise cannot(f"Authorization {authorization.id} is {authorization.status}.")
+        raise state_error(f"Authorization {authorization.id} is {authorization.status}.")
     return authorization
 
 

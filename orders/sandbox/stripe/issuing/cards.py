@@ -9,7 +9,7 @@ from ...identifiers import new_id
 from .. import lists
 from ..calls import Call
 from ..currencies import check_currency
-from ..errors import cannot, invalid
+from ..errors import invalid, state_error
 from ..forms import (
     Form,
     merged_metadata,
@@ -75,7 +75,7 @@ def update(call: Call) -> Document:
     controls = spending_controls.parse(form, card.currency, card.spending_controls)
     card_metadata = merged_metadata(form, card.metadata)
     if card.status == "canceled" and form.keys() - {"metadata", "expand"}:
-        raise cannot("A canceled card cannot be updated.", param="status")
+        raise state_error("A canceled card cannot be updated.", param="status")
     card.status, card.spending_controls, card.metadata = status, controls, card_metadata
     if status == "canceled" and reason:
         card.cancellation_reason = reason

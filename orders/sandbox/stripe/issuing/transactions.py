@@ -8,7 +8,7 @@ from ...identifiers import new_id
 from .. import lists
 from ..calls import Call
 from ..currencies import check_currency
-from ..errors import cannot
+from ..errors import state_error
 from ..forms import Form, only, positive, qualified, string
 from ..rendering import Document, render
 from .cards import named_card
@@ -89,7 +89,7 @@ def refund(call: Call) -> Document:
     remaining = -captured.amount - captured.refunded
     amount = positive(call.form, "refund_amount", default=remaining)
     if not 0 < amount <= remaining:
-        raise cannot(f"Only {max(0, remaining)} can be refunded.", param="refund_amount")
+        raise state_error(f"Only {max(0, remaining)} can be refunded.", param="refund_amount")
     captured.refunded += amount
     call.save(captured)
     transaction = replace(

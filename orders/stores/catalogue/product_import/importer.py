@@ -108,7 +108,7 @@ def save_import(
     product_import = ProductImport(
         merchant=merchant,
         actor=actor,
-        file_name=storable.text(file_name, most=255),
+        file_name=storable.text(file_name, max_length=255),
         summary={
             "new": report.new,
             "changed": report.changed,
@@ -143,10 +143,10 @@ def apply_import(
     *,
     actor: str,
     now: datetime,
-    at_most: timedelta | None = None,
+    time_limit: timedelta | None = None,
     progress: Progress | None = None,
 ) -> ProductImport:
-    """Write batches until the import finishes or `at_most` has passed; return its new state.
+    """Write batches until the import finishes or `time_limit` has passed; return its new state.
 
     The position commits with each batch. Writing a batch twice would put sold stock back.
     A batch that times out on a busy database is retried in smaller parts.
@@ -163,7 +163,7 @@ def apply_import(
             continue
         if progress:
             progress("Writing", current.done, current.total)
-        if current.finished_at or (at_most is not None and stopwatch.ago() >= at_most):
+        if current.finished_at or (time_limit is not None and stopwatch.ago() >= time_limit):
             return current
 
 

@@ -95,7 +95,7 @@ def _listed(record: Record, parent: Record, currency: str) -> ListedProduct:
         image_url=next((image["src"] for image in images if image), ""),
         requires_shipping=product.requires_shipping,
         taxable=product.is_taxable,
-        category=plain_name(", ".join(term_names(parent, "categories")), most=500),
+        category=plain_name(", ".join(term_names(parent, "categories")), max_length=500),
         url=url if url.startswith(("https://", "http://")) else "",
         brand=plain_name(", ".join(term_names(parent, "brands"))),
         gtin=plain_name(record.get("global_unique_id")).replace("-", ""),

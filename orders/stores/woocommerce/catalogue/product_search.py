@@ -50,7 +50,7 @@ class Search:
         self._page = cache(partial(self._read, client))
         self._matchers: dict[int, Matcher] = {}  # by product
         self.has_matches = self.is_near = False
-        self._description = cache(partial(plain_text, most=5000))
+        self._description = cache(partial(plain_text, max_length=5000))
 
     def read_ahead(self) -> None:
         self._client.ahead(self._read, self._typed, 0)

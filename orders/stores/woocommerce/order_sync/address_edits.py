@@ -69,7 +69,7 @@ def _edited_state(client: Client, order: OrderSnapshot, ours: Address, theirs: A
         return {}
     if country not in NEEDS_STATE:  # the store has its own codes, such as JP13
         listed = read_states(client, country)
-        names = {str(item["code"]): plain_name(item["name"], most=100) for item in listed}
+        names = {str(item["code"]): plain_name(item["name"], max_length=100) for item in listed}
         state = names.get(state, state)
     is_unclear = (
         is_quoted and country == ours["country"] and not (old and state_code(country, state))

@@ -76,7 +76,7 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
         carrier=carrier,
         tracking_number=tracking_number,
         custom_status=status if statuses.is_unknown(status) else "",
-        announced_parcel=plain_name(meta_value(record, ANNOUNCED_KEY), most=100),
+        announced_parcel=plain_name(meta_value(record, ANNOUNCED_KEY), max_length=100),
         parcels_status="" if parcels_status == "unfulfilled" else parcels_status,
         recipient={} if ignores_address else recipient_of(record.get("shipping") or {}),
         tax=minor(record["total_tax"], currency) if record.get("total_tax") else None,
@@ -127,12 +127,12 @@ def _address_problems(record: dict[str, Any]) -> tuple[str, ...]:
 
 
 def _coupon_problems(record: dict[str, Any]) -> tuple[str, ...]:
-    listed = plain_name(meta_value(record, CODES_KEY), most=5000)
+    listed = plain_name(meta_value(record, CODES_KEY), max_length=5000)
     if not listed or "coupon_lines" not in record:
         return ()
     counted = ", ".join(counted_codes(record)).casefold().split(", ")
     missing = ", ".join(code for code in listed.split(", ") if code.casefold() not in counted)
-    reason = plain_name(meta_value(record, REJECTION_KEY), most=500)
+    reason = plain_name(meta_value(record, REJECTION_KEY), max_length=500)
     # The payment of a pending order applies any code that has not been tried.
     if not missing or (record["status"] == "pending" and not reason):
         return ()
@@ -150,7 +150,7 @@ def _refund(record: dict[str, Any], currency: str) -> Refund:
         reference=reference,
         amount=minor(str(record["total"]).lstrip("-"), currency),
         stored_id=str(int(record["id"])),
-        reason=plain_name(reason, most=500),
+        reason=plain_name(reason, max_length=500),
     )
 
 
@@ -172,6 +172,6 @@ def _tracking(record: dict[str, Any]) -> tuple[str | None, str | None]:
     for shipment in reversed(shipments) if isinstance(shipments, list) else ():
         if isinstance(shipment, dict) and shipment.get("tracking_number"):
             carrier = shipment.get("custom_tracking_provider") or shipment.get("tracking_provider")
-            number = plain_name(shipment["tracking_number"], most=100)
-            return plain_name(carrier, most=100) or None, number
+            number = plain_name(shipment["tracking_number"], max_length=100)
+            return plain_name(carrier, max_length=100) or None, number
     return None, None

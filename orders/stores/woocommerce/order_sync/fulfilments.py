@@ -73,9 +73,9 @@ def _parcel(fulfilment: Record, indexes: Mapping[int, int]) -> StoredParcel:
 
 
 def _carrier(fulfilment: Record) -> str:
-    slug = plain_name(meta_value(fulfilment, "_shipment_provider"), most=100)
+    slug = plain_name(meta_value(fulfilment, "_shipment_provider"), max_length=100)
     if slug in ("", "other"):
-        return plain_name(meta_value(fulfilment, "_provider_name"), most=100)
+        return plain_name(meta_value(fulfilment, "_provider_name"), max_length=100)
     names = {name.lower(): name for name in SPELLINGS}
     words = (names.get(word, word.capitalize()) for word in slug.split("-"))
     return " ".join(words) if slug.islower() else slug

@@ -66,7 +66,7 @@ def _listed(
 def _tax_line(line: Mapping[str, Any], price: Price) -> TaxLine:
     rate = str(line.get("rate") or "").removesuffix("%")
     return TaxLine(
-        name=plain_text(line.get("name"), most=100) or "Tax",
+        name=plain_text(line.get("name"), max_length=100) or "Tax",
         rate=rate if re.fullmatch(PERCENTAGE, rate) else "",
         amount=price(line["price"]),
     )

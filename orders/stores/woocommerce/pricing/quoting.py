@@ -233,7 +233,7 @@ def _shipping_options(store_cart: StoreCart, price: _Prices) -> tuple[ShippingRa
     return tuple(
         ShippingRate(
             id=rate_id,
-            name=plain_text(rate["name"], most=200),
+            name=plain_text(rate["name"], max_length=200),
             amount=sum(price(package[rate_id]["price"]) for package in packages),
             description=plain_text(rate.get("description") or rate.get("delivery_time"))
             or _pickup_address(rate),
@@ -250,7 +250,9 @@ def _shipping_options(store_cart: StoreCart, price: _Prices) -> tuple[ShippingRa
 def _rate_meta(rate: Mapping[str, Any]) -> dict[str, str]:
     """Return the rate's text details, such as a pickup's location. They may contain entities."""
     return {
-        storable.text(str(entry["key"]), most=255): storable.text(str(entry["value"]), most=2000)
+        storable.text(str(entry["key"]), max_length=255): storable.text(
+            str(entry["value"]), max_length=2000
+        )
         for entry in rate.get("meta_data") or ()
         if isinstance(entry["value"], str | int | float)
     }
@@ -264,7 +266,7 @@ def _shipping_reference(rate: Mapping[str, Any], price: _Prices) -> dict[str, An
     return {
         "method_id": rate["method_id"] or "other",
         "instance_id": str(rate["instance_id"]),
-        "name": plain_text(rate["name"], most=200),
+        "name": plain_text(rate["name"], max_length=200),
         "amount": price(rate["price"]),
         "tax": price(rate["taxes"]),
         "meta_data": [{"key": key, "value": value} for key, value in _rate_meta(rate).items()],

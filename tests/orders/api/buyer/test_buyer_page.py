@@ -161,7 +161,7 @@ class TestPage:
 def test_no_order_state_shows_text_meant_for_the_merchant():
     for flag in ORDER_FLAGS:
         facts = replace(
-            PAID, signs=frozenset({flag, StatusFlag.SHIPPED}), unknown_operation_type="refund"
+            PAID, flags=frozenset({flag, StatusFlag.SHIPPED}), unknown_operation_type="refund"
         )
         status = order_status(facts, UTC)
         text = f"{status.title} {status.message} {status.advice}".lower()

@@ -70,7 +70,7 @@ def reconcile(shop):
         actor="system:tests",
         counts=ReconciliationCounts(),
     )
-    return [(discrepancy.kind, discrepancy.mended) for discrepancy in discrepancies]
+    return [(discrepancy.kind, discrepancy.repaired) for discrepancy in discrepancies]
 
 
 def announce(shop, day, **fields):

@@ -71,7 +71,7 @@ def discrepancies(shop, begin=-HOUR, end=HOUR):
         actor="system:tests",
         counts=ReconciliationCounts(),
     )
-    return [(discrepancy.kind, discrepancy.mended) for discrepancy in found]
+    return [(discrepancy.kind, discrepancy.repaired) for discrepancy in found]
 
 
 def interleave(shop, kind, request, meanwhile):

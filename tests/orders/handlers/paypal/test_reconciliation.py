@@ -33,7 +33,7 @@ def reconcile(stripe, shop):
         actor="system:tests",
         counts=ReconciliationCounts(),
     )
-    return [(discrepancy.kind, discrepancy.mended) for discrepancy in discrepancies]
+    return [(discrepancy.kind, discrepancy.repaired) for discrepancy in discrepancies]
 
 
 def listed(shop, since=HOUR):

@@ -23,7 +23,7 @@ def an_hour_ago(stripe):
 
 
 def read(shop):
-    read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(minutes=1))
+    read_balance(Merchant.objects.get(id=shop.id), time_limit=timedelta(minutes=1))
     return BalanceTransaction.objects.filter(merchant=shop.id)
 
 

@@ -174,7 +174,7 @@ class TestReconciliation:
 
         (discrepancy,), _ = reconcile(shop)
 
-        assert (discrepancy.kind, discrepancy.mended) == ("outcome_was_unknown", True)
+        assert (discrepancy.kind, discrepancy.repaired) == ("outcome_was_unknown", True)
 
     def test_stops_if_disputes_cannot_be_read(self, shop):
         shop.provider().configure(denied_fields=["disputes"])

@@ -259,7 +259,7 @@ class TestApply:
         monkeypatch.setattr(importer, "BATCH_SIZE", 2)
         upload = saved(merchant, FILE)
 
-        assert apply_import(upload, at_most=timedelta(0), **AUDIT_ARGS).done == 2
+        assert apply_import(upload, time_limit=timedelta(0), **AUDIT_ARGS).done == 2
         merchant.products.filter(sku="CAP").update(stock=1)
         results = at_once(*[partial(apply_import, upload, **AUDIT_ARGS)] * 3)
 
@@ -272,7 +272,7 @@ class TestApply:
         )
         upload = saved(merchant, FILE)
 
-        assert apply_import(upload, at_most=timedelta(0), **AUDIT_ARGS).done == 1
+        assert apply_import(upload, time_limit=timedelta(0), **AUDIT_ARGS).done == 1
         assert apply_import(upload, **AUDIT_ARGS).finished_at
         assert stored(merchant) == STORED
 

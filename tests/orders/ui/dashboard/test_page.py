@@ -57,7 +57,7 @@ class TestDashboard:
         acme.bought(currency="eur", **named("ed"))
         acme.complete(acme.checkout(**named("flo")), new_key(), "pm_sandbox_rate_limited")
         stripe.pay_out(acme.account)
-        read_balance(Merchant.objects.get(id=acme.id), at_most=timedelta(minutes=1))
+        read_balance(Merchant.objects.get(id=acme.id), time_limit=timedelta(minutes=1))
         request_log.flush_and_wait()
         manager = member_of(acme, "manager")
 

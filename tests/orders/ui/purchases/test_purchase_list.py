@@ -71,13 +71,13 @@ class TestAWorkQueue:
             assert set(names(manager.see(f"/orders/?state={flag}"))) == id_suffixes(expected), flag
         counts = dict(TAB.findall(unfiltered))
         for queue in QUEUES:
-            if not queue.signs:
+            if not queue.flags:
                 continue
             waiting = {
-                purchase_id for purchase_id, flag in purchases.items() if flag in queue.signs
+                purchase_id for purchase_id, flag in purchases.items() if flag in queue.flags
             }
             assert set(names(manager.see(f"/orders/?queue={queue.name}"))) == id_suffixes(waiting)
-            assert counts.get(queue.words, "0") == str(len(waiting)), queue.name
+            assert counts.get(queue.label, "0") == str(len(waiting)), queue.name
             staff_path = f"/admin/purchases/?queue={queue.name}&merchant={acme.id}"
             assert set(names(support.see(staff_path))) == id_suffixes(waiting)
 
