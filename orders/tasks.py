@@ -19,7 +19,7 @@ from orders.order_requests.close_requests import close_obsolete
 from orders.payments import look_up
 from orders.payments.stalled import release_stalled_operations
 from orders.prune import PruneCounts, prune
-from orders.reconciliation.compare_providers import reconcile_due_providers
+from orders.reconciliation.provider_schedule import reconcile_due_providers
 from orders.reconciliation.read_balances import read_due_balances
 from orders.reconciliation.receive_event import recover_due_events
 from orders.reconciliation.store_schedule import reconcile_due_stores

@@ -9,7 +9,7 @@ from django.contrib.auth.models import User
 from django.utils.translation import gettext as _
 
 from idempotency.rows import write
-from orders.mails.notice_letter import notice_content
+from orders.mails.notice_content import notice_content
 from orders.mails.write import MailContent, write_mail
 from orders.models import Beneficiary, Invitation, Mail, Merchant
 from orders.models.secrets import encrypt

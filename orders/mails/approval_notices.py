@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 from idempotency.rows import Rows
 from orders.clock import database_now
 from orders.currencies import format_amount
-from orders.mails.notice_letter import notice_content
+from orders.mails.notice_content import notice_content
 from orders.mails.notices import manager_emails
 from orders.mails.write import MailContent, link, write_mail
 from orders.models import Beneficiary, ConfirmationIntent, Mail, Mandate

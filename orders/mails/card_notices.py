@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.urls import reverse
 
-from orders.mails.notice_letter import notice_content
+from orders.mails.notice_content import notice_content
 from orders.mails.write import MailContent, link
 from orders.models import Card, Mail
 

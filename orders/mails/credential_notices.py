@@ -14,7 +14,7 @@ from orders.clock import database_now
 from orders.core import locks
 from orders.handlers.payment_forms import FormUnavailable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
-from orders.mails.notice_letter import notice_content
+from orders.mails.notice_content import notice_content
 from orders.mails.notices import manager_emails
 from orders.mails.write import ACTOR, link, write_mail
 from orders.models import Mail, Merchant, Operation

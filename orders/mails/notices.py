@@ -10,7 +10,7 @@ from django.urls import reverse
 
 from idempotency.rows import Rows
 from orders.currencies import format_amount
-from orders.mails.notice_letter import notice_content
+from orders.mails.notice_content import notice_content
 from orders.mails.write import MailContent, link, write_mail
 from orders.models import Mail, Member, Order, RefundRequest, WebhookEndpoint
 

@@ -14,7 +14,7 @@ from orders.base.locales import use_locale
 from orders.core.buyers.buyer_links import account_path
 from orders.core.messages.operation_messages import saved_method_name
 from orders.core.spending.budget_pauses import explain_pauses
-from orders.mails.notice_letter import notice_content
+from orders.mails.notice_content import notice_content
 from orders.mails.notices import manager_emails
 from orders.mails.write import ACTOR, MailContent, link, write_mail
 from orders.models import Consent, Mail, Mandate, Order

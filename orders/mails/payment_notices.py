@@ -12,7 +12,7 @@ from orders.accounting.shipping_holds import Code, shipping_holds
 from orders.core.messages.refund_failures import failure_reason
 from orders.core.messages.wording import provider_name
 from orders.currencies import format_amount
-from orders.mails.notice_letter import notice_content
+from orders.mails.notice_content import notice_content
 from orders.mails.write import MailContent, link
 from orders.models import ExternalMovement, Mail, Operation, Order
 

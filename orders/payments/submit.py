@@ -37,7 +37,7 @@ from orders.payments.outcomes import absences
 from orders.payments.plans import Intent, NeedsPrerequisite
 from orders.payments.prepared_charges import TOO_LATE
 from orders.payments.provider_time import begin_sending
-from orders.payments.restore.made_meanwhile import duplicate_outcome
+from orders.payments.restore.duplicate_outcome import duplicate_outcome
 from orders.payments.settle import settle
 
 log = structlog.get_logger(__name__)

@@ -49,7 +49,7 @@ from orders.payments.settle import settle_locked
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_older
-from orders.reconciliation.record_comparison import record_reconciliation
+from orders.reconciliation.record_reconciliation import record_reconciliation
 from orders.reconciliation.restored_mandates import (
     mark_counted,
     review_mandates,

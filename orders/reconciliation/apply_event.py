@@ -25,8 +25,8 @@ from orders.payments.sync.provider_changes import (
     read_payment,
 )
 from orders.payouts import events as payout_events
-from orders.reconciliation.compare_payment import MONEY, reconcile_payment
 from orders.reconciliation.lagging_reads import require_reversal
+from orders.reconciliation.reconcile_payment import MONEY, reconcile_payment
 
 LATE_CHARGE_RETURNED = "the provider took it besides, and all of it is back"
 

@@ -18,8 +18,8 @@ from orders.base.keywords import renamed
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
 from orders.payments.outcomes.accounts import account_of
-from orders.reconciliation.compare_payment import reconcile_older_payment, reconcile_payment
 from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
+from orders.reconciliation.reconcile_payment import reconcile_older_payment, reconcile_payment
 
 log = structlog.get_logger(__name__)
 

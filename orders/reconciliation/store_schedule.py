@@ -14,7 +14,7 @@ from idempotency.redis_client import redis_client
 from orders.anomalies.store_anomalies import IS_CURRENT
 from orders.clock import Stopwatch, database_now
 from orders.models import Store, StoreOrder
-from orders.reconciliation.compare_store import WINDOW, reconcile_store
+from orders.reconciliation.reconcile_store import WINDOW, reconcile_store
 from orders.reconciliation.schedule import MAX_DELAY, RETRY_DELAY
 from orders.stores.base import StoreError
 from orders.stores.transport import time_limit

@@ -13,7 +13,7 @@ from idempotency.models import OutboxEvent
 from orders.models import Connection, Merchant, Order
 from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.read_balances import read_balance
-from orders.reconciliation.record_comparison import record_reconciliation
+from orders.reconciliation.record_reconciliation import record_reconciliation
 from orders.reports.period_totals import period_totals
 from orders.sandbox.client import SandboxControl, SandboxError
 from orders.sandbox.faults import SAMPLE_ACCOUNT

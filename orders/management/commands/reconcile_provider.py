@@ -13,8 +13,8 @@ from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
 from orders.models import ComparisonRun, Merchant
-from orders.reconciliation.compare_day import NotListedYet, reconcile_day, run_of
 from orders.reconciliation.discrepancies import Discrepancy
+from orders.reconciliation.reconcile_day import NotListedYet, reconcile_day, run_of
 
 ACTOR = "system:reconcile-provider"
 

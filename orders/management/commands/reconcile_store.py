@@ -13,7 +13,7 @@ from audit.management.base import SarvexCommand
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.models import Store
-from orders.reconciliation.compare_store import WINDOW, StoreCounts, reconcile_store
+from orders.reconciliation.reconcile_store import WINDOW, StoreCounts, reconcile_store
 from orders.stores.base import StoreError
 
 MAX_DAYS = 3650

@@ -16,8 +16,8 @@ from orders.anomalies.record import upsert_findings
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.clock import database_now
 from orders.models import ComparisonRun, Finding, Merchant, Operation, Order
-from orders.reconciliation import record_comparison as recording
-from orders.reconciliation.compare_day import reconcile_day, run_of
+from orders.reconciliation import record_reconciliation as recording
+from orders.reconciliation.reconcile_day import reconcile_day, run_of
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_anomalies import BUYER, a_failed_charge, bought, list_anomalies
 from tests.orders.reconciliation.test_reconcile_provider import reconciled

@@ -8,7 +8,7 @@ from orders.handlers.base import ProviderPayment
 from orders.models import Merchant, OrphanCharge
 from orders.models.orders import request_digits
 from orders.payments.orphans import PaymentNotReturned, release_orphan
-from orders.reconciliation.compare_payment import reconcile_payment
+from orders.reconciliation.reconcile_payment import reconcile_payment
 from tests.orders.api.intents import charge_at
 from tests.orders.payouts.steps import staff_claim
 from tests.support.shops.shop import new_key

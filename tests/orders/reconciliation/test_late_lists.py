@@ -8,9 +8,9 @@ from orders.handlers.balance import BalanceCoverage
 from orders.handlers.base import Handler, ProviderUnreadable
 from orders.handlers.stripe import StripeHandler
 from orders.models import BalanceReading, Merchant, ProviderComparison
-from orders.reconciliation.compare_day import NotListedYet, reconcile_day, run_of
-from orders.reconciliation.compare_providers import reconcile_due_providers
+from orders.reconciliation.provider_schedule import reconcile_due_providers
 from orders.reconciliation.read_balances import read_balance
+from orders.reconciliation.reconcile_day import NotListedYet, reconcile_day, run_of
 
 pytestmark = pytest.mark.slow
 

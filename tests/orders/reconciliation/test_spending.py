@@ -21,9 +21,9 @@ from orders.models import (
     Reservation,
 )
 from orders.payments.look_up import look_up
-from orders.reconciliation.compare_providers import reconcile_due_providers
 from orders.reconciliation.discrepancies import ReconciliationCounts
-from orders.reconciliation.record_comparison import record_reconciliation
+from orders.reconciliation.provider_schedule import reconcile_due_providers
+from orders.reconciliation.record_reconciliation import record_reconciliation
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.support.database.restores import after_restore, close_all
 from tests.support.shops.shop import open_shop

@@ -19,7 +19,7 @@ from orders.payments.orphans import release_orphan
 from orders.reconciliation.after_restore import reconcile_merchant
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.discrepancies import ReconciliationCounts
-from orders.reconciliation.record_comparison import record_reconciliation
+from orders.reconciliation.record_reconciliation import record_reconciliation
 from sarvex.doctor.examine import _check_restore
 from tests.orders.buyers.test_budgets import code_of
 from tests.orders.buyers.test_pauses import PAID, PAUSED, buy, buyer

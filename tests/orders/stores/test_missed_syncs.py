@@ -6,7 +6,7 @@ import pytest
 from django.db.models.functions import Now
 
 from orders.models import Finding, Order, Store, StoreOrder
-from orders.reconciliation.compare_store import reconcile_store
+from orders.reconciliation.reconcile_store import reconcile_store
 from orders.stores.sender import sync_due
 from tests.orders.reconciliation.test_stores import reconcile
 from tests.orders.stores.test_following import buy, shop, sync  # noqa: F401

@@ -4,7 +4,7 @@ import pytest
 from django.db.models.functions import Now
 
 from orders.models import Order, ShippingCorrection, Store, StoreOrder
-from orders.reconciliation.compare_store import reconcile_store
+from orders.reconciliation.reconcile_store import reconcile_store
 from orders.stores.sender import sync_due
 from tests.orders.erasure.scans import erase
 from tests.orders.stores.test_following import MOVED, ONE, buy, do, parcels, shop, sync  # noqa: F401

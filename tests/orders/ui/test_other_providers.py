@@ -14,7 +14,7 @@ from orders.handlers.base import Handler
 from orders.handlers.registry import configured_handlers, label_of
 from orders.merchants.credentials import schemas
 from orders.models import Merchant, ProviderComparison, ProviderEvent
-from orders.reconciliation.compare_providers import reconcile_due_providers
+from orders.reconciliation.provider_schedule import reconcile_due_providers
 from orders.search.search import search
 from sarvex.metrics.installation import _reconciliations
 from tests.orders.admin.test_provider_credentials import form_path, provider_admin

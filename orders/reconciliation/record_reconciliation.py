@@ -14,8 +14,8 @@ from orders.anomalies.record import upsert_findings
 from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.models import Finding, Merchant
-from orders.reconciliation.compare_payment import reconcile_payment
 from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
+from orders.reconciliation.reconcile_payment import reconcile_payment
 from orders.reconciliation.reconcile_provider import reconcile_provider, try_reconcile
 from orders.reconciliation.reconcile_spending import PAYOUT, payout_matches, reconcile_spending
 

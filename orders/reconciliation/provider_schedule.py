@@ -14,9 +14,9 @@ from orders.handlers.registry import handler_for
 from orders.models import ProviderComparison
 from orders.reconciliation import schedule
 from orders.reconciliation.check_mandates import check_mandates
-from orders.reconciliation.compare_payment import recheck_reviews
 from orders.reconciliation.discrepancies import ReconciliationCounts
-from orders.reconciliation.record_comparison import recheck_findings, record_reconciliation
+from orders.reconciliation.reconcile_payment import recheck_reviews
+from orders.reconciliation.record_reconciliation import recheck_findings, record_reconciliation
 
 log = structlog.get_logger(__name__)
 

@@ -11,10 +11,10 @@ from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import handler_for, label_of
 from orders.models import ComparisonRun, Merchant
 from orders.reconciliation.check_mandates import check_mandates
-from orders.reconciliation.compare_payment import recheck_reviews
 from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
+from orders.reconciliation.reconcile_payment import recheck_reviews
 from orders.reconciliation.reconcile_provider import SLACK
-from orders.reconciliation.record_comparison import recheck_findings, record_reconciliation
+from orders.reconciliation.record_reconciliation import recheck_findings, record_reconciliation
 from orders.reconciliation.schedule import next_step
 
 DAY = timedelta(days=1)
