@@ -78,6 +78,6 @@ class TestAScript:
                 for n in (1, 2)
             )
 
-        deliver_due(time_limit=timedelta(minutes=1), one=True)
+        deliver_due(at_most=timedelta(minutes=1), one=True)
 
         assert sorted(OutboxEvent.objects.values_list("attempts", flat=True)) == [0, 1]

@@ -18,7 +18,7 @@ from orders.handlers.base import (
     ProviderUnreadable,
     Result,
 )
-from orders.handlers.connections import begun_within, deadline_pools
+from orders.handlers.connections import begun_within, punctual_pools
 from orders.handlers.look_up_request import LookUpRequest
 
 from .api import Api
@@ -28,7 +28,7 @@ CLOCK = RemoteClock()
 
 def transport(method, url, headers, body):
     asked_at = Stopwatch.now()
-    with deadline_pools(url, ca_bundle=certifi.where()) as pools:
+    with punctual_pools(url, ca_bundle=certifi.where()) as pools:
         response = pools.request(method, url, headers=headers, body=body, retries=False, timeout=20)
     CLOCK.hear(parsedate_to_datetime(response.headers["Date"]), asked_at=asked_at)
     return response.status, response.headers, response.data
