@@ -54,7 +54,7 @@ def carry_over(
     return None
 
 
-def carried_spans(*, by_present_secret: bool = False) -> dict[int, list[Span]]:
+def carried_spans(*, current_key_only: bool = False) -> dict[int, list[Span]]:
     """Return the verified entries by link number. Results without a valid signature are ignored."""
     links = Link.objects.filter(number__in=CarryOver.objects.values("number"))
     digests = dict(links.values_list("number", "digest"))
@@ -62,7 +62,7 @@ def carried_spans(*, by_present_secret: bool = False) -> dict[int, list[Span]]:
     for row in CarryOver.objects.all():
         statement = _statement(digests.get(row.number, ""), row.spans)
         is_valid = is_valid_signature(statement, Signature(row.key_id, row.signature))
-        if is_valid and (is_current_key(row.key_id) or not by_present_secret):
+        if is_valid and (is_current_key(row.key_id) or not current_key_only):
             carried[row.number] = [(after, through) for after, through in row.spans]
     return carried
 
@@ -72,7 +72,7 @@ def depends_on_fallback_key(*, pruned: Link | None) -> bool:
     if last_seal() is None:
         return False
     pruned_id = pruned.last_id if pruned else 0
-    current = carried_spans(by_present_secret=True)
+    current = carried_spans(current_key_only=True)
     if any(
         number > (pruned.number if pruned else 0) for number in carried_spans().keys() - current
     ):
@@ -87,7 +87,7 @@ def _pending(since: int, *, retry: bool) -> list[tuple[Link, int]]:
     last = last_seal()
     if last is None or last.last_id <= since:
         return []
-    carried = carried_spans(by_present_secret=retry)
+    carried = carried_spans(current_key_only=retry)
     links = Link.objects.filter(last_id__gt=since).order_by("last_id")
     pending = []
     for link in [

@@ -79,13 +79,13 @@ def seal_order_entries(order_id: str) -> None:
         seal_audit_log()
 
 
-def content_between(after: int, through: int, *, at_most: int | None = None) -> Content | None:
+def content_between(after: int, through: int, *, limit: int | None = None) -> Content | None:
     """Summarise the entries with `after < id <= through`. Return None if there are none."""
     content = sha256()
     leaves: list[bytes] = []
     ids: list[int] = []
     times: list[datetime] = []
-    for entry in entries_between(after, through, at_most=at_most):
+    for entry in entries_between(after, through, limit=limit):
         serialized = proofs.serialize_entry(entry)
         content.update(len(serialized).to_bytes(8) + serialized)
         leaves.append(proofs.leaf_of(serialized))
@@ -105,11 +105,11 @@ def content_between(after: int, through: int, *, at_most: int | None = None) -> 
 
 
 def entries_between(
-    after: int, through: int, *, at_most: int | None = None
+    after: int, through: int, *, limit: int | None = None
 ) -> Iterator[dict[str, Any]]:
     """Yield the field values of the entries with `after < id <= through`."""
     entries = MutationAttempt.objects.filter(id__gt=after, id__lte=through).order_by("id")
-    yield from entries.values(*FIELDS)[:at_most].iterator(chunk_size=2000)
+    yield from entries.values(*FIELDS)[:limit].iterator(chunk_size=2000)
 
 
 def content_mismatch(link: Link, content: Content | None) -> str:
@@ -134,9 +134,7 @@ def is_authentic(link: Link) -> bool:
     )
 
 
-def walk(
-    *, after: Link | None = None, at_most: int | None = None
-) -> Iterator[tuple[Link, int, str]]:
+def walk(*, after: Link | None = None, limit: int | None = None) -> Iterator[tuple[Link, int, str]]:
     """Yield each link, the id after which its entries begin, and why it is invalid, or "".
 
     The walk starts after the link `after`, which must already be verified. A link that was signed
@@ -146,7 +144,7 @@ def walk(
     previous, number, last_id = GENESIS, 0, 0
     if after:
         previous, number, last_id = after.digest, after.number, after.last_id
-    links = Link.objects.filter(number__gt=number).order_by("number")[:at_most]
+    links = Link.objects.filter(number__gt=number).order_by("number")[:limit]
     for link in links.iterator():
         number += 1
         reason = ""
@@ -208,7 +206,7 @@ def _seal_next(horizon: int) -> Link | None:
     if previous and not is_authentic(previous):
         log.error("trail_not_sealed", link=previous.number, reason=NOT_AUTHENTIC)
         return None
-    content = content_between(previous.last_id if previous else 0, horizon, at_most=MAX_ENTRIES)
+    content = content_between(previous.last_id if previous else 0, horizon, limit=MAX_ENTRIES)
     if content is None:
         return None
     link = Link(

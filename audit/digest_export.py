@@ -38,7 +38,7 @@ class ExportTarget(Protocol):
         """Return the newest link that the destination is known to have."""
         ...
 
-    def take(self, links: Sequence[Link]) -> None:
+    def write(self, links: Sequence[Link]) -> None:
         """Store the links' digests, or raise `DigestExportError`."""
         ...
 
@@ -53,7 +53,7 @@ def export_digests(destination: str) -> int:
     target = _target(destination)
     count = 0
     while links := _next_batch(target.newest()):
-        target.take(links)
+        target.write(links)
         count += len(links)
     return count
 
@@ -103,7 +103,7 @@ class File:
             raise DigestExportError(f"{self.path} is not a digest file")
         return complete[-1] if complete else None
 
-    def take(self, links: Sequence[Link]) -> None:
+    def write(self, links: Sequence[Link]) -> None:
         """Append the links and sync the file to disk."""
         try:
             with self.path.open("r+b") as file:
@@ -139,7 +139,7 @@ class Endpoint:
         handover = Handover.objects.filter(destination=self.name).first()
         return ExportedDigest(handover.number, handover.digest) if handover else None
 
-    def take(self, links: Sequence[Link]) -> None:
+    def write(self, links: Sequence[Link]) -> None:
         """Post the links and record the last one."""
         try:
             response = requests.post(

@@ -16,13 +16,13 @@ from audit.prune import pruned_through
 LINK_FIELDS = [field.attname for field in Link._meta.concrete_fields]
 
 
-def export_entries(lines: Iterable[MutationAttempt]) -> dict[str, Any]:
+def export_entries(entries: Iterable[MutationAttempt]) -> dict[str, Any]:
     """Return `{"links": […], "lines": [{"line", "link", "path"}]}`, ordered by entry id.
 
     `link` is null for an entry that is not sealed yet, was sealed before links had Merkle roots, or
     falls under a broken seal of 0.1.0.
     """
-    remaining = sorted(lines, key=lambda entry: entry.id)
+    remaining = sorted(entries, key=lambda entry: entry.id)
     links: list[Link] = []
     exported: list[dict[str, Any]] = []
     while remaining:

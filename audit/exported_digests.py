@@ -61,14 +61,14 @@ def read_digests(path: Path) -> Iterator[ExportedDigest]:
         raise DigestFileError(f"{path} has no digests")
 
 
-def digest_problems(witness: Iterable[ExportedDigest]) -> Iterator[str]:
+def digest_problems(digests: Iterable[ExportedDigest]) -> Iterator[str]:
     """Yield messages for links that differ from their exported digests or were never exported.
 
     An export that ends early proves nothing about the later links.
     """
     newest = 0
     batch: list[ExportedDigest] = []
-    for exported in witness:
+    for exported in digests:
         if exported.number > newest + 1 and newest:
             yield f"links {newest + 1} to {exported.number - 1} are missing from the export"
         newest = max(newest, exported.number)

@@ -17,19 +17,19 @@ LEFT, RIGHT = "left", "right"
 Path = list[tuple[str, str]]  # the side and hash of each sibling, from leaf to root
 
 
-def canonical_json(facts: Any) -> bytes:
+def canonical_json(value: Any) -> bytes:
     """Serialise a value to the canonical JSON that is hashed."""
-    return json.dumps(facts, sort_keys=True, separators=(",", ":"), default=_utc_isoformat).encode()
+    return json.dumps(value, sort_keys=True, separators=(",", ":"), default=_utc_isoformat).encode()
 
 
-def serialize_entry(line: Mapping[str, Any]) -> bytes:
+def serialize_entry(entry: Mapping[str, Any]) -> bytes:
     """Serialise an entry without its empty fields, so that a new column changes no old hash."""
-    return canonical_json({name: value for name, value in line.items() if value})
+    return canonical_json({name: value for name, value in entry.items() if value})
 
 
-def leaf_of(spelt_line: bytes) -> bytes:
+def leaf_of(serialized_entry: bytes) -> bytes:
     """Return the leaf hash of a serialised entry."""
-    return sha256(b"\0" + spelt_line).digest()
+    return sha256(b"\0" + serialized_entry).digest()
 
 
 def root_of(leaves: Sequence[bytes]) -> str:
@@ -69,13 +69,13 @@ def digest_of(link: Mapping[str, Any]) -> str:
     return sha256(canonical_json(values)).hexdigest()
 
 
-def problems(trail: Mapping[str, Any]) -> Iterator[str]:
+def problems(export: Mapping[str, Any]) -> Iterator[str]:
     """Verify an export of `audit.evidence.export_entries`, and yield a message for each failure."""
-    links = {link["number"]: link for link in trail["links"]}
+    links = {link["number"]: link for link in export["links"]}
     for number, link in links.items():
         if digest_of(link) != link["digest"]:
             yield f"link {number} of the audit log was changed"
-    for proof in trail["lines"]:
+    for proof in export["lines"]:
         if proof["link"] is not None:
             leaf = leaf_of(serialize_entry(proof["line"]))
             if root_from_path(leaf, proof["path"]) != links[proof["link"]]["root"]:

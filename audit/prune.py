@@ -64,7 +64,7 @@ def renew_signatures(*, actor: str, now: datetime) -> None:
     if last_seal():
         seal_audit_log()
         carry_over(pruned=newest)
-    if newest and newest.digest not in signed_digests(by_present_secret=True):
+    if newest and newest.digest not in signed_digests(current_key_only=True):
         with transaction.atomic():
             record([_prune_entry(newest, 0, actor=actor, now=now)])
 
@@ -94,7 +94,7 @@ def _prune_oldest_links(*, before: datetime, actor: str, now: datetime) -> int:
     return count
 
 
-def signed_digests(*, by_present_secret: bool = False) -> list[str]:
+def signed_digests(*, current_key_only: bool = False) -> list[str]:
     """Return the digest of the last link of each recorded prune.
 
     Any role that writes to the audit log could forge a prune entry, so only those with a valid
@@ -106,7 +106,7 @@ def signed_digests(*, by_present_secret: bool = False) -> list[str]:
         match response:
             case {"digest": str(digest), "key_id": str(key_id), "signature": str(value)}:
                 is_valid = is_valid_signature(_statement(digest), Signature(key_id, value))
-                if is_valid and (is_current_key(key_id) or not by_present_secret):
+                if is_valid and (is_current_key(key_id) or not current_key_only):
                     digests.append(digest)
     return digests
 

@@ -60,17 +60,17 @@ def _id_prefix(when: datetime) -> str:
     return f"mut_{max(int(when.timestamp() * 1000), 0):012x}"
 
 
-def entries_for_order(order_id: str, *, at_most: int) -> list[MutationAttempt]:
+def entries_for_order(order_id: str, *, limit: int) -> list[MutationAttempt]:
     """Return an order's entries, for every phase of every attempt, oldest first."""
     return list(
         MutationAttempt.objects.filter(order_id=order_id)
         .exclude(order_id="")
-        .order_by("mutation_id", "id")[:at_most]
+        .order_by("mutation_id", "id")[:limit]
     )
 
 
 def entries_for_checkout(
-    merchant_id: str, checkout_id: str, *, begin: datetime, end: datetime, at_most: int
+    merchant_id: str, checkout_id: str, *, begin: datetime, end: datetime, limit: int
 ) -> list[MutationAttempt]:
     """Return a checkout's entries in a period. Keep it short: the checkout id has no index."""
     return list(
@@ -78,18 +78,16 @@ def entries_for_checkout(
             merchant_id=merchant_id,
             mutation_id__range=(_id_prefix(begin), _id_prefix(end)),
             checkout_session_id=checkout_id,
-        ).order_by("mutation_id", "id")[:at_most]
+        ).order_by("mutation_id", "id")[:limit]
     )
 
 
-def entries_for_keys(
-    merchant_id: str, keys: Iterable[str], *, at_most: int
-) -> list[MutationAttempt]:
+def entries_for_keys(merchant_id: str, keys: Iterable[str], *, limit: int) -> list[MutationAttempt]:
     """Return a merchant's entries for these idempotency keys, oldest first."""
     return list(
         MutationAttempt.objects.filter(merchant_id=merchant_id, idempotency_key__in=sorted(keys))
         .exclude(idempotency_key="")
-        .order_by("mutation_id", "id")[:at_most]
+        .order_by("mutation_id", "id")[:limit]
     )
 
 
@@ -101,11 +99,11 @@ def entries_for_attempt(
 
 
 def entries_for_request(
-    request_id: str, *, merchants: Sequence[str] | None, at_most: int
+    request_id: str, *, merchants: Sequence[str] | None, limit: int
 ) -> list[MutationAttempt]:
     """Return a request's entries at these merchants (None: all), oldest first."""
     entries = _entries_of(merchants).filter(request_id=request_id).exclude(request_id="")
-    return list(entries.order_by("id")[:at_most])
+    return list(entries.order_by("id")[:limit])
 
 
 def _entries_of(merchants: Sequence[str] | None) -> QuerySet[MutationAttempt]:

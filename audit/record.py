@@ -33,7 +33,7 @@ def single_phase_entry(mutation_type: str, *, now: datetime, **fields: Any) -> M
     return MutationAttempt(mutation_type=mutation_type, **{**defaults, **fields})
 
 
-def record(lines: Iterable[MutationAttempt]) -> None:
+def record(entries: Iterable[MutationAttempt]) -> None:
     """Append entries in one statement. They commit or roll back with the caller's change.
 
     Raises:
@@ -42,4 +42,4 @@ def record(lines: Iterable[MutationAttempt]) -> None:
     """
     if not transaction.get_connection().in_atomic_block:
         raise RecordedOutsideTransaction("write audit entries in their change's transaction")
-    MutationAttempt.objects.bulk_create(lines)
+    MutationAttempt.objects.bulk_create(entries)

@@ -71,7 +71,7 @@ def _verify_next(round_: Verification, *, time_limit: timedelta) -> str:
     if pruned and pruned.number > round_.through:
         last_verified = pruned
     count = 0
-    for link, since, reason in walk(after=last_verified, at_most=MAX_LINKS):
+    for link, since, reason in walk(after=last_verified, limit=MAX_LINKS):
         if problem := reason or _link_mismatch(link, since):
             return f"{link}: {problem}"
         round_.through, count = link.number, count + 1

@@ -127,7 +127,7 @@ def chain_needs_fallback_key() -> bool:
     newest, pruned = Link.objects.order_by("-number").first(), pruned_through()
     return bool(
         (newest and not (is_current_key(newest.key_id) and is_authentic(newest)))
-        or (pruned and pruned.digest not in signed_digests(by_present_secret=True))
+        or (pruned and pruned.digest not in signed_digests(current_key_only=True))
         or depends_on_fallback_key(pruned=pruned)
     )
 

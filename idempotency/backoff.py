@@ -24,6 +24,6 @@ def next_delay(*, attempts: int, age: timedelta, random: Random) -> timedelta | 
     return min(delay * (0.5 + random.random() / 2), remaining)
 
 
-def delay_by_age(age: timedelta, *, shortest: timedelta, longest: timedelta) -> timedelta:
+def delay_by_age(age: timedelta, *, min_delay: timedelta, max_delay: timedelta) -> timedelta:
     """Return a delay as long as the work has waited, which doubles without counting attempts."""
-    return min(max(age, shortest), longest)
+    return min(max(age, min_delay), max_delay)

@@ -22,7 +22,7 @@ class ClaimedKey:
     """A snapshot of a key's record.
 
     `fresh` means that this request created the record. `snapshot_at` is the database time of the
-    snapshot, and `answer` is the stored response.
+    snapshot, and `response` is the stored response.
     """
 
     record_id: int

@@ -69,7 +69,11 @@ class DeliveryCounts:
 
 
 def deliver_due(
-    *, time_limit: timedelta, only_one: bool = False, apart: bool | None = None, one: bool = False
+    *,
+    time_limit: timedelta,
+    only_one: bool = False,
+    for_senders: bool | None = None,
+    one: bool = False,
 ) -> DeliveryCounts:
     """Deliver due events, most overdue first, until none is left or `time_limit` has passed.
 
@@ -80,17 +84,17 @@ def deliver_due(
     """
     deadline = time.monotonic() + time_limit.total_seconds()
     delivered = failed = 0
-    if not apart and has_relayed_topics():
+    if not for_senders and has_relayed_topics():
         import_string(settings.OUTBOX_PUBLISH)()
-    is_sweeping = bool(settings.OUTBOX_SWEEP) and not (only_one or one or apart)
+    is_sweeping = bool(settings.OUTBOX_SWEEP) and not (only_one or one or for_senders)
     while time.monotonic() < deadline:
         if is_sweeping:
             swept = import_string(settings.OUTBOX_SWEEP)()
             delivered, is_sweeping = delivered + swept, swept > 0
-        slow_merchants = _fair_share.last()
-        event = claim_one(excluded=slow_merchants, apart=apart)
+        slow_merchants = _fair_share.slow_merchants()
+        event = claim_one(excluded=slow_merchants, for_senders=for_senders)
         if event is None and slow_merchants:
-            event = claim_one(apart=apart)
+            event = claim_one(for_senders=for_senders)
         if event is None:
             break
         with _fair_share.of(event.merchant):
@@ -104,7 +108,9 @@ def deliver_due(
     return DeliveryCounts(delivered=delivered, failed=failed)
 
 
-def claim_one(*, excluded: Sequence[str] = (), apart: bool | None = None) -> OutboxEvent | None:
+def claim_one(
+    *, excluded: Sequence[str] = (), for_senders: bool | None = None
+) -> OutboxEvent | None:
     """Lease the most overdue event and count the attempt. Return None if no event is due.
 
     An `URGENT` event goes first, whatever its merchant.
@@ -116,7 +122,7 @@ def claim_one(*, excluded: Sequence[str] = (), apart: bool | None = None) -> Out
     parameters = {
         "lease": settings.SARVEX_OUTBOX_LEASE,
         "excluded": list(excluded),
-        "apart": apart,
+        "apart": for_senders,
         "topics": settings.OUTBOX_APART,
     }
     events = list(OutboxEvent.objects.raw(_CLAIM, parameters))

@@ -32,7 +32,7 @@ class FairShare:
             if now - started > self._slow:
                 self._slow_until[merchant] = now + PENALTY_SECONDS
 
-    def last(self) -> list[str]:
+    def slow_merchants(self) -> list[str]:
         """Return the merchants that are currently served last."""
         now = time.monotonic()
         self._slow_until = {

@@ -24,7 +24,7 @@ def fingerprint(*, method: str, route: str, path: Mapping[str, str], actor: str,
     compared by code point, without Unicode normalisation.
 
     Raises:
-        Uncanonical: the body has a number or string that JSON parsers read differently, or is
+        FingerprintError: the body has a number or string that JSON parsers read differently, or is
             nested too deeply.
     """
     try:

@@ -10,7 +10,7 @@ from idempotency.responses import ActionResponse, Claim
 
 
 class Flight:
-    """One request's result. `answer` stays None if the request raises an error."""
+    """One request's result. `response` stays None if the request raises an error."""
 
     def __init__(self, key: str) -> None:
         self.key = key

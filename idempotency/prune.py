@@ -15,24 +15,24 @@ BATCH_SIZE = 5000  # rows per statement, to keep statements short and locks few
 
 
 @dataclass(slots=True)
-class ReapCounts:
-    """Counts of deleted logged requests (`arrivals`), events, keys and bodies (`answers`)."""
+class DeletedCounts:
+    """Counts of deleted logged requests (`arrivals`), events, keys and bodies (`responses`)."""
 
-    arrivals: int = 0
+    logged_requests: int = 0
     events: int = 0
     keys: int = 0
     responses: int = 0
 
 
-def reap(*, before: datetime, needed: Q) -> ReapCounts:
+def prune_idempotency(*, before: datetime, needed: Q) -> DeletedCounts:
     """Delete rows that finished before the cutoff. Unfinished rows are kept at any age.
 
     `needed` selects the records that other rows refer to. These are kept, and lose only the body of
     a successful response, which can be rebuilt. An error's body cannot be rebuilt, so it is kept.
     """
     expired = IdempotencyRecord.objects.filter(state="answered", expires_at__lt=before)
-    counts = ReapCounts()
-    counts.arrivals = _delete(Arrival.objects.filter(arrived_at__lt=before))
+    counts = DeletedCounts()
+    counts.logged_requests = _delete(Arrival.objects.filter(arrived_at__lt=before))
     is_awaited = Exists(relays().filter(subject=OuterRef("event_id"), delivered_at=None))
     counts.events = _delete(OutboxEvent.objects.filter(~is_awaited, delivered_at__lt=before))
     counts.keys = _delete(expired.exclude(needed))

@@ -18,7 +18,7 @@ from django.db.models.base import ModelState
 from idempotency.models import OutboxEvent
 from idempotency.statements import (
     GuardShape,
-    Part,
+    RowWrite,
     WriteTime,
     fetch_row,
     identity,
@@ -134,7 +134,7 @@ def run_write(
     guard_values: Sequence[str | None] = (),
 ) -> None:
     """Run the statement of `write` or of `idempotency.guarded.write_guarded`."""
-    written: list[tuple[models.Model, Part]] = []
+    written: list[tuple[models.Model, RowWrite]] = []
     parameters: list[str | None] = []
     due_topics = []
     for row in {id(row): row for row in rows}.values():

@@ -38,7 +38,7 @@ class ClaimedId:
     """The id of the key that the same statement inserts."""
 
 
-class Part(NamedTuple):
+class RowWrite(NamedTuple):
     """One row's INSERT or UPDATE, without its values. `returned` are computed by the database."""
 
     model: Model
@@ -52,7 +52,7 @@ class Part(NamedTuple):
 class Layout(NamedTuple):
     """How to turn a row's values into parameters: which to pass, and which to encode as text."""
 
-    part: Part
+    part: RowWrite
     passed: tuple[int, ...]
     encoders: tuple[tuple[int, Callable[[Any], str]], ...]
 
@@ -91,7 +91,7 @@ def layout(model: Model, is_new: bool, names: tuple[str, ...], types: tuple[type
         for name, kind in kinds.items()
         if issubclass(kind, FunctionCall)
     }
-    part = Part(
+    part = RowWrite(
         model=model,
         is_new=is_new,
         columns=tuple(kinds),
@@ -125,7 +125,7 @@ def identity(model: Model) -> tuple[str, ...]:
 
 
 @lru_cache(maxsize=256)
-def statement(parts: tuple[Part, ...], guard: GuardShape | None = None) -> str:
+def statement(parts: tuple[RowWrite, ...], guard: GuardShape | None = None) -> str:
     """Return the SQL. Its parameters are those of the parts, then those of the guard.
 
     It returns the number of rows written, their new version, each part's `returned` columns, and
@@ -164,7 +164,7 @@ def statement(parts: tuple[Part, ...], guard: GuardShape | None = None) -> str:
     return f"WITH {', '.join(ctes)} SELECT {selected}"
 
 
-def _write(part: Part, placeholders: Iterator[str], *, after: str) -> str:
+def _write(part: RowWrite, placeholders: Iterator[str], *, after: str) -> str:
     """With `after`, the row is written only if that query of the statement has a row."""
     table, columns = part.model._meta.db_table, _columns(part.model, part.columns)
     values = [_value(part, name, placeholders) for name in part.columns]
@@ -181,7 +181,7 @@ def _write(part: Part, placeholders: Iterator[str], *, after: str) -> str:
     return f"UPDATE {table} SET {changes} WHERE {' AND '.join(where)}"
 
 
-def _value(part: Part, name: str, placeholders: Iterator[str]) -> str:
+def _value(part: RowWrite, name: str, placeholders: Iterator[str]) -> str:
     if name in part.later:
         return f"statement_timestamp() + {next(placeholders)}::interval"
     if function := dict(part.called).get(name):

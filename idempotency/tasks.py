@@ -18,7 +18,7 @@ WAKE_UP_EXPIRES = 10  # seconds
 @shared_task(name="idempotency.deliver_due", ignore_result=True)
 def deliver_due() -> None:
     """Deliver due events. Safe to run concurrently on any number of workers."""
-    deliver(time_limit=TIME_LIMIT, apart=False)
+    deliver(time_limit=TIME_LIMIT, for_senders=False)
 
 
 def wake_worker() -> None:

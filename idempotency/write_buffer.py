@@ -37,11 +37,11 @@ class WriteBuffer(Generic[Item]):
         name: str,
         write: Callable[[Sequence[Item]], object],
         *,
-        gather: float = BATCH_WINDOW,
-        rest: float = 0.0,
+        batch_window: float = BATCH_WINDOW,
+        cooldown: float = 0.0,
     ) -> None:
-        """Collect items for `gather` seconds before a write, and sleep `rest` seconds after it."""
-        self.name, self._batch_window, self._cooldown = name, gather, rest
+        """Collect items for `batch_window` seconds before a write, then sleep for `cooldown`."""
+        self.name, self._batch_window, self._cooldown = name, batch_window, cooldown
         self._write = write
         self._reset()
         os.register_at_fork(after_in_child=self._reset)
@@ -54,12 +54,12 @@ class WriteBuffer(Generic[Item]):
         self._starting = threading.Lock()
         self._writer_pid: int | None = None  # the process that has started the writer thread
 
-    def add(self, note: Item) -> None:
+    def add(self, item: Item) -> None:
         """Buffer an item, without I/O."""
         if len(self._items) >= MAX_BUFFERED:
             self._items.popleft()
             log.error("note_let_go", writer=self.name, kept=MAX_BUFFERED)
-        self._items.append(note)
+        self._items.append(item)
         self._ensure_thread()
         if not self._has_items.is_set():  # the thread clears it before it takes the items
             self._has_items.set()

@@ -165,7 +165,7 @@ class ServiceError(Exception):
     def __init__(self, detail: str, **fields: Any) -> None:
         super().__init__(detail)
         self.detail = detail
-        self.fields = fields
+        self.extra_fields = fields
 
     @property
     def kind(self) -> ErrorType:
@@ -173,11 +173,11 @@ class ServiceError(Exception):
 
     def headers(self) -> dict[str, str]:
         """Return the response headers for this error."""
-        retry_after = self.fields.get("retry_after", self.kind.retry_after)
+        retry_after = self.extra_fields.get("retry_after", self.kind.retry_after)
         return {"Retry-After": str(retry_after)} if self.kind.retryable and retry_after else {}
 
     def body(self, request_id: str) -> bytes:
-        return problem(self.code, self.detail, request_id=request_id, **self.fields)
+        return problem(self.code, self.detail, request_id=request_id, **self.extra_fields)
 
 
 def problem(code: str, detail: str, *, request_id: str, **fields: Any) -> bytes:

@@ -11,7 +11,7 @@ from django.db.models import Exists, OuterRef, Q
 
 from audit.chain import seal_audit_log
 from audit.prune import prune_audit_log
-from idempotency.prune import BATCH_SIZE, ReapCounts, reap
+from idempotency.prune import BATCH_SIZE, DeletedCounts, prune_idempotency
 from orders.buyers.oauth_tokens import prune_oauth
 from orders.buyers.sign_in import prune_codes
 from orders.core.checkouts import COMPLETE_ROUTE
@@ -40,9 +40,9 @@ NOT_RUNNING = Q(finished_at__isnull=False) | Q(done=0)
 
 @dataclass(frozen=True, slots=True)
 class PruneCounts:
-    lines: int
+    audit_entries: int
     merchant_events: int
-    rest: ReapCounts
+    idempotency: DeletedCounts
     guest_carts: int = 0
     sessions: int = 0
 
@@ -81,12 +81,12 @@ def prune(*, actor: str, now: datetime, legacy_guest_carts: bool = False) -> Pru
     sessions = _prune_sessions(now=now)
     audit_entries = prune_audit_log(before=before, actor=actor, now=now)
     merchant_events = prune_events()
-    reaped = reap(before=before, needed=NEEDED)
+    reaped = prune_idempotency(before=before, needed=NEEDED)
     carts = prune_guest_carts(include_legacy=legacy_guest_carts, now=now)
     return PruneCounts(
-        lines=audit_entries,
+        audit_entries=audit_entries,
         merchant_events=merchant_events,
-        rest=reaped,
+        idempotency=reaped,
         guest_carts=carts,
         sessions=sessions,
     )

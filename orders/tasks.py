@@ -145,12 +145,12 @@ def prune_expired(*, legacy_guest_carts: bool = False) -> PruneCounts:
     pruned = prune(actor="system:prune", now=timezone.now(), legacy_guest_carts=legacy_guest_carts)
     log.info(
         "pruned",
-        lines=pruned.lines,
+        lines=pruned.audit_entries,
         merchant_events=pruned.merchant_events,
-        arrivals=pruned.rest.arrivals,
-        events=pruned.rest.events,
-        keys=pruned.rest.keys,
-        answers=pruned.rest.responses,
+        arrivals=pruned.idempotency.logged_requests,
+        events=pruned.idempotency.events,
+        keys=pruned.idempotency.keys,
+        answers=pruned.idempotency.responses,
         guest_carts=pruned.guest_carts,
         sessions=pruned.sessions,
     )

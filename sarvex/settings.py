@@ -19,7 +19,7 @@ from sarvex import __version__
 from sarvex.config.database import database_settings
 from sarvex.config.integrity import integrity_hashes
 from sarvex.config.keys import read_keys
-from sarvex.config.readers import env, home_folder, hosts, invalid, seconds, switch, url, whole
+from sarvex.config.readers import env, env_bool, env_int, home_folder, hosts, invalid, seconds, url
 from sarvex.config.redis_url import broker_tls, broker_url, client_url
 from sarvex.config.renamed_entries import DottedPaths, Schedule
 from sarvex.config.variables import variables
@@ -46,7 +46,7 @@ _embedded = {
     "DATABASE_URL": "postgresql://sarvex@127.0.0.1:1/sarvex",
     "REDIS_URL": "redis://127.0.0.1:1/0",
 } | read_env(SARVEX_HOME / "env")
-PORT = whole("PORT", 8000)
+PORT = env_int("PORT", 8000)
 ROOT_URLCONF = "sarvex.urls"
 WSGI_APPLICATION = "sarvex.wsgi.application"
 LOOPBACK_HOSTS = ("localhost", "127.0.0.1", "[::1]")
@@ -55,7 +55,7 @@ ALLOWED_HOSTS = hosts("ALLOWED_HOSTS", ",".join(LOOPBACK_HOSTS))
 # --- Secrets ------------------------------------------------------------------------------------
 
 # Plain HTTP is for local development. `make run` enables it.
-SARVEX_INSECURE_HTTP = switch("SARVEX_INSECURE_HTTP")
+SARVEX_INSECURE_HTTP = env_bool("SARVEX_INSECURE_HTTP")
 _database_url = url("DATABASE_URL", {"postgres", "postgresql"}) or _embedded["DATABASE_URL"]
 _keys = read_keys(
     SARVEX_HOME,
@@ -69,7 +69,7 @@ SECRET_KEY_IS_OURS = not env.str("SECRET_KEY", default="")
 # Previous secret keys, newest first. They only decrypt and verify. `rotate_secrets` reports when
 # they are no longer needed.
 SECRET_KEY_FALLBACKS = _keys.fallbacks
-DEBUG = switch("DEBUG")
+DEBUG = env_bool("DEBUG")
 # Fernet keys for merchants' provider secrets, newest first. To rotate, prepend a new key. If the
 # list is empty, a key is derived from SECRET_KEY.
 SARVEX_ENCRYPTION_KEYS = _keys.encryption
@@ -130,20 +130,36 @@ SARVEX_REDIS_REST = seconds("SARVEX_REDIS_REST", "5")
 # --- Rate limits; 0 turns one off ---------------------------------------------------------------
 
 # Per minute: requests of one API key, and failed authentications from one IP address.
-SARVEX_RATE_LIMIT = whole("SARVEX_RATE_LIMIT", 300_000, least=0, most=100_000_000)
-SARVEX_AUTH_FAILURE_LIMIT = whole("SARVEX_AUTH_FAILURE_LIMIT", 300, least=0, most=100_000_000)
+SARVEX_RATE_LIMIT = env_int("SARVEX_RATE_LIMIT", 300_000, min_value=0, max_value=100_000_000)
+SARVEX_AUTH_FAILURE_LIMIT = env_int(
+    "SARVEX_AUTH_FAILURE_LIMIT", 300, min_value=0, max_value=100_000_000
+)
 # Per minute: OAuth registrations and metadata fetches that one IP address causes.
-SARVEX_OAUTH_CLIENT_LIMIT = whole("SARVEX_OAUTH_CLIENT_LIMIT", 60, least=0, most=1_000_000)
+SARVEX_OAUTH_CLIENT_LIMIT = env_int(
+    "SARVEX_OAUTH_CLIENT_LIMIT", 60, min_value=0, max_value=1_000_000
+)
 # For a guest's IP address or a connected assistant. All of a merchant's get the factor times more.
-SARVEX_GUEST_RATE_LIMIT = whole("SARVEX_GUEST_RATE_LIMIT", 1000, least=0, most=100_000_000)
-SARVEX_GUEST_STORE_LIMIT = whole("SARVEX_GUEST_STORE_LIMIT", 100, least=0, most=1_000_000)
-SARVEX_GUEST_FREE_ORDER_LIMIT = whole("SARVEX_GUEST_FREE_ORDER_LIMIT", 10, least=0, most=1_000_000)
-SARVEX_GUEST_MERCHANT_FACTOR = whole("SARVEX_GUEST_MERCHANT_FACTOR", 3, least=0, most=1_000_000)
+SARVEX_GUEST_RATE_LIMIT = env_int(
+    "SARVEX_GUEST_RATE_LIMIT", 1000, min_value=0, max_value=100_000_000
+)
+SARVEX_GUEST_STORE_LIMIT = env_int(
+    "SARVEX_GUEST_STORE_LIMIT", 100, min_value=0, max_value=1_000_000
+)
+SARVEX_GUEST_FREE_ORDER_LIMIT = env_int(
+    "SARVEX_GUEST_FREE_ORDER_LIMIT", 10, min_value=0, max_value=1_000_000
+)
+SARVEX_GUEST_MERCHANT_FACTOR = env_int(
+    "SARVEX_GUEST_MERCHANT_FACTOR", 3, min_value=0, max_value=1_000_000
+)
 # The units of one item that a guest's unfinished payments may hold, however low its stock is.
-SARVEX_GUEST_HOLD_LIMIT = whole("SARVEX_GUEST_HOLD_LIMIT", 10, least=0, most=1_000_000)
+SARVEX_GUEST_HOLD_LIMIT = env_int("SARVEX_GUEST_HOLD_LIMIT", 10, min_value=0, max_value=1_000_000)
 # Declined payments: of one checkout, and of one agent in a window.
-SARVEX_CHECKOUT_DECLINE_LIMIT = whole("SARVEX_CHECKOUT_DECLINE_LIMIT", 10, least=0, most=1_000_000)
-SARVEX_AGENT_DECLINE_LIMIT = whole("SARVEX_AGENT_DECLINE_LIMIT", 500, least=0, most=1_000_000)
+SARVEX_CHECKOUT_DECLINE_LIMIT = env_int(
+    "SARVEX_CHECKOUT_DECLINE_LIMIT", 10, min_value=0, max_value=1_000_000
+)
+SARVEX_AGENT_DECLINE_LIMIT = env_int(
+    "SARVEX_AGENT_DECLINE_LIMIT", 500, min_value=0, max_value=1_000_000
+)
 SARVEX_DECLINE_WINDOW = seconds("SARVEX_DECLINE_WINDOW", "10m")
 
 # --- Celery -------------------------------------------------------------------------------------
@@ -247,11 +263,11 @@ if not re.fullmatch(r"[0-9]{4}-[0-9]{2}-[0-9]{2}[ -~]*", STRIPE_PREVIEW_VERSION)
 
 # Without a mail server, no email is sent and actions that would send one are not offered.
 EMAIL_HOST = env.str("EMAIL_HOST", default="").strip()
-EMAIL_PORT = whole("EMAIL_PORT", 25)
+EMAIL_PORT = env_int("EMAIL_PORT", 25)
 EMAIL_HOST_USER = env.str("EMAIL_HOST_USER", default="")
 EMAIL_HOST_PASSWORD = env.str("EMAIL_HOST_PASSWORD", default="")
-EMAIL_USE_TLS = switch("EMAIL_USE_TLS")
-EMAIL_USE_SSL = switch("EMAIL_USE_SSL")
+EMAIL_USE_TLS = env_bool("EMAIL_USE_TLS")
+EMAIL_USE_SSL = env_bool("EMAIL_USE_SSL")
 EMAIL_TIMEOUT = seconds("EMAIL_TIMEOUT", "10").total_seconds()
 DEFAULT_FROM_EMAIL = env.str("DEFAULT_FROM_EMAIL", default="").strip()
 SENDS_MAIL = bool(EMAIL_HOST)
@@ -292,7 +308,7 @@ OUTBOX_STORE_SYNC = "orders.stores.sender.sync_due"
 
 # For development: allow webhooks to loopback and private addresses, even without TLS. Commands that
 # share a database with a running `make run` inherit this, to reach its simulated store.
-SARVEX_WEBHOOK_ALLOW_PRIVATE = switch(
+SARVEX_WEBHOOK_ALLOW_PRIVATE = env_bool(
     "SARVEX_WEBHOOK_ALLOW_PRIVATE",
     default=bool(sandbox_url(SARVEX_HOME, database_url=DATABASE_URL)),
 )
@@ -382,7 +398,7 @@ AUTHENTICATION_BACKENDS = [
 # Lock out password guessing per username and IP address. Counting by both keeps a stranger from
 # locking a user out, and one office from locking out another. An IPv6 /64 counts as one address.
 AXES_LOCKOUT_PARAMETERS = [["username", "ip_address"]]
-AXES_FAILURE_LIMIT = whole("SARVEX_SIGN_IN_TRIES", 5, most=100)
+AXES_FAILURE_LIMIT = env_int("SARVEX_SIGN_IN_TRIES", 5, max_value=100)
 AXES_COOLOFF_TIME = seconds("SARVEX_SIGN_IN_PAUSE", "15m")
 AXES_RESET_COOL_OFF_ON_FAILURE_DURING_LOCKOUT = False
 AXES_RESET_ON_SUCCESS = True
@@ -392,7 +408,7 @@ AXES_HANDLER = "orders.ui.sign_in.lockout.CountingHandler"
 AXES_ENABLE_ADMIN = False
 AXES_VERBOSE = False
 # The number of reverse proxies that append to X-Forwarded-For. With 0 the header is ignored.
-SARVEX_PROXIES = whole("SARVEX_PROXIES", 0, least=0, most=10)
+SARVEX_PROXIES = env_int("SARVEX_PROXIES", 0, min_value=0, max_value=10)
 SARVEX_PROXIES_IS_GIVEN = bool(env.str("SARVEX_PROXIES", default=""))
 AXES_CLIENT_IP_CALLABLE = "orders.base.client_address.rate_limit_ip"
 
@@ -426,11 +442,11 @@ SARVEX_SESSION_IDLE = seconds("SARVEX_SESSION_IDLE", "1h")
 SESSION_COOKIE_SAMESITE = CSRF_COOKIE_SAMESITE = "Strict"
 SECURE_SSL_REDIRECT = not SARVEX_INSECURE_HTTP
 _YEAR = 365 * 24 * 3600
-_hsts_seconds = whole("SARVEX_HSTS_SECONDS", _YEAR, least=0, most=10 * _YEAR)
+_hsts_seconds = env_int("SARVEX_HSTS_SECONDS", _YEAR, min_value=0, max_value=10 * _YEAR)
 SECURE_HSTS_SECONDS = 0 if SARVEX_INSECURE_HTTP else _hsts_seconds
 # These two bind other services of the domain, and are slow to undo.
-SECURE_HSTS_INCLUDE_SUBDOMAINS = switch("SARVEX_HSTS_SUBDOMAINS")
-SECURE_HSTS_PRELOAD = switch("SARVEX_HSTS_PRELOAD")
+SECURE_HSTS_INCLUDE_SUBDOMAINS = env_bool("SARVEX_HSTS_SUBDOMAINS")
+SECURE_HSTS_PRELOAD = env_bool("SARVEX_HSTS_PRELOAD")
 if SECURE_HSTS_PRELOAD and not (SECURE_HSTS_INCLUDE_SUBDOMAINS and _hsts_seconds >= _YEAR):
     raise invalid(
         "SARVEX_HSTS_PRELOAD",
@@ -526,7 +542,7 @@ DATA_UPLOAD_MAX_MEMORY_SIZE = 256 * 1024
 # The threads per `sarvex web` process, and how many of its requests may wait for providers
 # concurrently. One merchant gets half of those slots, enough for fifty duplicates in one process.
 # Eight threads are reserved for fast requests.
-SARVEX_WEB_THREADS = whole("SARVEX_WEB_THREADS", 256, least=4, most=1000)
+SARVEX_WEB_THREADS = env_int("SARVEX_WEB_THREADS", 256, min_value=4, max_value=1000)
 SARVEX_SLOW_REQUESTS = max(SARVEX_WEB_THREADS - 8, SARVEX_WEB_THREADS // 2)
 
 # --- REST framework and OpenAPI -----------------------------------------------------------------

@@ -128,7 +128,7 @@ def _row(anomaly: Anomaly) -> dict[str, Any]:
         "mandate": anomaly.mandate_id and link_by_id("orders_mandate", anomaly.mandate_id),
         "finding": _finding_url(anomaly),
         "repeat": _confirm_repeat_url(anomaly),
-        "runbook": RUNBOOK_SECTIONS[anomaly.kind].address,
+        "runbook": RUNBOOK_SECTIONS[anomaly.kind].url,
     }
 
 

@@ -96,7 +96,7 @@ class MutationAttemptAdmin(ReadOnlyModelAdmin):
     export = "admin:export_mutations"
     row_template = "admin/attempt.html"
     verbose_names = ("attempt in the audit log", "audit log")
-    facts = (
+    detail_fields = (
         "entry_id",
         "phase",
         "action",

@@ -9,7 +9,7 @@ from django.db.models import Q, QuerySet
 from django.http import HttpRequest
 from django.utils import timezone
 
-from orders.admin.formatting import mark_test, money, state, utc_time
+from orders.admin.formatting import mark_test, money, state_badge, utc_time
 from orders.admin.lists import BasePurchaseAdmin, Column, Filters, choice_field, merchant_field
 from orders.models import CheckoutSession
 from orders.purchases.purchase_conditions import IS_TEST_CHECKOUT
@@ -41,7 +41,8 @@ class CheckoutSessionAdmin(BasePurchaseAdmin):
     )
     total = column("Total", lambda row: money(row.amount_total, row.currency))
     status_display = Column[Any](
-        "Status", lambda row: mark_test(state(row.status_at(timezone.now())), is_test=row.is_test)
+        "Status",
+        lambda row: mark_test(state_badge(row.status_at(timezone.now())), is_test=row.is_test),
     )
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[Any]:

@@ -54,7 +54,7 @@ class Runbook(StrEnum):
     OVERSOLD = "product-oversold"
 
     @property
-    def address(self) -> str:
+    def url(self) -> str:
         """The section's URL in the back office."""
         return f"{reverse('admin:document', args=[RUNBOOK])}#{self}"
 

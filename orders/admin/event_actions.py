@@ -22,7 +22,7 @@ class Redeliver(RowAction[OutboxEvent]):
     effects = [("The event is resent with the same ID, so receivers can recognise a duplicate.")]
     success_message = "The event is queued to be resent."
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [
             ("Event", self.row.event_id),
             ("Topic", self.row.topic),

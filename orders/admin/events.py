@@ -37,7 +37,7 @@ class OutboxEventAdmin(ActionModelAdmin):
     row_actions = EVENT_ACTIONS
     row_template = "admin/event.html"
     verbose_names = ("notification", "notifications")
-    facts = (
+    detail_fields = (
         "event_id",
         "merchant_page",
         "topic",

@@ -42,16 +42,20 @@ def export_view(
             return HttpResponseRedirect(reverse(f"admin:{admin.list_name}"))
         is_incomplete = form.is_search_incomplete()  # first: the indexer may catch up meanwhile
         _, queryset = admin.filtered_queryset(request)
-        extra = {"external": _made_at_provider(form.given)} if queryset.model is Operation else {}
+        extra = (
+            {"external": _made_at_provider(form.query_params)}
+            if queryset.model is Operation
+            else {}
+        )
         return send_file(
             request,
             chain(rows(queryset, **extra), [[INCOMPLETE_SEARCH]] if is_incomplete else []),
             actor=viewer_of(request).actor,
             name=name,
             label=f"{name}-{timezone.now():%Y%m%d-%H%M%S}",
-            merchant_id=_existing_merchant_id(form.given.get("merchant", "")),
-            filters=form.given,
-            spelling=PLAIN,
+            merchant_id=_existing_merchant_id(form.query_params.get("merchant", "")),
+            filters=form.query_params,
+            csv_format=PLAIN,
             is_search_incomplete=is_incomplete,
         )
 

@@ -11,7 +11,7 @@ from django.utils import timezone
 from idempotency.responses import ActionResponse, Claim
 from orders.admin.actions import ActionModelAdmin, RowAction
 from orders.admin.anomalies import finding_label
-from orders.admin.formatting import lines, link_by_id, state, utc_time
+from orders.admin.formatting import lines, link_by_id, state_badge, utc_time
 from orders.admin.lists import Column, Filters, choice_field, merchant_field
 from orders.anomalies.anomaly_kinds import KINDS, LIKELY_DUPLICATE
 from orders.anomalies.close_finding import close_finding
@@ -35,13 +35,13 @@ class Close(RowAction[Finding]):
     success_message = "The finding is closed."
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return finding_label(self.row.kind)
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return [] if self.row.is_open else ["The finding is already resolved or closed."]
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [
             ("Merchant", self.row.merchant_id),
             ("Found", self.row.detail),
@@ -100,7 +100,7 @@ class FindingAdmin(ActionModelAdmin):
     row_actions = FINDING_ACTIONS
     related_fields = ("merchant",)
     explanation = "The history of anomalies and reconciliation discrepancies."
-    facts = (
+    detail_fields = (
         "kind_label",
         "merchant",
         "subject",
@@ -127,7 +127,7 @@ class FindingAdmin(ActionModelAdmin):
     ended = column("Ended", lambda row: utc_time(row.ended_at))
     closed_reason = column("Reason for closing", lambda row: row.closed_because)
     closed = column("Closed", lambda row: utc_time(row.closed_at))
-    state_display = column("State", lambda row: state(_state(row)))
+    state_display = column("State", lambda row: state_badge(_state(row)))
     orders = column("Orders", lambda row: _links(row, "order"))
     operations = column("Operations", lambda row: _links(row, "operation"))
     mandate = column(

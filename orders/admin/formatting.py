@@ -58,9 +58,9 @@ def amount_of(operation: Operation) -> SafeString | str:
     return money(operation.amount or None, operation.currency)
 
 
-def state(word: str) -> SafeString:
-    tone = "good" if word in GOOD else "bad" if word in BAD else "busy" if word in WARN else ""
-    return format_html('<span class="state {}">{}</span>', tone, status_label(word))
+def state_badge(label: str) -> SafeString:
+    tone = "good" if label in GOOD else "bad" if label in BAD else "busy" if label in WARN else ""
+    return format_html('<span class="state {}">{}</span>', tone, status_label(label))
 
 
 def mark_test(html: SafeString, *, is_test: bool) -> SafeString:
@@ -70,7 +70,7 @@ def mark_test(html: SafeString, *, is_test: bool) -> SafeString:
 
 def order_badge(order: Order) -> SafeString | str:
     """Return an order's status and its most severe shipping hold."""
-    status, holds = state(order.status), holds_of(order)
+    status, holds = state_badge(order.status), holds_of(order)
     if not holds:
         return status
     warning = format_html('<span class="state bad">{}: do not ship</span>', holds[0].noun)
@@ -83,21 +83,21 @@ def operation_badge(operation: Operation) -> SafeString:
         status = f"waiting_for_{operation.waiting_for}"
     else:
         status = "contradicted" if operation.contradicted_by else operation.status
-    return mark_test(state(status), is_test=operation.livemode is False)
+    return mark_test(state_badge(status), is_test=operation.livemode is False)
 
 
 def outcome_badge(entry: MutationAttempt) -> SafeString:
     """Return the status of an audit log entry; a pending operation reads as waiting."""
     waiting_for = entry.handler_response.get("waiting_for")
     is_waiting = waiting_for and entry.local_status == Operation.Status.INDETERMINATE
-    return state(f"waiting_for_{waiting_for}" if is_waiting else entry.local_status)
+    return state_badge(f"waiting_for_{waiting_for}" if is_waiting else entry.local_status)
 
 
 def payment_badge(order: Order) -> SafeString:
     """Return an order's payment status badge, including disputes."""
     if order.amount_disputed:
-        return state("disputed")
-    return state(DIFFERS if order.provider_differs else order.payment_status)
+        return state_badge("disputed")
+    return state_badge(DIFFERS if order.provider_differs else order.payment_status)
 
 
 def utc_time(at: datetime | None) -> SafeString | str:

@@ -49,7 +49,7 @@ class AttentionItem:
     label: str
     count: str
     since: str
-    address: str
+    url: str
     advice: str
     runbook: str = ""
 
@@ -168,12 +168,12 @@ def attention_items(merchant_id: str = "", *, now: datetime) -> list[AttentionIt
             "",
             f"{reverse('admin:anomalies')}?{urlencode({'kind': kind})}",
             "",
-            RUNBOOK_SECTIONS[kind].address,
+            RUNBOOK_SECTIONS[kind].url,
         )
         for kind, count in attention.anomalies.items()
     ]
     nonempty = [item for item in candidates if item.count != "0"]
-    return [replace(item, address=_with_query(item.address, merchant_filter)) for item in nonempty]
+    return [replace(item, url=_with_query(item.url, merchant_filter)) for item in nonempty]
 
 
 def _furthest_behind(merchant_id: str, *, now: datetime) -> str:
@@ -195,5 +195,5 @@ def _attention_item(
     now: datetime, label: str, queue: Queue, url: str, advice: str, section: Runbook | None = None
 ) -> AttentionItem:
     since = f"oldest {age(now - queue.oldest_at)}" if queue.oldest_at else ""
-    runbook = section.address if section else ""
+    runbook = section.url if section else ""
     return AttentionItem(label, f"{queue.count:,}", since, url, advice, runbook)

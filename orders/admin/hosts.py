@@ -41,9 +41,9 @@ class HostsForm(ActionForm):
             f"Needed only for {public_host}. Agents without an API key would reach this merchant"
             " there, and none of the others."
         )
-        self.show_only_if("remove", is_asked=bool(hosts))
+        self.show_only_if("remove", condition=bool(hosts))
         needs_confirmation = self.action.is_public_host_free() and self.action.has_other_merchants()
-        self.show_only_if("gives_public_host", is_asked=needs_confirmation)
+        self.show_only_if("gives_public_host", condition=needs_confirmation)
 
 
 class SetHosts(RowAction[Merchant]):
@@ -73,7 +73,7 @@ class SetHosts(RowAction[Merchant]):
         host = self.public_host
         return bool(host) and not MerchantHost.objects.filter(host=host).exists()
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         hosts = (h if is_allowed(h) else f"{h} (not in ALLOWED_HOSTS)" for h in self.hosts())
         return [("Merchant", self.row.name), ("Hosts", ", ".join(hosts) or "None")]
 
@@ -105,7 +105,7 @@ class SetHosts(RowAction[Merchant]):
 
         return respond_once(claim, change, now=now)
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         hosts = self.hosts()
         missing = ", ".join(host for host in hosts if not is_allowed(host))
         advice = f" Add {missing} to ALLOWED_HOSTS, and restart Sarvex." if missing else ""

@@ -16,7 +16,7 @@ from orders.admin.formatting import (
     link_to_key,
     link_to_subject,
     merchant_link,
-    state,
+    state_badge,
     utc_time,
 )
 from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, choice_field
@@ -66,7 +66,7 @@ class IdempotencyRecordAdmin(ReadOnlyModelAdmin):
     deferred_fields = ("answer_body", "answer_headers")
     row_template = "admin/key.html"
     verbose_names = ("idempotency key", "idempotency keys")
-    facts = (
+    detail_fields = (
         "merchant_page",
         "name",
         "stored_key",
@@ -92,7 +92,7 @@ class IdempotencyRecordAdmin(ReadOnlyModelAdmin):
     first_seen = column("First seen", lambda row: utc_time(row.first_seen_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
     route_label = column("Action", lambda row: wording.route(row.route))
-    state_display = column("State", lambda row: state(row.state))
+    state_display = column("State", lambda row: state_badge(row.state))
     use = column("Earlier uses of the key", lambda row: row.generation or None)
     response_status = column("Response status", lambda row: row.answer_status)
     subject_link = column("Subject", lambda row: link_to_subject(row.subject))
@@ -138,7 +138,7 @@ class ArrivalAdmin(ReadOnlyModelAdmin):
     columns = ("id", "arrived", "merchant_page", "key_link", "actor_name", "outcome_label")
     filters = ArrivalFilters
     verbose_names = ("retried request", "retried requests")
-    facts = (
+    detail_fields = (
         "arrived",
         "merchant_page",
         "key_link",

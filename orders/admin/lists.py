@@ -70,7 +70,7 @@ class Filters(forms.Form):
         return False
 
     @property
-    def given(self) -> dict[str, str]:
+    def query_params(self) -> dict[str, str]:
         """The raw values of the non-empty filters, for a query string."""
         return {name: self.data[name] for name in self.fields if self.data.get(name)}
 
@@ -120,7 +120,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
     """
 
     columns: ClassVar[tuple[str, ...]] = ("__str__",)
-    facts: ClassVar[tuple[str, ...]] = ()
+    detail_fields: ClassVar[tuple[str, ...]] = ()
     keyset: ClassVar[tuple[str, ...]] = ("-id",)
     filters: ClassVar[type[Filters]] = Filters
     related_fields: ClassVar[tuple[str, ...]] = ()
@@ -213,11 +213,11 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
             "for_chosen": self.bulk_action(request) if page else None,
             "count": f"{count:,}" if count <= MAX_COUNT else f"more than {MAX_COUNT:,}",
             "number": count,
-            "older": urlencode({**form.given, "after": CURSOR_SEPARATOR.join(next_cursor)})
+            "older": urlencode({**form.query_params, "after": CURSOR_SEPARATOR.join(next_cursor)})
             if next_cursor
             else "",
             "is_first": not after,
-            "newest": urlencode(form.given),
+            "newest": urlencode(form.query_params),
             "export": self._export(request, form),
             **(extra_context or {}),
         }
@@ -228,16 +228,16 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
 
     def _cells(self, row: Any) -> list[Any]:
         """Return a row's cells. The first links to the detail page."""
-        first, *others = [self.shown(name, row) for name in self.columns]
-        url = self.address_of(row)
+        first, *others = [self.display_value(name, row) for name in self.columns]
+        url = self.detail_url(row)
         return [format_html('<a href="{}">{}</a>', url, first) if url else first, *others]
 
     def _export(self, request: HttpRequest, form: Filters) -> str:
         if not self.export or not request.user.has_perm("orders.export_lists"):
             return ""
-        return f"{reverse(self.export)}?{urlencode(form.given)}"
+        return f"{reverse(self.export)}?{urlencode(form.query_params)}"
 
-    def address_of(self, row: Any) -> str:
+    def detail_url(self, row: Any) -> str:
         """Return the URL of a row's detail page."""
         name = f"admin:{self.opts.app_label}_{self.opts.model_name}_change"
         return reverse(name, args=[row.pk])
@@ -277,14 +277,14 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
 
     def _detail_fields(self, row: Any) -> list[tuple[str, Any]]:
         """Return the label and value of each non-empty field."""
-        facts = [(self._label(name), self.shown(name, row)) for name in self.facts]
+        facts = [(self._label(name), self.display_value(name, row)) for name in self.detail_fields]
         return [(label, value) for label, value in facts if value != EMPTY_VALUE]
 
     def detail_context(self, request: HttpRequest, row: Any) -> dict[str, Any]:
         """Return extra context for the detail page."""
         return {}
 
-    def shown(self, name: str, row: Any) -> Any:
+    def display_value(self, name: str, row: Any) -> Any:
         """Format a column's value for display. An empty value becomes a dash."""
         field, _, value = lookup_field(name, row, self)
         if value is None or value == "":

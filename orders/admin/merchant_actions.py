@@ -74,7 +74,7 @@ class SetRefundLimit(RowAction[Merchant]):
         "Larger refunds, and refunds in a currency with no limit, need approval from finance.",
     ]
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [("Merchant", self.row.name), ("Support refund limit", limits_of(self.row))]
 
     def initial(self) -> dict[str, Any]:
@@ -92,7 +92,7 @@ class SetRefundLimit(RowAction[Merchant]):
             now=timezone.now(),
         )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         limit = format_amount(form_data["amount"], form_data["currency"])
         return f"Support can now refund up to {limit} per order without approval."
 
@@ -113,7 +113,7 @@ class RemoveMember(RowAction[Member]):
     needs_password = True
     effects = [REMOVAL_EFFECTS]
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [("Username", self.row.user.get_username()), ("Merchant", self.row.merchant_id)]
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:

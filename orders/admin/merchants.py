@@ -36,7 +36,7 @@ class MerchantAdmin(ActionModelAdmin):
     row_actions = MERCHANT_ACTIONS
     deferred_fields = ("stripe_secret_key_sealed", "stripe_webhook_secret_sealed")
     row_template = "admin/merchant.html"
-    facts = (
+    detail_fields = (
         "name",
         "currency",
         "confirmation",
@@ -110,7 +110,7 @@ class ApiKeyAdmin(ReadOnlyModelAdmin):
     filters = KeyFilters
     related_fields = ("merchant",)
     deferred_fields = ("hash",)
-    facts = ("prefix", "merchant", "role", "name", "created", "used", "revoked")
+    detail_fields = ("prefix", "merchant", "role", "name", "created", "used", "revoked")
 
     column = Column[ApiKey]
     created = column("Created", lambda row: utc_time(row.created_at))
@@ -126,14 +126,14 @@ class MemberFilters(Filters):
 class MemberAdmin(ActionModelAdmin):
     """The users of the merchant UI."""
 
-    columns = ("person", "email", "merchant", "role", "active", "seen")
+    columns = ("username", "email", "merchant", "role", "active", "last_login")
     filters = MemberFilters
     row_actions = MEMBER_ACTIONS
     related_fields = ("merchant", "user")
-    facts = ("person", "email", "merchant", "role", "active", "seen")
+    detail_fields = ("username", "email", "merchant", "role", "active", "last_login")
 
     column = Column[Member]
-    person = column("Username", lambda row: row.user.get_username())
+    username = column("Username", lambda row: row.user.get_username())
     active = column("Status", lambda row: "Active" if row.user.is_active else "Removed")
     email = column("Email", lambda row: row.user.email)
-    seen = column("Last sign-in", lambda row: utc_time(row.user.last_login))
+    last_login = column("Last sign-in", lambda row: utc_time(row.user.last_login))

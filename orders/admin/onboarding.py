@@ -93,7 +93,7 @@ def onboarding_paths(admin: ReadOnlyModelAdmin) -> list[URLPattern]:
 def invitations_context(request: HttpRequest, merchant: Merchant) -> dict[str, Any]:
     """Return the invitation context for the merchant's page."""
     viewer = viewer_of(request)
-    may_manage = viewer.may(_permission_for(merchant))
+    may_manage = viewer.has_permission(_permission_for(merchant))
     return {
         "invitations": pending_invitations(merchant, viewer.clock),
         "invitations_url": reverse("admin:orders_merchant_invitations", args=[merchant.id]),

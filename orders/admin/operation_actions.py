@@ -25,11 +25,11 @@ class OperationAction(RowAction[Operation], OperationForm):
     section = ""
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return self.row.id
 
-    def facts(self) -> list[tuple[str, Any]]:
-        facts = [*super().facts(), ("Status", operation_badge(self.row))]
+    def summary_rows(self) -> list[tuple[str, Any]]:
+        facts = [*super().summary_rows(), ("Status", operation_badge(self.row))]
         if not self.row.checkout_id:
             facts.append(
                 (self.row.subject_field.capitalize(), link_to_subject(self.row.subject_id))
@@ -42,7 +42,7 @@ class Cancel(OperationAction):
 
     route, permission = "cancel_operation", "orders.cancel_operation"
     title, submit_label = "Cancel operation", "Cancel operation"
-    begins = (Operation.Status.ACCEPTED,)
+    allowed_statuses = (Operation.Status.ACCEPTED,)
     effects = ["It has not been sent and will not be. Its idempotency key cannot be used again."]
     success_message = "The operation was cancelled before it was sent."
 

@@ -93,7 +93,7 @@ class OperationAdmin(ActionModelAdmin):
         "type",
         "amount_text",
         "outcome",
-        "waits",
+        "open_duration",
         "subject_link",
     )
     filters = OperationFilters
@@ -101,7 +101,7 @@ class OperationAdmin(ActionModelAdmin):
     related_fields = ("merchant", "order")
     export = "admin:export_operations"
     row_template = "admin/operation.html"
-    facts = (
+    detail_fields = (
         "merchant",
         "type",
         "amount_text",
@@ -140,7 +140,7 @@ class OperationAdmin(ActionModelAdmin):
     created = column("Created", lambda row: utc_time(row.created_at))
     amount_text = column("Amount", amount_of)
     outcome = column("Status", operation_badge)
-    waits = column("Open for", _open_for)
+    open_duration = column("Open for", _open_for)
     order_link = column("Order", lambda row: row.order and order_number(row.order))
     subject_link = column("Subject", _subject_of)
     checkout_link = column(

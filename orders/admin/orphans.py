@@ -22,10 +22,10 @@ class OrphanAction(RowAction[OrphanCharge]):
 
     permission = "orders.resolve_operation"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return [] if self.row.is_held else ["The charge already has an order, or was released."]
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [
             ("Merchant", self.row.merchant_id),
             ("Provider ID", self.row.reference),
@@ -45,12 +45,12 @@ class RecoverOrder(OrphanAction):
     ]
     success_message = "The order was created."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         """Also block the action if the purchased items are unknown."""
         unknown = (
             [] if self.row.checkout_session_id else ["The provider does not say what was bought."]
         )
-        return [*super().obstacles(), *unknown]
+        return [*super().get_violations(), *unknown]
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return recover_orphan(orphan_id=self.row.id, claim=claim, now=timezone.now())
@@ -100,7 +100,7 @@ class OrphanChargeAdmin(ActionModelAdmin):
     related_fields = ("merchant",)
     verbose_names = ("lost purchase", "lost purchases")
     explanation = "Charges at a provider whose purchases are missing from the database."
-    facts = (
+    detail_fields = (
         "reference",
         "merchant",
         "amount_text",

@@ -19,7 +19,7 @@ from orders.ui.forms.credentials_action import CredentialsAction
 
 
 class SetProvider(CredentialsAction, RowAction[Merchant]):
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [("Merchant", self.row.name)]
 
     def get_effects(self) -> list[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from django import forms
 
 from audit.masking import MASKED, mask
-from orders.admin.formatting import as_json, code, link_by_id, money, state, utc_time
+from orders.admin.formatting import as_json, code, link_by_id, money, state_badge, utc_time
 from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, choice_field, merchant_field
 from orders.handlers.registry import label_of
 from orders.models import Consent, ExternalMovement, ProviderEvent
@@ -35,7 +35,7 @@ class ProviderEventAdmin(ReadOnlyModelAdmin):
     columns = ("event_id", "received", "merchant", "type", "provider_id", "effect")
     filters = EventFilters
     related_fields = ("merchant",)
-    facts = (
+    detail_fields = (
         "event_id",
         "merchant",
         "provider",
@@ -77,12 +77,12 @@ class ExternalMovementAdmin(ReadOnlyModelAdmin):
         "kind",
         "amount_text",
         "status_display",
-        "doubled",
+        "overlap_display",
     )
     filters = MovementFilters
     verbose_names = ("external refund or dispute", "external refunds and disputes")
     related_fields = ("merchant", "order")
-    facts = (
+    detail_fields = (
         "reference",
         "merchant",
         "provider",
@@ -91,7 +91,7 @@ class ExternalMovementAdmin(ReadOnlyModelAdmin):
         "status_display",
         "amount_text",
         "reason",
-        "doubled",
+        "overlap_display",
         "operation",
         "created",
     )
@@ -100,7 +100,7 @@ class ExternalMovementAdmin(ReadOnlyModelAdmin):
     provider = column("Provider", lambda row: label_of(row.handler))
     created = column("Recorded", lambda row: utc_time(row.created_at))
     amount_text = column("Amount", lambda row: money(row.amount, row.currency))
-    status_display = column("Status", lambda row: state(row.status))
-    doubled = column(
+    status_display = column("Status", lambda row: state_badge(row.status))
+    overlap_display = column(
         "Overlaps a Sarvex refund", lambda row: "Yes, needs review" if row.overlaps else "No"
     )

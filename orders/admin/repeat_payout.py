@@ -32,7 +32,7 @@ class RepeatForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.show_only_if("accept_stopped_mandate", is_asked=bool(self.action.notice()))
+        self.show_only_if("accept_stopped_mandate", condition=bool(self.action.notice()))
 
 
 class RepeatPayout(OperationAction):
@@ -42,16 +42,20 @@ class RepeatPayout(OperationAction):
     title, submit_label, is_destructive = "Repeat the payout", "Send it again", True
     form_class = RepeatForm
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         reason = why_not_repeatable(self.row, now=database_now())
         return [reason] if reason else []
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         """Add the details to search for in the provider's dashboard."""
         if (payout := self.row.payout) is None:
-            return super().facts()
+            return super().summary_rows()
         recipient = f"{payout.beneficiary.name} ({payout.beneficiary.destination})"
-        return [*super().facts(), ("Beneficiary", recipient), ("Reference", payout.reference)]
+        return [
+            *super().summary_rows(),
+            ("Beneficiary", recipient),
+            ("Reference", payout.reference),
+        ]
 
     def get_effects(self) -> list[str]:
         provider = label_of(self.row.handler)
@@ -76,7 +80,7 @@ class RepeatPayout(OperationAction):
             now=timezone.now(),
         )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         """Report the outcome, which can still be unknown."""
         operation = Operation.objects.get(id=self.row.id)
         if operation.is_final:

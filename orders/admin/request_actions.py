@@ -29,7 +29,7 @@ def was_not_sent(request: RefundRequest) -> bool:
 class RequestAction(RowAction[RefundRequest]):
     """A decision about a request."""
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         order, items = self.row.order, self.row.items
         return [
             ("Requested by", self.row.asked_by.removeprefix("staff:")),
@@ -47,7 +47,7 @@ class RequestAction(RowAction[RefundRequest]):
             ("Still refundable", money(order.amount_refundable, order.currency)),
         ]
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if self.row.status == Status.WAITING:
             return []
         return [f"{self.row.decided_by.removeprefix('staff:')} has {self.row.status} this request."]
@@ -63,7 +63,7 @@ class Approve(RequestAction):
     @property
     def request(self) -> RefundRequest | None:
         """The request, while its refund can be sent."""
-        return None if self.obstacles() else self.row
+        return None if self.get_violations() else self.row
 
     @property
     def money(self) -> str:
@@ -73,13 +73,13 @@ class Approve(RequestAction):
     def submit_label(self) -> str:
         return f"Approve and refund {self.money}"
 
-    def may(self) -> bool:
+    def has_permission(self) -> bool:
         """Requesters cannot approve their own requests."""
-        return super().may() and self.row.asked_by != self.viewer.actor
+        return super().has_permission() and self.row.asked_by != self.viewer.actor
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         """Allow another approval if the refund was never sent."""
-        return [] if was_not_sent(self.row) else super().obstacles()
+        return [] if was_not_sent(self.row) else super().get_violations()
 
     def get_effects(self) -> list[str]:
         sentences = [
@@ -104,13 +104,13 @@ class Approve(RequestAction):
             return f"{approver} had approved it before you; {outcome}."
         return response
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"Approved: {self.money} refunded. Banks take 5 to 10 days to show it."
 
     def pending_message(self, form_data: dict[str, Any]) -> str:
         return f"Approved: the refund of {self.money} is on its way; banks take 5 to 10 days."
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         return (
             f"Approved: {self.money} may have been refunded; it is being checked. Do not refund it"
             " again."
@@ -129,8 +129,8 @@ class Reject(RequestAction):
     form_class = RejectForm
     effects = ["Nothing is sent, and the request is closed. Another one can be made."]
 
-    def may(self) -> bool:
-        return super().may() or self.row.asked_by == self.viewer.actor
+    def has_permission(self) -> bool:
+        return super().has_permission() or self.row.asked_by == self.viewer.actor
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         reject_refund(

@@ -10,7 +10,14 @@ from django.urls import reverse
 from django.utils.safestring import SafeString
 
 from orders.admin.actions import ActionModelAdmin
-from orders.admin.formatting import buyer_of, filter_link, money, order_number, state, utc_time
+from orders.admin.formatting import (
+    buyer_of,
+    filter_link,
+    money,
+    order_number,
+    state_badge,
+    utc_time,
+)
 from orders.admin.lists import Column, Filters, choice_field, merchant_field
 from orders.admin.request_actions import REQUEST_ACTIONS
 from orders.admin.staff import viewer_of
@@ -46,7 +53,7 @@ class RefundRequestAdmin(ActionModelAdmin):
         "order_link",
         "buyer",
         "amount_text",
-        "who",
+        "requester",
         "status_display",
     )
     filters = RequestFilters
@@ -54,14 +61,14 @@ class RefundRequestAdmin(ActionModelAdmin):
     related_fields = ("merchant", "order")
     row_template = "admin/request.html"
     explanation = "Refunds above the support limit, or from a store. Nobody can approve their own."
-    facts = (
+    detail_fields = (
         "status_display",
         "amount_text",
         "merchant",
         "order_link",
         "buyer",
         "reason",
-        "who",
+        "requester",
         "requested_on",
         "decider",
         "decided",
@@ -72,8 +79,8 @@ class RefundRequestAdmin(ActionModelAdmin):
     column = Column[RefundRequest]
     requested_on = column("Requested", lambda row: utc_time(row.asked_at))
     amount_text = column("Amount", lambda row: money(row.amount, row.currency))
-    who = column("Requested by", lambda row: row.asked_by.removeprefix("staff:"))
-    status_display = column("Status", lambda row: state(row.status))
+    requester = column("Requested by", lambda row: row.asked_by.removeprefix("staff:"))
+    status_display = column("Status", lambda row: state_badge(row.status))
     order_link = column("Order", lambda row: order_number(row.order))
     buyer = column("Buyer", lambda row: buyer_of(row.order))
     decider = column("Decided by", lambda row: row.decided_by.removeprefix("staff:"))

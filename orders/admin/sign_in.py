@@ -75,8 +75,8 @@ class StaffEnrolment(Enrolment):
     """Enable or disable two-factor authentication."""
 
     template_name = "admin/second_factor.html"
-    itself = "admin:second-factor"
-    actors = "staff:{}"
+    url_name = "admin:second-factor"
+    actor_format = "staff:{}"
 
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
         """Admit staff, including those who have yet to set up a required second factor.
@@ -87,7 +87,7 @@ class StaffEnrolment(Enrolment):
             return redirect("admin:login")
         return super().dispatch(request, *args, **kwargs)
 
-    def frame(self, request: HttpRequest) -> dict[str, Any]:
+    def layout_context(self, request: HttpRequest) -> dict[str, Any]:
         return {
             "has_permission": has_admin_access(request.user),
             "required": settings.SARVEX_SECOND_FACTOR == "staff",

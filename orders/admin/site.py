@@ -148,7 +148,7 @@ class BackOffice(AdminSite):
         @wraps(view)
         def shared(request: HttpRequest, **kwargs: Any) -> HttpResponseBase:
             viewer = viewer_of(request, self.each_context(request))
-            if not viewer.may("orders.view_order"):
+            if not viewer.has_permission("orders.view_order"):
                 raise PermissionDenied
             try:
                 return view(request, viewer, **kwargs)

@@ -19,6 +19,6 @@ def viewer_of(request: HttpRequest, frame_context: Mapping[str, Any] | None = No
         namespace="admin",
         merchant=None,
         permissions=frozenset(request.user.get_all_permissions()),
-        frame="admin/base.html",
+        base_template="admin/base.html",
         frame_context=frame_context or {},
     )

@@ -8,7 +8,7 @@ from django.utils import timezone
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
-from orders.admin.formatting import code, filter_link, merchant_link, state, utc_time
+from orders.admin.formatting import code, filter_link, merchant_link, state_badge, utc_time
 from orders.admin.lists import (
     BasePurchaseAdmin,
     Column,
@@ -27,8 +27,8 @@ NOT_SYNCED = "not_synced"
 
 def _health(store: Store) -> SafeString:
     if store.failing_since:
-        return state("failing")
-    return state("connected" if store.merchant.store_id == store.id else "disconnected")
+        return state_badge("failing")
+    return state_badge("connected" if store.merchant.store_id == store.id else "disconnected")
 
 
 def _orders_link(store: Store) -> SafeString | str:
@@ -49,7 +49,7 @@ class StoreAdmin(ReadOnlyModelAdmin):
     related_fields = ("merchant",)
     deferred_fields = ("sealed", *MERCHANT_SECRETS)
     explanation = "Merchants without a connected store use the built-in catalogue."
-    facts = (
+    detail_fields = (
         "url",
         "merchant",
         "system",

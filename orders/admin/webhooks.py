@@ -17,7 +17,7 @@ from django.utils.safestring import SafeString
 from django.views.decorators.http import require_POST
 
 from orders.admin.actions import ActionModelAdmin
-from orders.admin.formatting import as_json, code, filter_link, link_to, state, utc_time
+from orders.admin.formatting import as_json, code, filter_link, link_to, state_badge, utc_time
 from orders.admin.lists import (
     PER_PAGE,
     Column,
@@ -104,13 +104,13 @@ class WebhookEndpointAdmin(ActionModelAdmin):
         "shared_secret_sealed",
         *MERCHANT_SECRETS,
     )
-    facts = (
+    detail_fields = (
         "full_url",
         "merchant",
         "state",
-        "why",
+        "reason_display",
         "since",
-        "wanted",
+        "subscribed_events",
         "created",
         "secret_until",
         "deliveries",
@@ -119,10 +119,10 @@ class WebhookEndpointAdmin(ActionModelAdmin):
     column = Column[WebhookEndpoint]
     short_url = column("URL", url_of)
     full_url = column("URL", lambda row: row.url)
-    state = column("State", lambda row: state(endpoint_state(row).label.lower()))
-    why = column("Why", lambda row: _disabled_reason(row))
+    state = column("State", lambda row: state_badge(endpoint_state(row).label.lower()))
+    reason_display = column("Why", lambda row: _disabled_reason(row))
     since = column("Since", lambda row: utc_time(row.disabled_at or row.failing_since))
-    wanted = column("Events", _events_of)
+    subscribed_events = column("Events", _events_of)
     created = column("Created", lambda row: utc_time(row.created_at))
     secret_until = column("Previous secret until", lambda row: utc_time(row.previous_secret_until))
     deliveries = column(
@@ -171,7 +171,7 @@ class WebhookDeliveryAdmin(ActionModelAdmin):
         *MERCHANT_SECRETS,
     )
     row_template = "admin/webhook_delivery.html"
-    facts = (
+    detail_fields = (
         "merchant",
         "endpoint_link",
         "webhook_id",
@@ -190,7 +190,7 @@ class WebhookDeliveryAdmin(ActionModelAdmin):
     webhook_id = column("webhook-id", lambda row: code(row.event.event_id))
     short_url = column("Endpoint", lambda row: url_of(row.endpoint))
     endpoint_link = column("Endpoint", lambda row: link_to(row.endpoint))
-    status_display = column("Status", lambda row: state(row.status))
+    status_display = column("Status", lambda row: state_badge(row.status))
     tries = column("Attempts", lambda row: row.attempts)
     due = column(
         "Next attempt",

@@ -61,7 +61,7 @@ urlpatterns = [
     ),
     path(f"{M}/events", webhooks.ListEvents.as_view()),
     path(f"{M}/webhook-endpoints", webhooks.WebhookEndpoints.as_view()),
-    path(WEBHOOK_ENDPOINT, webhooks.OneWebhookEndpoint.as_view()),
+    path(WEBHOOK_ENDPOINT, webhooks.WebhookEndpointDetail.as_view()),
     path(f"{WEBHOOK_ENDPOINT}/test", webhooks.SendTestEvent.as_view()),
     path(f"{WEBHOOK_ENDPOINT}/rotate-secret", webhooks.RotateWebhookSecret.as_view()),
     path(f"{WEBHOOK_ENDPOINT}/enable", webhooks.EnableWebhookEndpoint.as_view()),

@@ -49,5 +49,5 @@ def next_read_at(authorization: CardAuthorization, *, now: datetime) -> datetime
     if is_empty and now - authorization.created_at > CAPTURE_WINDOW:
         return None
     return now + delay_by_age(
-        now - authorization.updated_at, shortest=FIRST_READ, longest=MAX_READ_INTERVAL
+        now - authorization.updated_at, min_delay=FIRST_READ, max_delay=MAX_READ_INTERVAL
     )

@@ -298,7 +298,7 @@ class Charge(Completion):
             claim,
             error,
             mutation_type="create",
-            order_id=error.fields.get("order_id") or "",
+            order_id=error.extra_fields.get("order_id") or "",
             now=self.now,
         )
 

@@ -114,7 +114,7 @@ def place_free_order(request: Completion, claim: Claim) -> ActionResponse:
             return keys.finish(claim, response, now=now)
         except ServiceError as error:
             withdraw_quote(claim, error, quoter)
-            order_id = error.fields.get("order_id") or ""
+            order_id = error.extra_fields.get("order_id") or ""
             keys.record_checkout_rejection(
                 claim, error, mutation_type="create", order_id=order_id, now=now
             )

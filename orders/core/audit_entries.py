@@ -264,7 +264,7 @@ def denied_by_mandate(
         preconditions=[{"name": "allowed_by_mandate", "passed": False}],
         now=now,
     )
-    entry.handler_response |= error.fields
+    entry.handler_response |= error.extra_fields
     return entry
 
 

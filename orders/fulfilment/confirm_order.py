@@ -53,6 +53,6 @@ def confirm_order(
     try:
         response = keys.change_once(claim, confirm, now=now)
     except ServiceError as error:
-        record_order_rejection(claim, error, verb="confirm", also_write=save_stock, now=now)
+        record_order_rejection(claim, error, action="confirm", also_write=save_stock, now=now)
         raise
     return keys.finish(claim, response, now=now)

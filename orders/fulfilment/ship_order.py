@@ -120,7 +120,7 @@ def ship_order(
     try:
         response = keys.change_once(claim, ship, now=now)
     except ServiceError as error:
-        record_order_rejection(claim, error, verb="ship", now=now)
+        record_order_rejection(claim, error, action="ship", now=now)
         raise
     return keys.finish(claim, response, now=now)
 

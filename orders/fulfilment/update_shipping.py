@@ -53,7 +53,7 @@ def update_shipping(
 
     Raises:
         Invalid: `changes` has no value, a wrong one, or an unknown `shipment_id`.
-        InvalidTransition: see `shipping_obstacles`; or the order has another version.
+        InvalidTransition: see `shipping_violations`; or the order has another version.
         NotFound, KeyReused
     """
 
@@ -70,7 +70,7 @@ def update_shipping(
         new["shipping_address"] = changes.get("shipping_address") or None
         names = [name for name in (*SHIPMENT_FIELDS, "shipping_address") if name in changes]
         changed = {name: new[name] for name in names if new[name] != old.get(name)}
-        _raise_violations(order, "status", shipping_obstacles(order, changed))
+        _raise_violations(order, "status", shipping_violations(order, changed))
         if changed and expected_version not in ("", shipping_version(order)):
             _raise_violations(
                 order, "shipping_as_expected", ["They changed after you opened this form."]
@@ -99,7 +99,7 @@ def change_address(order: Order, address: dict[str, str], *, origin: Origin) -> 
     """Correct a locked order's address, and return the rows to write. Raises as above."""
     if address == order.shipping_address:
         return []
-    _raise_violations(order, "status", shipping_obstacles(order))
+    _raise_violations(order, "status", shipping_violations(order))
     previous = {"shipping_address": order.shipping_address}
     require_valid_address(order, address)
     redirect_address(order, address, now=origin.now)
@@ -107,7 +107,7 @@ def change_address(order: Order, address: dict[str, str], *, origin: Origin) -> 
     return record_correction(order, previous, {"shipping_address": address}, origin=origin)
 
 
-def shipping_obstacles(order: Order, fields: Collection[str] = ()) -> list[str]:
+def shipping_violations(order: Order, fields: Collection[str] = ()) -> list[str]:
     """Return why these fields cannot change. An order that is refunded after shipping can."""
     if parcels_of(order):
         return []

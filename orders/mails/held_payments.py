@@ -35,7 +35,7 @@ def held_payment(event: OutboxEvent) -> Rows:
         return []
     age = database_now() - (operation.submitted_at or operation.created_at)
     if operation.error_code not in NEEDS_REVIEW and age < MAX_WAIT:
-        delay = delay_by_age(age, shortest=mail_events.HOLD_GRACE, longest=timedelta(minutes=30))
+        delay = delay_by_age(age, min_delay=mail_events.HOLD_GRACE, max_delay=timedelta(minutes=30))
         return mail_events.postponed(event, delay)
     cause = f"held:{operation.root_id}"
     locks.named(cause)

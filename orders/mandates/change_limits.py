@@ -46,14 +46,14 @@ def change_limits(
     *,
     claim: Claim,
     limits: Limits,
-    seen: Limits | None = None,
+    expected_limits: Limits | None = None,
     confirmation: Confirmation | None = None,
     now: datetime,
 ) -> ActionResponse:
     """Set the given limits of the mandate `claim.subject`, once per key; 200 with the mandate.
 
-    Raising or removing a limit needs a confirmation wherever creating a mandate does. With `seen`,
-    a limit changes only if it still has that value.
+    Raising or removing a limit needs a confirmation wherever creating a mandate does. With
+    `expected_limits`, a limit changes only if it still has that value.
 
     Raises:
         NotFound, CannotChange, KeyReused, and the errors of `use_confirmation`.
@@ -67,8 +67,8 @@ def change_limits(
         if reason := why_ended(mandate, now=usage.at):
             raise CannotChange(f"{reason} Create a new one.", violations=[reason])
         changed = {name: value for name, value in limits.items() if value != before[name]}
-        if seen is not None:
-            reject_if_stale(mandate, {name: seen[name] for name in changed})
+        if expected_limits is not None:
+            reject_if_stale(mandate, {name: expected_limits[name] for name in changed})
         is_widened = any(is_wider(value, than=before[name]) for name, value in changed.items())
         if is_widened and mandate.owner_id:
             raise CannotChange(OWNER_ONLY, violations=[OWNER_ONLY])
@@ -91,9 +91,9 @@ def current_limits(mandate: Mandate) -> dict[str, int | None]:
     return {name: getattr(mandate, name) for name in CHANGEABLE}
 
 
-def reject_if_stale(mandate: Mandate, seen: Limits) -> None:
+def reject_if_stale(mandate: Mandate, expected_limits: Limits) -> None:
     """Raise `CannotChange` unless the locked mandate has these limits."""
-    if any(getattr(mandate, name) != value for name, value in seen.items()):
+    if any(getattr(mandate, name) != value for name, value in expected_limits.items()):
         reason = "The limits were changed while this form was open."
         raise CannotChange(f"{reason} Check them and try again.", violations=[reason])
 

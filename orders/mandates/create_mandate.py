@@ -33,13 +33,13 @@ def create_mandate(
     *,
     claim: Claim,
     terms: Terms,
-    seen: Limits | None = None,
+    expected_limits: Limits | None = None,
     confirmation: Confirmation | None = None,
     now: datetime,
 ) -> ActionResponse:
     """Create a mandate at most once for the claim's key; 201 with the mandate.
 
-    With `seen`, the mandate to replace must still have those limits.
+    With `expected_limits`, the mandate to replace must still have those limits.
 
     Raises:
         Invalid, CannotChange, KeyReused, and the errors of `use_confirmation`.
@@ -48,8 +48,8 @@ def create_mandate(
     def create(key: ClaimedKey | None) -> keys.Change:
         replaced = locks.mandate(merchant_id=claim.merchant, mandate_id=terms.replaces_id or "")
         check_terms(terms, merchant_id=claim.merchant, now=now)
-        if replaced is not None and seen is not None:
-            reject_if_stale(replaced, seen)
+        if replaced is not None and expected_limits is not None:
+            reject_if_stale(replaced, expected_limits)
         merchants = Merchant.objects.all()
         if terms.enforce:
             merchants = merchants.select_for_update(no_key=True)

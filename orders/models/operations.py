@@ -65,12 +65,14 @@ def mandate_digits(operation_id: str) -> str | None:
     return (match[1] or "") if match else None
 
 
-def handler_key(*, merchant: str, key: str, generation: int, step: str = "", longest: int) -> str:
+def handler_key(
+    *, merchant: str, key: str, generation: int, step: str = "", max_length: int
+) -> str:
     """Return the idempotency key to send to the provider. It is the same for every attempt.
 
     The format is `{merchant}:{key}`, followed by the generation if it is not the first, and by the
-    step if the operation makes several calls. A key longer than `longest`, the provider's limit, is
-    hashed (SHA-256, hex).
+    step if the operation makes several calls. A key longer than `max_length`, the provider's limit,
+    is hashed (SHA-256, hex).
     """
     parts = [merchant, key, *([str(generation)] if generation else []), *([step] if step else [])]
     name = ":".join(parts)
@@ -78,7 +80,7 @@ def handler_key(*, merchant: str, key: str, generation: int, step: str = "", lon
         # Generation 0 of a key such as `K:1` must not collide with a later generation or a step of
         # `K`.
         name = ":".join([merchant, key, "0", *([step] if step else [])])
-    return name if len(name) <= longest else sha256(name.encode()).hexdigest()[:longest]
+    return name if len(name) <= max_length else sha256(name.encode()).hexdigest()[:max_length]
 
 
 class Operation(QuickTransitions, QuickInit):

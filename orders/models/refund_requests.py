@@ -131,5 +131,5 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
         """Record a second user's approval. The refund is accepted in the same transaction."""
 
     @transition(field=status, source=Status.WAITING, target=Status.REFUSED)
-    def refuse(self) -> None:
+    def reject(self) -> None:
         """Reject the request without sending a refund."""

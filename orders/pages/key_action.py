@@ -20,13 +20,13 @@ class KeyAction(Action[ApiKey]):
     """An action on a valid key."""
 
     permission, section = "orders.change_apikey", "keys"
-    about = "API keys"
+    subject_label = "API keys"
     back_name = "keys"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return ["This key is already revoked."] if self.row.revoked_at else []
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         """Identify the key, and show whether it is still in use."""
         used = self.row.last_used_at
         return [
@@ -42,10 +42,10 @@ class RequireMandate(KeyAction):
     route, is_required = "require_mandate", True
     title, submit_label = "Require a mandate", "Require a mandate"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if self.row.role != ApiKey.Role.AGENT:
             return [NOT_AN_AGENT]
-        return super().obstacles()
+        return super().get_violations()
 
     def get_effects(self) -> list[str]:
         return [
@@ -57,7 +57,7 @@ class RequireMandate(KeyAction):
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         # A key of another role can have an agent's name.
-        if obstacles := self.obstacles():
+        if obstacles := self.get_violations():
             raise Invalid(obstacles[0])
         try:
             set_mandate_requirement(

@@ -84,7 +84,7 @@ def viewer_of(member: Member) -> Viewer:
         namespace="pages",
         merchant=member.merchant,
         permissions=PERMISSIONS[member.role],
-        frame="pages/frame.html",
+        base_template="pages/frame.html",
         frame_context=frame_context(member),
     )
 

@@ -115,7 +115,7 @@ def find_public_key(viewer: Viewer, public_key_id: int) -> ClientPublicKey:
 class RevokePublicKey(Action[ClientPublicKey]):
     route, permission, section = "revoke_public_key", "orders.change_apikey", "keys"
     title, submit_label, is_destructive = "Revoke public key", "Revoke public key", True
-    about = "Request signing"
+    subject_label = "Request signing"
     effects = ["Requests signed with this key will fail within 5 seconds."]
 
     def __init__(self, viewer: Viewer, row: ClientPublicKey) -> None:
@@ -127,10 +127,10 @@ class RevokePublicKey(Action[ClientPublicKey]):
     def back(self) -> str:
         return reverse("pages:public-keys", kwargs={"prefix": self.api_key.prefix})
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return ["This public key is already revoked."] if self.row.revoked_at else []
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [("Key ID", self.row.key_id), ("Role and name", self.api_key.actor)]
 
     def notice(self) -> str:
@@ -158,14 +158,14 @@ class AllowUnsigned(Action[ApiKey]):
         "Allow unsigned requests",
         True,
     )
-    about = "Request signing"
+    subject_label = "Request signing"
     needs_password = True
 
     @property
     def back(self) -> str:
         return reverse("pages:public-keys", kwargs={"prefix": self.row.prefix})
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return [] if self.row.requires_signature else ["Signatures are not required."]
 
     def get_effects(self) -> list[str]:

@@ -37,8 +37,8 @@ class VerifyCode(SecondFactorView):
 
 class SetUpSecondFactor(Enrolment):
     template_name = "pages/second_factor.html"
-    itself = "pages:second-factor"
-    actors = "merchant:{}@pages"
+    url_name = "pages:second-factor"
+    actor_format = "merchant:{}@pages"
 
     def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
         """Require a signed-in user."""

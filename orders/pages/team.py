@@ -114,15 +114,15 @@ class MemberAction(Action[Member]):
 
     permission, section = "orders.change_member", "team"
     needs_password = True
-    about = "Team"
+    subject_label = "Team"
     back_name = "team"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if not self.row.user.is_active:
             return [REMOVED]
         return [LAST_MANAGER] if is_last_manager(self.row) else []
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         user = self.row.user
         facts = [("Member", user.email or user.username), ("Role", self.row.get_role_display())]
         keys = ApiKey.objects.filter(

@@ -111,7 +111,7 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
             endpoint_id=form.cleaned_data["endpoint_id"],
         )
     except Invalid as error:
-        for problem in error.fields.get("errors", {}).get("url", [error.detail]):
+        for problem in error.extra_fields.get("errors", {}).get("url", [error.detail]):
             form.add_error("url", problem)
         return _list_page(request, member, form, status=400)
     if now - endpoint.created_at > REPLAY_WINDOW:
@@ -134,7 +134,7 @@ def register_platform(request: HttpRequest, member: Member) -> HttpResponse:
                 now=timezone.now(),
             )
         except Invalid as error:
-            for name, problems in error.fields.get("errors", {"url": error.detail}).items():
+            for name, problems in error.extra_fields.get("errors", {"url": error.detail}).items():
                 form.add_error(name, problems)
         else:
             messages.success(request, "The platform's endpoint is saved.")

@@ -90,7 +90,7 @@ class Modification:
 
     def note(self, claim: Claim, error: ServiceError) -> None:
         """Record order state conflicts in the audit log."""
-        record_order_rejection(claim, error, verb=self.type.value, now=self.now)
+        record_order_rejection(claim, error, action=self.type.value, now=self.now)
 
 
 @dataclass(kw_only=True)
@@ -185,27 +185,27 @@ def record_order_rejection(
     claim: Claim,
     error: ServiceError,
     *,
-    verb: str,
+    action: str,
     also_write: Callable[[], None] | None = None,
     now: datetime,
 ) -> None:
     """Log a rejected request, and record an order state conflict in the audit log.
 
-    `verb` is the attempted action. `also_write` runs in the audit entry's transaction, and saves
+    `action` is the attempted action. `also_write` runs in the audit entry's transaction, and saves
     changes that must survive the error.
     """
     entry = None
     if isinstance(error, OrderStateError):
         entry = audit_entries.rejected(
             claim,
-            mutation_type=verb,
+            mutation_type=action,
             code=error.code,
             reason=error.detail,
             preconditions=error.preconditions,
             checkout_session_id=error.order.checkout_id,
             order_id=error.order.id,
             from_status=error.order.status,
-            to_status=target_status_of(verb),
+            to_status=target_status_of(action),
             now=now,
         )
     keys.record_rejection(claim, error, entry, also_write=also_write, now=now)

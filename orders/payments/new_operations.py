@@ -78,7 +78,7 @@ def _build_operation(
             merchant=claim.merchant,
             key=claim.key,
             generation=key.generation,
-            longest=handler.longest_key,
+            max_length=handler.longest_key,
         ),
         handler_request={**plan.handler_request, "metadata": metadata},
         livemode=plan.order.livemode if plan.order else livemode_of(handler),

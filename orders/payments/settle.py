@@ -241,7 +241,7 @@ def look_up_backoff(age: timedelta) -> timedelta:
 
     It depends only on the age, so extra look-ups by clients do not lengthen it.
     """
-    return delay_by_age(age, shortest=MIN_LOOK_UP_DELAY, longest=MAX_LOOK_UP_DELAY)
+    return delay_by_age(age, min_delay=MIN_LOOK_UP_DELAY, max_delay=MAX_LOOK_UP_DELAY)
 
 
 def _mismatch_outcome(operation: Operation, outcome: Outcome) -> Outcome:

@@ -132,7 +132,7 @@ class Execution:
                 preconditions=[{"name": "reference_unused", "passed": False}],
                 now=self.now,
             )
-            entry.handler_response |= {"mandate_id": self.mandate_id, **error.fields}
+            entry.handler_response |= {"mandate_id": self.mandate_id, **error.extra_fields}
         keys.record_rejection(claim, error, entry, now=self.now)
 
 

@@ -43,7 +43,7 @@ def set_page_key(*, merchant_id: str, handler: str, key: str, actor: str, now: d
     try:
         set_agent_settings(merchant_id=merchant_id, values={name: key}, actor=actor, now=now)
     except Invalid as error:
-        raise ValidationError({PAGE_KEY: error.fields["errors"][name]}) from None
+        raise ValidationError({PAGE_KEY: error.extra_fields["errors"][name]}) from None
 
 
 def page_key_problem(merchant_id: str, handler: str) -> str:

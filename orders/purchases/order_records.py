@@ -25,9 +25,9 @@ def purchase_audit_entries(
     """
     order_ids = dict.fromkeys([*(order.id for order in orders), *planned])
     of_orders = [
-        entry for order_id in order_ids for entry in entries_for_order(order_id, at_most=MAX_ROWS)
+        entry for order_id in order_ids for entry in entries_for_order(order_id, limit=MAX_ROWS)
     ]
-    of_keys = entries_for_keys(checkout.merchant_id, keys - {""}, at_most=MAX_ROWS)
+    of_keys = entries_for_keys(checkout.merchant_id, keys - {""}, limit=MAX_ROWS)
     entries = {
         entry.id: entry
         for entry in [*of_orders, *of_keys, *_changes(checkout)]
@@ -44,9 +44,7 @@ def creation_records(checkout: CheckoutSession) -> list[IdempotencyRecord]:
     if checkout.client_data is None:
         return []
     begin, end = checkout.created_at - CLOCK_MARGIN, checkout.created_at + CLOCK_MARGIN
-    entries = entries_for_checkout(
-        checkout.merchant_id, checkout.id, begin=begin, end=end, at_most=1
-    )
+    entries = entries_for_checkout(checkout.merchant_id, checkout.id, begin=begin, end=end, limit=1)
     records = IdempotencyRecord.objects.filter(
         merchant=checkout.merchant_id,
         key__in=[entry.idempotency_key for entry in entries],
@@ -65,7 +63,7 @@ def _changes(checkout: CheckoutSession) -> list[MutationAttempt]:
         checkout.id,
         begin=checkout.created_at - CLOCK_MARGIN,
         end=datetime.fromisoformat(checkout.pricing["quoted_at"]) + CLOCK_MARGIN,
-        at_most=MAX_ROWS,
+        limit=MAX_ROWS,
     )
     return [entry for entry in entries if entry.mutation_type == "update_checkout"]
 

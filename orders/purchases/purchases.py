@@ -103,7 +103,7 @@ def checkout_id_of(purchase_id: str) -> str | None:
         return purchase_id
     if order := Order.objects.filter(id=purchase_id).only("checkout_id").first():
         return order.checkout_id
-    entries = entries_for_order(purchase_id, at_most=1)
+    entries = entries_for_order(purchase_id, limit=1)
     return next((entry.checkout_session_id for entry in entries if entry.checkout_session_id), None)
 
 

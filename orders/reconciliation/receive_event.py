@@ -95,7 +95,7 @@ def recover_due_events(*, time_limit: timedelta) -> int:
     """
     until, attempted = time.monotonic() + time_limit.total_seconds(), 0
     while time.monotonic() < until:
-        last = _turns.last()
+        last = _turns.slow_merchants()
         event = stored_events.lease_due(excluded=last) or (
             stored_events.lease_due() if last else None
         )

@@ -116,7 +116,7 @@ def mark_applied(event: ProviderEvent, *, effect: str) -> None:
 def schedule_retry(event: ProviderEvent, *, why: str) -> None:
     """Schedule a retry, with a backoff that grows with the event's age."""
     now = database_now()
-    backoff = delay_by_age(now - event.received_at, shortest=MIN_BACKOFF, longest=MAX_BACKOFF)
+    backoff = delay_by_age(now - event.received_at, min_delay=MIN_BACKOFF, max_delay=MAX_BACKOFF)
     ProviderEvent.objects.filter(id=event.id, processed_at=None).update(
         due_at=now + backoff, effect=f"waits: {why}"[:MAX_EFFECT_LENGTH]
     )

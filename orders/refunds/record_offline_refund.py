@@ -76,7 +76,7 @@ def record_request_as_paid(
         request = locks.refund_request(request_id)
         require_undecided(request)
         reject_outdated(request, order)
-        request.refuse()
+        request.reject()
         request.decided_by, request.decided_at = claim.actor, now
         request.note = "Paid another way."
         order.amount_refunded_offline += request.amount

@@ -37,12 +37,12 @@ def refund_by_user(
     claim: Claim,
     amount: int | None,
     reason: str,
-    seen: RefundTotalsSnapshot,
+    snapshot: RefundTotalsSnapshot,
     limited: bool,
     items: ItemChoice | None = None,
     now: datetime,
 ) -> ActionResponse:
-    """Refund as `refund_order` does, if the order's refund totals still match `seen`.
+    """Refund as `refund_order` does, if the order's refund totals still match `snapshot`.
 
     If two users refund from the same snapshot, the second is rejected. `limited` applies the
     merchant's support limit to the order's total of such refunds. It is checked under the order's
@@ -57,7 +57,13 @@ def refund_by_user(
         require_undecided(refund_requests)
     refund = Refund(
         hold=partial(
-            _hold, claim=claim, amount=amount, items=items, seen=seen, limited=limited, now=now
+            _hold,
+            claim=claim,
+            amount=amount,
+            items=items,
+            snapshot=snapshot,
+            limited=limited,
+            now=now,
         ),
         request={"reason": reason, **({MARK: True} if limited else {})},
         compares_refunded=True,
@@ -95,7 +101,7 @@ def _hold(
     claim: Claim,
     amount: int | None,
     items: ItemChoice | None,
-    seen: RefundTotalsSnapshot,
+    snapshot: RefundTotalsSnapshot,
     limited: bool,
     now: datetime,
 ) -> tuple[int, Rows]:
@@ -104,14 +110,14 @@ def _hold(
         require_undecided(request)
     is_recovery = earlier is not None and bool(earlier.contradicted_by)
     if not is_recovery:
-        reject_unseen_offline_refund(order, seen)
+        reject_unseen_offline_refund(order, snapshot)
     left = left_within_limit(order, trying_again=earlier) if limited else order.amount_captured
     held_amount, rows = hold_refund(
         order,
         earlier,
         amount=amount,
-        expected=seen.refunded,
-        expected_pending=seen.pending,
+        expected=snapshot.refunded,
+        expected_pending=snapshot.pending,
         items=items,
         now=now,
     )

@@ -38,9 +38,9 @@ class AlreadyRefundedOffline(InvalidTransition):
         )
 
 
-def reject_unseen_offline_refund(order: Order, seen: RefundTotalsSnapshot) -> None:
+def reject_unseen_offline_refund(order: Order, snapshot: RefundTotalsSnapshot) -> None:
     """Raise `AlreadyRefundedOffline` if the offline total has changed since the form was shown."""
-    if order.amount_refunded_offline != seen.offline:
+    if order.amount_refunded_offline != snapshot.offline:
         raise AlreadyRefundedOffline(order)
 
 

@@ -45,7 +45,7 @@ def reject_refund(*, request_id: str, claim: Claim, note: str, now: datetime) ->
         origin = keys.origin(claim, None, now=now)
         rows = update_refund_request_holds(order, is_waiting=False, origin=origin)
         write([*rows, *order_updated(order, origin=origin)])
-    request.refuse()
+    request.reject()
     request.decided_by, request.decided_at, request.note = claim.actor, now, note
     request.save(update_fields=["status", "decided_by", "decided_at", "note"])
     facts = {"refund_request": request.id, "amount": request.amount, "currency": request.currency}

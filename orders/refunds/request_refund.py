@@ -35,15 +35,15 @@ def request_refund(
     claim: Claim,
     amount: int | None,
     reason: str,
-    seen: RefundTotalsSnapshot,
+    snapshot: RefundTotalsSnapshot,
     items: ItemChoice | None = None,
     now: datetime,
 ) -> RefundRequest:
     """Create a refund request at most once per key. No money moves until it is approved.
 
     The refund will use the claim's key. `amount` is in minor units of the order's currency; None
-    fixes it at the current refundable amount. The order's refund totals must match `seen`, both now
-    and at approval.
+    fixes it at the current refundable amount. The order's refund totals must match `snapshot`, both
+    now and at approval.
 
     Raises:
         InvalidTransition, RefundExceedsCaptured, AmountRefundedChanged, OperationInProgress: the
@@ -53,9 +53,9 @@ def request_refund(
         NotFound, KeyReused
     """
     try:
-        return _request(claim, amount, items, reason, seen, now=now)
+        return _request(claim, amount, items, reason, snapshot, now=now)
     except ServiceError as error:
-        record_order_rejection(claim, error, verb="refund", now=now)
+        record_order_rejection(claim, error, action="refund", now=now)
         raise
 
 

@@ -112,7 +112,7 @@ def _is_invisible(char: str) -> bool:
     return unicodedata.category(char)[0] in "ZC"
 
 
-def order_rows(rows: QuerySet[Order], *, spelling: CsvFormat = PLAIN) -> Iterator[list[str]]:
+def order_rows(rows: QuerySet[Order], *, csv_format: CsvFormat = PLAIN) -> Iterator[list[str]]:
     """Yield the header and a line for each order, with the status that the UI shows."""
     yield list(ORDER_COLUMNS)
     for batch in iter_batches(rows.select_related("checkout"), NEWEST_FIRST):
@@ -120,20 +120,20 @@ def order_rows(rows: QuerySet[Order], *, spelling: CsvFormat = PLAIN) -> Iterato
             ListedPurchase(checkout=order.checkout, order=order, at=order.created_at)
             for order in batch
         ]
-        yield from purchase_cells(purchases, spelling=spelling)
+        yield from purchase_cells(purchases, csv_format=csv_format)
 
 
 def purchase_cells(
     purchases: Sequence[ListedPurchase],
     *,
     columns: dict[str, str] = ORDER_COLUMNS,
-    spelling: CsvFormat = PLAIN,
+    csv_format: CsvFormat = PLAIN,
 ) -> Iterator[list[str]]:
     """Yield a line for each purchase, without a header. One with no order has no order id."""
     orders = [purchase.order for purchase in purchases if purchase.order]
     checkouts = [purchase.checkout for purchase in purchases if not purchase.order]
-    states = states_of_orders(orders, zone=spelling.zone) if orders else {}
-    states |= states_of_checkouts(checkouts, zone=spelling.zone) if checkouts else {}
+    states = states_of_orders(orders, zone=csv_format.zone) if orders else {}
+    states |= states_of_checkouts(checkouts, zone=csv_format.zone) if checkouts else {}
     for purchase in purchases:
         row = purchase.order or _without_order(purchase)
         state = states[row.id or row.checkout_id]
@@ -143,7 +143,7 @@ def purchase_cells(
             "shipping_holds": holds,
             **_items(row.line_items),
         }
-        yield _cells(row, columns, spelling, values | shipping_cells(purchase, spelling.zone))
+        yield _cells(row, columns, csv_format, values | shipping_cells(purchase, csv_format.zone))
 
 
 def _without_order(purchase: ListedPurchase) -> SimpleNamespace:
@@ -188,16 +188,18 @@ def _items(line_items: list[dict[str, Any]]) -> dict[str, str]:
     }
 
 
-def short_order_rows(rows: QuerySet[Order], *, spelling: CsvFormat = PLAIN) -> Iterator[list[str]]:
+def short_order_rows(
+    rows: QuerySet[Order], *, csv_format: CsvFormat = PLAIN
+) -> Iterator[list[str]]:
     """Yield the header and a line for each order, with the columns of version 0.1.0."""
     yield list(SHORT_ORDER_COLUMNS)
     for batch in iter_batches(rows, NEWEST_FIRST):
         for order in batch:
-            yield _cells(order, SHORT_ORDER_COLUMNS, spelling, {})
+            yield _cells(order, SHORT_ORDER_COLUMNS, csv_format, {})
 
 
 def operation_rows(
-    rows: QuerySet[Operation], *, spelling: CsvFormat = PLAIN, external: Iterable[Operation] = ()
+    rows: QuerySet[Operation], *, csv_format: CsvFormat = PLAIN, external: Iterable[Operation] = ()
 ) -> Iterator[list[str]]:
     """Yield the header and a line for each operation, newest first.
 
@@ -220,7 +222,7 @@ def operation_rows(
                 "invoice_reference": payout.reference if payout else "",
             }
             yield _cells(
-                row, OPERATION_COLUMNS, spelling, values | (REVERSED if row.reversed_at else {})
+                row, OPERATION_COLUMNS, csv_format, values | (REVERSED if row.reversed_at else {})
             )
 
 
@@ -230,7 +232,7 @@ def _order_numbers(order_ids: Iterable[str | None]) -> dict[str, str]:
 
 
 def mutation_rows(
-    rows: QuerySet[MutationAttempt], *, spelling: CsvFormat = PLAIN
+    rows: QuerySet[MutationAttempt], *, csv_format: CsvFormat = PLAIN
 ) -> Iterator[list[str]]:
     """Yield the header and a line for each attempt of the audit log."""
     yield list(MUTATION_COLUMNS)
@@ -238,7 +240,7 @@ def mutation_rows(
         numbers = _order_numbers(row.order_id for row in batch)
         for row in batch:
             values = {"order_number": numbers.get(row.order_id or "", "")}
-            yield _cells(row, MUTATION_COLUMNS, spelling, values)
+            yield _cells(row, MUTATION_COLUMNS, csv_format, values)
 
 
 def _cells(

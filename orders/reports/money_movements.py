@@ -168,7 +168,7 @@ def _among(merchant_ids: Merchants) -> Q:
 def movement_rows(
     rows: QuerySet[BalanceTransaction],
     *,
-    spelling: CsvFormat,
+    csv_format: CsvFormat,
     complete_until: datetime | None,
     unreported: Iterable[str] = (),
 ) -> Iterator[list[str]]:
@@ -189,8 +189,8 @@ def movement_rows(
             order = orders.get((row.merchant_id, row.payment))
             for side in _both_payouts(row) if row.kind == PAYOUT else [row]:
                 yield [
-                    *_line(side, order, taxes.get(row.id), spelling),
-                    *_sale_cells(order, sale_taxes.get(row.id), spelling),
+                    *_line(side, order, taxes.get(row.id), csv_format),
+                    *_sale_cells(order, sale_taxes.get(row.id), csv_format),
                     *_payout_cells(row, payouts.get(row.id)),
                 ]
     for handler in sorted(handlers):
@@ -204,7 +204,7 @@ def movement_rows(
             )
         ]
     if complete_until is not None:
-        until = complete_until.astimezone(spelling.zone)
+        until = complete_until.astimezone(csv_format.zone)
         yield [f"Not complete: movements since {until:%Y-%m-%d %H:%M %Z} may be missing."]
 
 

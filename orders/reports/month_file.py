@@ -12,11 +12,11 @@ from orders.reports.month_report import FIGURES, Line, MonthReport
 from orders.reports.month_taxes import RateLine
 
 
-def month_rows(report: MonthReport, *, spelling: CsvFormat) -> Iterator[list[str]]:
+def month_rows(report: MonthReport, *, csv_format: CsvFormat) -> Iterator[list[str]]:
     """Yield the header, the provider and total rows, the excluded amounts, and the tax rates."""
     yield list(MONTH_COLUMNS)
     month = f"{report.period.begin:%Y-%m}"
-    for cells in _rows(report, spelling):
+    for cells in _rows(report, csv_format):
         cells |= {"month": month, "merchant_id": report.period.merchant.id}
         yield [cells.get(name, "") for name in MONTH_COLUMNS]
 

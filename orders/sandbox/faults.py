@@ -119,10 +119,10 @@ class Faults:
         self.set: list[Fault] = []
 
     def match_request(
-        self, arrival: LoggedRequest, metadata: dict[str, str] | None = None, card: str = ""
+        self, logged: LoggedRequest, metadata: dict[str, str] | None = None, card: str = ""
     ) -> list[Fault]:
         """Return the faults that match a request, and count it as a hit of each."""
-        faults = [fault for fault in self.set if _matches(fault, arrival, metadata or {}, card)]
+        faults = [fault for fault in self.set if _matches(fault, logged, metadata or {}, card)]
         for fault in faults:
             fault.hits += 1
         return faults

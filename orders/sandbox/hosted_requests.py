@@ -100,10 +100,10 @@ class SimulatorPipeline(Pipeline):
         host: HostedSimulator,
         account: Account,
         request: Request,
-        arrival: LoggedRequest,
+        logged: LoggedRequest,
         faults: list[Fault],
     ) -> None:
-        self.world, self.arrival, self.faults = host.world, arrival, faults
+        self.world, self.arrival, self.faults = host.world, logged, faults
         self.host, self.account, self.request = host, account, request
         request.wrong_amount = self.has_fault("wrong_amount")
 

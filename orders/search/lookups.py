@@ -320,7 +320,7 @@ def _touched(trace: _Trace, merchants: Merchants, others: Sequence[Model] = ()) 
 
 
 def _trace(text: str, merchants: Merchants) -> _Trace:
-    entries = entries_for_request(text, merchants=merchants, at_most=MAX_MATCHES)
+    entries = entries_for_request(text, merchants=merchants, limit=MAX_MATCHES)
     requests = Arrival.objects.all()
     # A key whose requests were all rejected appears only in the request log.
     by_key = requests.filter(probing(merchants), key__in=_expanded(text, merchants))

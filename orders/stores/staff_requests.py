@@ -83,7 +83,7 @@ def update_request(
     if waiting:
         if all(getattr(waiting, name) == value for name, value in terms.items()):
             return waiting
-        track_changes(waiting).refuse()
+        track_changes(waiting).reject()
         waiting.decided_by, waiting.decided_at, waiting.note = STORE, origin.now, OUTDATED
         _save(waiting, "refuse_refund", OUTDATED, origin)
     if not amount:

@@ -8,7 +8,7 @@ from orders.admin import formatting
 
 register = template.Library()
 
-register.filter("state", formatting.state)
+register.filter("state", formatting.state_badge)
 register.filter("moment", formatting.utc_time)
 register.filter("money", formatting.money)
 register.filter("as_json", formatting.as_json)

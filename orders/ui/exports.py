@@ -66,7 +66,7 @@ class ExportScope:
     merchant_ids: list[str]
     begin: datetime
     end: datetime
-    spelling: CsvFormat
+    csv_format: CsvFormat
 
     def within(self, name: str) -> dict[str, Any]:
         """Return the conditions for rows whose time is in the column `name`."""
@@ -92,7 +92,7 @@ def _movements(scope: ExportScope) -> Iterator[list[str]]:
     synced_until = known_until(scope.merchant_ids) or scope.begin
     return movement_rows(
         movements(scope.merchant_ids, begin=scope.begin, end=scope.end),
-        spelling=scope.spelling,
+        csv_format=scope.csv_format,
         complete_until=synced_until
         if synced_until < until and is_reported(scope.merchant_ids)
         else None,
@@ -107,18 +107,18 @@ def _is_synced(scope: ExportScope, until: datetime) -> bool:
 
 def _orders(scope: ExportScope) -> Iterator[list[str]]:
     rows = Order.objects.filter(IS_COUNTED, **scope.within("created_at"))
-    return order_rows(rows, spelling=scope.spelling)
+    return order_rows(rows, csv_format=scope.csv_format)
 
 
 def _operations(scope: ExportScope) -> Iterator[list[str]]:
     rows = Operation.objects.filter(IS_COUNTED, **scope.within("created_at"))
     external = provider_operations(IS_COUNTED, **scope.within("at"))
-    return operation_rows(rows, spelling=scope.spelling, external=external)
+    return operation_rows(rows, csv_format=scope.csv_format, external=external)
 
 
 def _audit_log(scope: ExportScope) -> Iterator[list[str]]:
     rows = attempts_between(scope.merchant_ids, begin=scope.begin, end=scope.end)
-    return mutation_rows(rows, spelling=scope.spelling)
+    return mutation_rows(rows, csv_format=scope.csv_format)
 
 
 FILES = {
@@ -185,7 +185,11 @@ class ExportForm(forms.Form):
 
 def files_for(viewer: Viewer) -> list[str]:
     """Return the exports that the viewer may download. Members may download all of them."""
-    return [name for name, file in FILES.items() if viewer.merchant or viewer.may(file.permission)]
+    return [
+        name
+        for name, file in FILES.items()
+        if viewer.merchant or viewer.has_permission(file.permission)
+    ]
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -223,7 +227,7 @@ def _send(request: HttpRequest, viewer: Viewer, form: ExportForm) -> HttpRespons
         merchant_ids=[merchant.id] if merchant else viewer.merchant_ids,
         begin=start_of_day(first, zone),
         end=start_of_day(last + timedelta(days=1), zone),
-        spelling=spelling,
+        csv_format=spelling,
     )
     merchant_id = merchant.id if merchant else ""
     filters = {"merchant": merchant_id, "since": f"{first}", "until": f"{last}"}
@@ -235,7 +239,7 @@ def _send(request: HttpRequest, viewer: Viewer, form: ExportForm) -> HttpRespons
         label="-".join(filter(None, [data["file"], merchant_id, f"{first}", f"{last}"])),
         merchant_id=merchant_id,
         filters={name: value for name, value in filters.items() if value},
-        spelling=spelling,
+        csv_format=spelling,
     )
 
 
@@ -248,7 +252,7 @@ def send_file(
     label: str,
     merchant_id: str,
     filters: Mapping[str, str],
-    spelling: CsvFormat,
+    csv_format: CsvFormat,
     is_search_incomplete: bool = False,
 ) -> StreamingHttpResponse:
     """Audit the export and stream its rows. `label` is the file name without `.csv`."""
@@ -266,7 +270,7 @@ def send_file(
     )
     record_export(name=name, filters=dict(filters), claim=claim, now=timezone.now())
     return StreamingHttpResponse(
-        csv_lines(rows, separator=spelling.separator),
+        csv_lines(rows, separator=csv_format.separator),
         content_type="text/csv; charset=utf-8",
         headers={
             "Content-Disposition": f'attachment; filename="{label}.csv"',

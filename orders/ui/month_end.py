@@ -75,7 +75,7 @@ class StaffMonthForm(MonthForm):
 @require_http_methods(["GET", "HEAD", "POST"])
 def month_end(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     """Show a month, by default the last. A POST to the same URL downloads it."""
-    may_export, now = viewer.may("orders.export_lists"), timezone.now()
+    may_export, now = viewer.has_permission("orders.export_lists"), timezone.now()
     if request.method == "POST" and not may_export:
         raise PermissionDenied("orders.export_lists")
     suggestions = suggested_merchants(viewer)
@@ -117,13 +117,13 @@ def _send(
     spelling = CsvFormat(zone=zone, has_decimal_comma=request.POST.get("numbers") == COMMA)
     return send_file(
         request,
-        month_rows(month_report(merchant, month, now=now), spelling=spelling),
+        month_rows(month_report(merchant, month, now=now), csv_format=spelling),
         actor=viewer.actor,
         name="month-end",
         label=f"month-end-{merchant.id}-{month:%Y-%m}",
         merchant_id=merchant.id,
         filters={"merchant": merchant.id, "month": f"{month:%Y-%m}"},
-        spelling=spelling,
+        csv_format=spelling,
     )
 
 

@@ -112,7 +112,7 @@ def totals(request: HttpRequest, viewer: Viewer) -> HttpResponse:
             "first": _date(first),
             "last": _date(last),
             "list_query": urlencode({name: values[name] for name in form.fields}),
-            "may_export": viewer.may("orders.export_lists"),
+            "may_export": viewer.has_permission("orders.export_lists"),
             "zero": format_amount(0, merchant.currency),
             "columns": COLUMNS,
             "width": WIDTH,

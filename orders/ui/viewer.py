@@ -40,7 +40,7 @@ class Viewer:
     namespace: str  # "pages" or "admin"
     merchant: Merchant | None
     permissions: frozenset[str]
-    frame: str
+    base_template: str
     frame_context: Mapping[str, Any] = field(default_factory=dict)
 
     @property
@@ -65,13 +65,13 @@ class Viewer:
             return [self.merchant.id]
         return list(Merchant.objects.values_list("id", flat=True))
 
-    def may(self, permission: str) -> bool:
+    def has_permission(self, permission: str) -> bool:
         """Whether the viewer has a Django permission."""
         return permission in self.permissions
 
     def require(self, permission: str) -> None:
         """Raise `PermissionDenied`, naming the permission, unless the viewer has it."""
-        if not self.may(permission):
+        if not self.has_permission(permission):
             raise PermissionDenied(permission)
 
     def orders(self) -> QuerySet[Order]:
@@ -106,7 +106,7 @@ class Viewer:
         base_context = {
             **self.frame_context,
             "viewer": self,
-            "frame": self.frame,
+            "frame": self.base_template,
             "section": section,
         }
         response = render(request, template, {**base_context, **context}, status=status)

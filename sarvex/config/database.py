@@ -9,7 +9,7 @@ from django.core.exceptions import ImproperlyConfigured
 from psycopg import ProgrammingError
 from psycopg.conninfo import conninfo_to_dict
 
-from sarvex.config.readers import env, seconds, whole
+from sarvex.config.readers import env, env_int, seconds
 from sarvex.config.variables import variables
 
 # libpq parameters. DATABASE_URL overrides each of these and of SESSION_DEFAULTS.
@@ -99,7 +99,7 @@ def _invalid(problem: str) -> ImproperlyConfigured:
 def _pool() -> dict[str, Any]:
     return {
         "min_size": 1,
-        "max_size": whole("SARVEX_DB_CONNECTIONS", 12, most=500),
+        "max_size": env_int("SARVEX_DB_CONNECTIONS", 12, max_value=500),
         # How long a request may wait for a connection: shorter than a client's timeout.
         "timeout": seconds("SARVEX_DB_WAIT", "5").total_seconds(),
         "max_lifetime": 3600.0,

@@ -40,15 +40,15 @@ def seconds(name: str, default: str) -> timedelta:
     return timedelta(seconds=amount)
 
 
-def whole(name: str, default: int, *, least: int = 1, most: int = 65535) -> int:
-    """Read an integer from `least` to `most`, inclusive."""
+def env_int(name: str, default: int, *, min_value: int = 1, max_value: int = 65535) -> int:
+    """Read an integer from `min_value` to `max_value`, inclusive."""
     text = env.str(name, default=str(default)).strip()
-    if not re.fullmatch(r"\d{1,9}", text) or not least <= int(text) <= most:
-        raise invalid(name, f"is not a whole number from {least} to {most}")
+    if not re.fullmatch(r"\d{1,9}", text) or not min_value <= int(text) <= max_value:
+        raise invalid(name, f"is not a whole number from {min_value} to {max_value}")
     return int(text)
 
 
-def switch(name: str, *, default: bool = False) -> bool:
+def env_bool(name: str, *, default: bool = False) -> bool:
     """Read a boolean."""
     text = env.str(name, default="1" if default else "0").strip().lower()
     if text not in {"1", "true", "yes", "on", "0", "false", "no", "off", ""}:

@@ -18,7 +18,7 @@ from pathlib import Path
 from django.core.exceptions import ImproperlyConfigured
 
 from idempotency.stopping import set_on_signals
-from sarvex.config.readers import whole
+from sarvex.config.readers import env_int
 from sarvex.config.variables import variables
 from sarvex.dev import burst, demo, endpoints, liveness, logs, ports, servers
 from sarvex.dev.console import print_status, progress, show
@@ -407,7 +407,7 @@ def _lock_home(home: Path) -> Iterator[None]:
 
 
 def _port() -> int:
-    return whole("PORT", 8000) if os.environ.get("PORT") else 8000
+    return env_int("PORT", 8000) if os.environ.get("PORT") else 8000
 
 
 if __name__ == "__main__":

@@ -64,7 +64,7 @@ def test_an_invited_manager_refunds_a_first_order(visit, size, stripe, woo, mail
     staff.see(f"Invitation sent to {email}.")
     assert Merchant.objects.get(id=merchant_id).refuses_repeats
 
-    deliver_due(time_limit=timedelta(minutes=5), apart=True)  # as a worker would
+    deliver_due(time_limit=timedelta(minutes=5), for_senders=True)  # as a worker would
     [invitation] = [mail for mail in mails.received if mail["To"] == email]
     manager.go(re.search(rf"{PUBLIC_URL}(/\S+)", text_of(invitation))[1])
     manager.password = password = secrets.token_urlsafe()

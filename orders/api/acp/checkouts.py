@@ -116,6 +116,6 @@ def _store_errors(error: ServiceError, session: Session) -> list[Message]:
     codes = {message.message: message.code for message in session.messages}
     return [
         Message(type="error", code=codes.get(text, error.code), field=field, message=text)
-        for field, texts in error.fields["errors"].items()
+        for field, texts in error.extra_fields["errors"].items()
         for text in texts
     ]

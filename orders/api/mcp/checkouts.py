@@ -116,8 +116,8 @@ def cancel_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         with unless_lost(caller.call(), checkout_id):
             return _result(caller, cancel(claim=claim, now=caller.now))
     except CheckoutInProgress as error:
-        if (error.fields.get("operation") or {}).get("next_action"):
-            error.fields["next_step"] = CANCEL_CHALLENGE
+        if (error.extra_fields.get("operation") or {}).get("next_action"):
+            error.extra_fields["next_step"] = CANCEL_CHALLENGE
         raise
 
 

@@ -89,7 +89,9 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
 
 def _problem(caller: Caller, error: Exception) -> dict[str, Any]:
     if isinstance(error, TotalNotSeen):
-        error = advice.AdvisedError(error.code, error.detail, advice.NEW_TOTAL, **error.fields)
+        error = advice.AdvisedError(
+            error.code, error.detail, advice.NEW_TOTAL, **error.extra_fields
+        )
     problem: dict[str, Any] = orjson.loads(response_for(error, caller.request).content)
     return problem
 

@@ -90,7 +90,7 @@ def _request(
         next_step = steps.get(error.code, CORRECT_ADDRESS if new.address else CORRECT_ITEMS)
         advice = {"next_step": next_step}
         advice = advice if new.address else with_withdrawal(caller, order, advice)
-        raise AdvisedError(error.code, error.detail, **advice, **error.fields) from error
+        raise AdvisedError(error.code, error.detail, **advice, **error.extra_fields) from error
     order.refresh_from_db()
     [result] = results_of([request_of(order, orjson.loads(response.body)["id"])])
     is_new = "Location" in response.headers and not response.replayed

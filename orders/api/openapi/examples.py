@@ -294,7 +294,7 @@ def _mandate_problems() -> dict[str, tuple[str, dict[str, Any]]]:
             check_mandate_limits(mandate, today, spend, amount=3500)
         except MandateError as error:
             errors.append(error)
-    return {error.code: (error.detail, error.fields) for error in errors}
+    return {error.code: (error.detail, error.extra_fields) for error in errors}
 
 
 _PROBLEMS: dict[str, tuple[str, dict[str, Any]]] = {

@@ -23,7 +23,7 @@ WITHOUT_API_KEY = (
     "internal_error",
     "service_unavailable",
 )
-EVERYWHERE = (
+GLOBAL_ERRORS = (
     *WITHOUT_API_KEY,
     *(code for code, kind in ERROR_TYPES.items() if kind.status == 401),
     "forbidden",
@@ -71,7 +71,7 @@ def describe_responses(
     *successes: Success,
     codes: tuple[str, ...] = (),
     notes: Mapping[str, str] | None = None,
-    everywhere: tuple[str, ...] = EVERYWHERE,
+    everywhere: tuple[str, ...] = GLOBAL_ERRORS,
 ) -> dict[Any, OpenApiResponse]:
     """Describe a route's success responses and its errors.
 
@@ -105,7 +105,7 @@ def describe_route(
     *successes: Success,
     codes: tuple[str, ...] = (),
     notes: Mapping[str, str] | None = None,
-    everywhere: tuple[str, ...] = EVERYWHERE,
+    everywhere: tuple[str, ...] = GLOBAL_ERRORS,
     **options: Any,
 ) -> dict[str, Any]:
     """Return a route's arguments for `extend_schema`, including its responses."""

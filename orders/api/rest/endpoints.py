@@ -56,7 +56,7 @@ class Endpoint(APIView):
             exc = lost_in_restore(self.principal.merchant_id, self.kwargs.values()) or exc
         return super().handle_exception(exc)
 
-    def listed(self, page: dict[str, Any]) -> Response:
+    def paginated_response(self, page: dict[str, Any]) -> Response:
         """Return a page. After a restore, an empty search for a purchase is an error instead."""
         if not page["data"] and PURCHASE_FILTERS & set(self.request.query_params):
             reject_after_restore(Merchant.objects.get(id=self.principal.merchant_id))

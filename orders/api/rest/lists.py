@@ -20,4 +20,6 @@ def list_response(
 ) -> Response:
     """Return the page of `rows` that the request's `limit` and `cursor` select."""
     parameters = view.request.query_params.dict()
-    return view.listed(page(rows, document=document, order=order, parameters=parameters))
+    return view.paginated_response(
+        page(rows, document=document, order=order, parameters=parameters)
+    )

@@ -62,7 +62,7 @@ class Mandates(Endpoint):
         mandates = [item["row"] for item in listed["data"]]
         usages = read_usages((mandate.id for mandate in mandates), now=database_now())
         documents = [mandate_document(mandate, usages[mandate.id]) for mandate in mandates]
-        return self.listed(listed | {"data": documents})
+        return self.paginated_response(listed | {"data": documents})
 
     @extend_schema(**schemas.CREATE_MANDATE)
     def post(self, request: Request, merchant_id: str) -> HttpResponse:

@@ -64,7 +64,7 @@ class OrderActionEndpoint(Endpoint):
 
     roles = {"POST": frozenset({MERCHANT})}
     route: ClassVar[str]
-    form: ClassVar[type[StrictSerializer]] = NothingInput
+    serializer_class: ClassVar[type[StrictSerializer]] = NothingInput
     may_be_async: ClassVar[bool] = False
     requires_body: ClassVar[bool] = False
 
@@ -76,12 +76,12 @@ class OrderActionEndpoint(Endpoint):
         try:
             claim = request_claim(self, key, self.route, body, order_id=order_id)
         except Invalid:
-            validated(self.form, body)  # its error names the invalid field
+            validated(self.serializer_class, body)  # its error names the invalid field
             raise
         cached = keys.get_cached_response(claim, now=now)
         if cached is not None:
             return to_http_response(cached, key=key)
-        fields = validated(self.form, body)
+        fields = validated(self.serializer_class, body)
         order = access.order(self.principal, order_id)
         respond_async = self.may_be_async and prefers_async(self.http_request)
         action_request = OrderActionRequest(
@@ -100,7 +100,7 @@ class OrderActionEndpoint(Endpoint):
 class ConfirmOrder(OrderActionEndpoint):
     """Confirm an order whose payment is captured; 200 with the order."""
 
-    route, form = "confirm_order", ConfirmInput
+    route, serializer_class = "confirm_order", ConfirmInput
 
     def perform(self, request: OrderActionRequest) -> ActionResponse:
         in_stock = request.fields.get("stock_available")
@@ -111,7 +111,7 @@ class ConfirmOrder(OrderActionEndpoint):
 class ShipOrder(OrderActionEndpoint):
     """Ship all or some items of a confirmed order; 200 with the order."""
 
-    route, form = "ship_order", ShipInput
+    route, serializer_class = "ship_order", ShipInput
 
     def perform(self, request: OrderActionRequest) -> ActionResponse:
         items = request.fields.get("line_items")
@@ -135,7 +135,7 @@ class ShipOrder(OrderActionEndpoint):
 class UpdateShipping(OrderActionEndpoint):
     """Correct a parcel or the shipping address; 200 with the order."""
 
-    route, form, requires_body = "update_shipping", ShippingInput, True
+    route, serializer_class, requires_body = "update_shipping", ShippingInput, True
 
     def perform(self, request: OrderActionRequest) -> ActionResponse:
         return update_shipping(claim=request.claim, changes=request.fields, now=request.now)
@@ -145,7 +145,7 @@ class UpdateShipping(OrderActionEndpoint):
 class CaptureOrder(OrderActionEndpoint):
     """Capture all or part of the payment, and confirm the order; 200 with the operation."""
 
-    route, form, may_be_async = "capture_order", CaptureInput, True
+    route, serializer_class, may_be_async = "capture_order", CaptureInput, True
 
     def perform(self, request: OrderActionRequest) -> ActionResponse:
         fields, items = request.fields, None
@@ -178,7 +178,7 @@ class VoidOrder(OrderActionEndpoint):
 class RefundOrder(OrderActionEndpoint):
     """Refund all or part of the captured payment; 200 with the operation."""
 
-    route, form, may_be_async = "refund_order", RefundInput, True
+    route, serializer_class, may_be_async = "refund_order", RefundInput, True
     requires_body = True  # a forgotten body must not become a full refund
 
     def perform(self, request: OrderActionRequest) -> ActionResponse:
@@ -205,7 +205,7 @@ class RefundOrder(OrderActionEndpoint):
 class AssignAmount(OrderActionEndpoint):
     """Assign money to items, or call it goodwill; 200 with the order."""
 
-    route, form, requires_body = "assign_amount", AssignInput, True
+    route, serializer_class, requires_body = "assign_amount", AssignInput, True
 
     def perform(self, request: OrderActionRequest) -> ActionResponse:
         return assign_amount(

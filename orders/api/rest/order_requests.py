@@ -80,7 +80,7 @@ class OrderRequests(Endpoint):
             parameters=request.query_params.dict(),
         )
         results = results_of([item["row"] for item in listed["data"]])
-        return self.listed(listed | {"data": list(map(request_document, results))})
+        return self.paginated_response(listed | {"data": list(map(request_document, results))})
 
     @extend_schema(**schemas.CREATE_REQUEST)
     def post(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:

@@ -170,7 +170,7 @@ class ListPayouts(Endpoint):
         if "reference" in parameters and not listed["data"]:
             # After a restore, an empty list would wrongly say that the reference is unpaid.
             reject_after_restore(Merchant.objects.get(id=merchant_id))
-        return self.listed(listed)
+        return self.paginated_response(listed)
 
 
 class ReadPayout(Endpoint):

@@ -74,7 +74,7 @@ class WebhookEndpoints(Endpoint):
         return to_http_response(with_secret(write_once(claim, create), now=now), key=claim.key)
 
 
-class OneWebhookEndpoint(Endpoint):
+class WebhookEndpointDetail(Endpoint):
     """Delete an endpoint."""
 
     roles = {"DELETE": ONLY_MERCHANTS}

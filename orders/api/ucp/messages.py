@@ -134,11 +134,11 @@ def cart_messages(session: Session) -> list[dict[str, Any]]:
 
 def error_messages(refusal: ServiceError, session: Session | None = None) -> list[dict[str, Any]]:
     """Return an error for each field that was rejected, unless the session already has it."""
-    code, by_field = CODES.get(refusal.code, refusal.code), refusal.fields.get("errors", {})
+    code, by_field = CODES.get(refusal.code, refusal.code), refusal.extra_fields.get("errors", {})
     if code == "payment_failed" or any(field.startswith("payment") for field in by_field):
         return [error(code, refusal.detail, INSTRUMENTS)]
     if code == "repeated_purchase":
-        advice = REPEAT_ADVICE.format_map(refusal.fields)
+        advice = REPEAT_ADVICE.format_map(refusal.extra_fields)
         return [error(code, f"{refusal.detail} {advice}", severity=REVIEW)]
     if not by_field:
         return [error(code, CONTENTS.get(code, refusal.detail))]

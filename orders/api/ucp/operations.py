@@ -304,7 +304,7 @@ def _reject(
     session = replace(checkouts.read(call, checkout_id), payment_error="")
     errors = messages.error_messages(error, session)
     if errors:
-        cause = cause_of(error.code, error.fields.get("errors", ()))
+        cause = cause_of(error.code, error.extra_fields.get("errors", ()))
         errors[0]["content"] += _buyer_advice(caller, checkout_id, cause)
     document = render_checkout(
         session,

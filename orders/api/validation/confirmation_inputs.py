@@ -66,7 +66,7 @@ def check_body(request: Confirmation, *, merchant_id: str, now: datetime) -> Non
     except serializers.ValidationError as error:
         raise _invalid(flat_errors(error.detail, "body")) from error
     except Invalid as error:
-        raise _invalid(flat_errors(error.fields["errors"], "body")) from error
+        raise _invalid(flat_errors(error.extra_fields["errors"], "body")) from error
 
 
 def _check_card(fields: dict[str, Any], *, merchant_id: str, now: datetime) -> None:

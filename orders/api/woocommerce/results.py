@@ -61,7 +61,7 @@ def result_of_error(error: ServiceError) -> Result:
         return _rejected(NOT_SENT[error.code])
     if error.kind.retryable:
         return UNKNOWN
-    reason = " ".join(error.fields.get("violations", ())) or error.detail
+    reason = " ".join(error.extra_fields.get("violations", ())) or error.detail
     advice = (
         " Open the order in Sarvex to assign it." if isinstance(error, PossiblyRefunded) else ""
     )

@@ -7,7 +7,7 @@ from typing import Any
 from idempotency.rows import Rows
 from orders.base.operation_types import ACTION_LABELS
 from orders.core.api_objects.operation_documents import operation_document
-from orders.core.rules.transitions import TARGET_STATUSES, checks, obstacles
+from orders.core.rules.transitions import TARGET_STATUSES, action_violations, checks
 from orders.currencies import format_amount
 from orders.errors import Invalid, ServiceError
 from orders.handlers.registry import amounts_of, handler_for
@@ -83,7 +83,7 @@ def check_expected_disputed(order: Order, expected: int | None) -> None:
 
 def require_allowed(order: Order, action: str) -> None:
     """Raise `InvalidTransition` if the order fails a precondition of the action `action`."""
-    violations = obstacles(order, action)
+    violations = action_violations(order, action)
     if violations:
         raise InvalidTransition(
             f"The order cannot be {ACTION_LABELS[action].order}. {violations[0]}",
@@ -243,10 +243,10 @@ def amount_to_refund(order: Order, amount: int | None) -> int:
             "The remaining amount is held by an unresolved refund. This request was not processed.",
             order=order,
             preconditions=[{"name": "nothing_under_way", "passed": False}],
-            violations=obstacles(order, "refund"),
+            violations=action_violations(order, "refund"),
             operation=operation_document(operation),
         )
-    violations = obstacles(order, "refund") or [_excess_refund_message(order, requested)]
+    violations = action_violations(order, "refund") or [_excess_refund_message(order, requested)]
     raise RefundExceedsCaptured(
         f"The order cannot be refunded. {violations[0]}",
         order=order,

@@ -148,7 +148,7 @@ def checks(order: Order, action: str) -> list[dict[str, Any]]:
     return [{"name": name, "passed": passes(order)} for name, passes, _ in rules]
 
 
-def obstacles(order: Order, action: str) -> list[str]:
+def action_violations(order: Order, action: str) -> list[str]:
     """Return the reasons why an action is not allowed on the order; empty if it is allowed.
 
     `action` is one of confirm, capture, ship, refund and void.

@@ -29,10 +29,11 @@ class Command(SarvexCommand):
         arguments = {"legacy_guest_carts": options["legacy_guest_carts"]}
         pruned = prune_expired.apply(kwargs=arguments, throw=True).get()
         self.stdout.write(
-            f"{pruned.lines} audit entries, {pruned.rest.arrivals} logged requests,"
-            f" {pruned.rest.events} events, {pruned.merchant_events} merchants' events and"
-            f" {pruned.rest.keys} keys deleted;"
-            f" {pruned.rest.responses} stored responses cleared"
+            f"{pruned.audit_entries} audit entries,"
+            f" {pruned.idempotency.logged_requests} logged requests,"
+            f" {pruned.idempotency.events} events, {pruned.merchant_events} merchants' events and"
+            f" {pruned.idempotency.keys} keys deleted;"
+            f" {pruned.idempotency.responses} stored responses cleared"
         )
         if pruned.guest_carts or pruned.sessions:
             self.stdout.write(

@@ -40,7 +40,7 @@ DELAY_NOTICE = "The change applies within 5 seconds."
 class AgentsAction(Action[Merchant]):
     """An idempotent action, so a resubmitted form cannot undo a later change."""
 
-    section, about, submit_label = "settings", "Agent protocols", "Save"
+    section, subject_label, submit_label = "settings", "Agent protocols", "Save"
     back_name = "agents"
     success_message = f"Saved. {DELAY_NOTICE}"
 
@@ -190,7 +190,7 @@ class RemovePlatform(AgentsAction):
     def write(self, values: dict[str, Any], **context: Any) -> None:
         remove_platform(name=self.platform.name, **context)
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"The platform is removed. {DELAY_NOTICE}"
 
 

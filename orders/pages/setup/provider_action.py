@@ -13,7 +13,7 @@ from orders.ui.viewer import Viewer
 
 
 class ConnectProvider(CredentialsAction):
-    section, about = SECTION, "Setup"
+    section, subject_label = SECTION, "Setup"
     back_name = "setup"
 
     def get_effects(self) -> list[str]:

@@ -31,7 +31,7 @@ def connected_provider(viewer: Viewer, handler: str) -> ProviderCredential:
 class SwitchProvider(Action[ProviderCredential]):
     """An idempotent action, so a resubmitted form cannot undo a later change."""
 
-    permission, section, about = "orders.set_provider", SECTION, "Setup"
+    permission, section, subject_label = "orders.set_provider", SECTION, "Setup"
     disables: ClassVar[bool]
     back_name = "setup"
 
@@ -58,7 +58,7 @@ class SwitchProvider(Action[ProviderCredential]):
 
         return respond_once(claim, change, now=now)
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"{self.label} was {'disabled' if self.disables else 'enabled'}."
 
 

@@ -71,7 +71,7 @@ class StoreForm(ActionForm):
 class ConnectStore(Action[Merchant]):
     """Check a store's settings, and make it the merchant's store."""
 
-    route, permission, section, about = "set_store", PERMISSION, SECTION, "Store"
+    route, permission, section, subject_label = "set_store", PERMISSION, SECTION, "Store"
     form_class = StoreForm
     needs_password = True
     back_name = "store"

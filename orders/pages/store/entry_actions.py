@@ -94,7 +94,7 @@ class EntryAction(Action[Merchant]):
         return self.viewer.address(self.pages.tab)
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return TABS[self.pages.tab]
 
     def write(self, values: dict[str, Any], claim: Claim) -> Entry:
@@ -157,7 +157,7 @@ class SaveEntry(EntryAction):
             model, merchant=self.row, values=values, actor=actor, now=now, claim=claim
         )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"The {self.pages.noun} is saved."
 
     def next_url(self, response: ActionResponse | str, claim: Claim) -> str:
@@ -192,5 +192,5 @@ class DeleteEntry(EntryAction):
         delete_entry(self.entry, actor=claim.actor, now=timezone.now())
         return self.entry
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"The {self.pages.noun} is deleted."

@@ -76,7 +76,7 @@ def product_feed(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
                     cleanup.pop_all()  # the response closes it
                     return _download(file, f"{merchant.id}-{platform}.{feed.extension}.gz")
     except Invalid as error:
-        form.add_error(None, forms.ValidationError(error.fields["errors"]))
+        form.add_error(None, forms.ValidationError(error.extra_fields["errors"]))
     except ServiceUnavailable as error:
         problem, status = error.detail, 503
     except StoreUnavailable as error:

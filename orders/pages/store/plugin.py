@@ -34,7 +34,7 @@ class DownloadForm(forms.Form):
 @require_http_methods(["GET", "HEAD", "POST"])
 def plugin(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     for permission in PERMISSIONS:
-        if not viewer.may(permission):
+        if not viewer.has_permission(permission):
             raise PermissionDenied(permission)
     merchant = own_merchant(viewer)
     form = DownloadForm(request.POST if request.method == "POST" else None)

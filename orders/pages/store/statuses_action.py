@@ -42,7 +42,7 @@ class StatusesForm(ActionForm):
 
 
 class ChooseShippedStatuses(Action[Merchant]):
-    route, permission, section, about = "set_shipped_statuses", PERMISSION, SECTION, "Store"
+    route, permission, section, subject_label = "set_shipped_statuses", PERMISSION, SECTION, "Store"
     title, submit_label, back_name = "Shipped statuses", "Save", "store"
     form_class = StatusesForm
     template = "pages/store/statuses.html"
@@ -69,7 +69,7 @@ class ChooseShippedStatuses(Action[Merchant]):
             return {}, f"The store's statuses could not be read. {error}"
         return names, "" if names else "Sarvex already recognises all of your store's statuses."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         _, problem = self.listing
         return [problem] if problem else []
 
@@ -77,8 +77,8 @@ class ChooseShippedStatuses(Action[Merchant]):
         return {"statuses": self.row.store.shipped_statuses} if self.row.store else {}
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
-        if self.obstacles() or self.row.store is None:
-            raise Invalid(" ".join(self.obstacles()))
+        if self.get_violations() or self.row.store is None:
+            raise Invalid(" ".join(self.get_violations()))
         statuses = set(form_data["statuses"])
         set_shipped_statuses(self.row.store, statuses, actor=claim.actor, now=timezone.now())
         return "The shipped statuses are saved."

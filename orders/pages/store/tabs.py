@@ -45,10 +45,10 @@ def render_tab(request: HttpRequest, viewer: Viewer, tab: str, **context: Any) -
     context |= {
         "tabs": TABS,
         "hidden_tabs": hidden,
-        "more_tabs": hidden if viewer.may(PERMISSION) else (),
+        "more_tabs": hidden if viewer.has_permission(PERMISSION) else (),
         "tab": tab,
         "title": TABS[tab],
-        "may_change": viewer.may(PERMISSION),
+        "may_change": viewer.has_permission(PERMISSION),
     }
     template = f"pages/store/{tab.replace('-', '_')}.html"
     return viewer.page(request, template, context, section=SECTION)

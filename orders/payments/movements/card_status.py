@@ -157,7 +157,7 @@ def limits_wait(card: Card, *, now: datetime) -> timedelta:
         return READ_INTERVAL
     if card.limits_due_at > now:
         return min(card.limits_due_at - now, READ_INTERVAL)
-    return delay_by_age(now - card.limits_due_at, shortest=FIRST_RETRY, longest=MAX_RETRY)
+    return delay_by_age(now - card.limits_due_at, min_delay=FIRST_RETRY, max_delay=MAX_RETRY)
 
 
 def schedule(card: Card, *, is_busy: bool, now: datetime) -> None:

@@ -143,10 +143,10 @@ def _response(request: web.BaseRequest, request_id: str, reply: Reply, now: int)
     return web.Response(status=reply.status, body=reply.body, headers=headers)
 
 
-def payment_token(arrival: LoggedRequest) -> str | None:
+def payment_token(logged: LoggedRequest) -> str | None:
     """Return the payment method or shared payment token that a request names."""
-    token = arrival.params.get("payment_method")
-    if isinstance(fields := arrival.params.get("payment_method_data"), dict):
+    token = logged.params.get("payment_method")
+    if isinstance(fields := logged.params.get("payment_method_data"), dict):
         token = fields.get("shared_payment_granted_token")
     return token if isinstance(token, str) else None
 

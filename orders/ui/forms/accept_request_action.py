@@ -60,9 +60,9 @@ class AcceptForm(MessageForm):
         action: AcceptRequest = self.action
         is_new = action.request.status == OrderRequest.Status.PENDING
         has_stock = action.row.checkout.pricing is not None and action.plan.items is not None
-        self.show_only_if("message", is_asked=is_new)
-        self.show_only_if("restock", is_asked=has_stock and not action.is_resend)
-        self.show_only_if("refund_shipping", is_asked=action.with_shipping > action.plan.amount)
+        self.show_only_if("message", condition=is_new)
+        self.show_only_if("restock", condition=has_stock and not action.is_resend)
+        self.show_only_if("refund_shipping", condition=action.with_shipping > action.plan.amount)
         total = action.money(action.with_shipping)
         label = f"Refund the {shipping_label(action.row.checkout).lower()} too"
         self.fields["refund_shipping"].label = f"{label}: {total} in total"
@@ -81,17 +81,17 @@ class AcceptForm(MessageForm):
                 min_value=0,
                 max_value=maximum if has_several else None,
             )
-            self.show_only_if(name, is_asked=has_several)
+            self.show_only_if(name, condition=has_several)
         self._offer_deduction(action.plan)
         # The choice can matter for fewer units, even if it does not for all of them.
         can_matter = action.plan.needs_choice or (has_several and action.plan.doubtful > 0)
         self.fields["deduct"].required = action.plan.needs_choice
-        self.show_only_if("deduct", is_asked=can_matter and not action.obstacles())
+        self.show_only_if("deduct", condition=can_matter and not action.get_violations())
         if action.request.withdrawal:
             label = f"Do not refund the {shipping_label(action.row.checkout).lower()}"
             self.fields["keep_shipping"] = forms.BooleanField(label=label, required=False)
             has_delivery = action.plan.action == REFUND and delivery_owed(action.request) > 0
-            self.show_only_if("keep_shipping", is_asked=is_new and has_delivery)
+            self.show_only_if("keep_shipping", condition=is_new and has_delivery)
         self.order_fields(
             [*names, "deduct", "restock", "refund_shipping", "keep_shipping", "message"]
         )
@@ -170,10 +170,14 @@ class AcceptRequest(RequestAction):
     def money(self, amount: int) -> str:
         return format_amount(amount, self.row.currency)
 
-    def may(self) -> bool:
-        return self.viewer.may("orders.void_order") if self.plan.action == VOID else super().may()
+    def has_permission(self) -> bool:
+        return (
+            self.viewer.has_permission("orders.void_order")
+            if self.plan.action == VOID
+            else super().has_permission()
+        )
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return list(filter(None, [acceptance_obstacle(self.request, self.latest)]))
 
     def initial(self) -> dict[str, Any]:
@@ -267,7 +271,7 @@ class AcceptRequest(RequestAction):
                 pending=form_data["seen_pending"],
                 offline=form_data["seen_offline"],
             ),
-            is_limited=not self.viewer.may(WITHOUT_LIMIT),
+            is_limited=not self.viewer.has_permission(WITHOUT_LIMIT),
         )
         try:
             return accept_request(
@@ -276,7 +280,7 @@ class AcceptRequest(RequestAction):
         finally:
             self.reload()
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         """Report the operation itself, which another user's form may have started."""
         accepted = f"The {self.result.noun} is accepted."
         if self.latest is None:
@@ -289,7 +293,7 @@ class AcceptRequest(RequestAction):
     def pending_message(self, form_data: dict[str, Any]) -> str:
         return f"The {self.result.noun} is accepted. The payment provider is processing it."
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         return (
             f"The {self.result.noun} is accepted. The money may have gone back; it is being"
             " checked. Do not refund it again."

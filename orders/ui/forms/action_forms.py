@@ -22,12 +22,12 @@ class ActionForm(forms.Form):
         super().__init__(*args, **kwargs)
         self.action = action
 
-    def show_only_if(self, name: str, *, is_asked: bool) -> None:
-        """Hide a field unless `is_asked` is true.
+    def show_only_if(self, name: str, *, condition: bool) -> None:
+        """Hide a field unless `condition` is true.
 
         The field stays in the form, so that a resubmission has the same fingerprint.
         """
-        if not is_asked:
+        if not condition:
             self.fields[name].required = False
             self.fields[name].widget = forms.HiddenInput()
 
@@ -49,7 +49,7 @@ class ActionForm(forms.Form):
 
     def marked(self, error: Invalid) -> ActionForm:
         """Add the validation errors to their fields, and return the form."""
-        errors = error.fields.get("errors") or {None: error.detail}
+        errors = error.extra_fields.get("errors") or {None: error.detail}
         for name, problems in errors.items():
             self.add_error(name if name in self.fields else None, problems)
         return self

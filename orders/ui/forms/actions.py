@@ -114,25 +114,25 @@ class Action(Generic[Row]):
         return self.viewer.address(self.back_name)
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         """The row's name in the back link."""
         return str(self.row)
 
-    def may(self) -> bool:
+    def has_permission(self) -> bool:
         """Whether the viewer may do this to the row."""
-        return self.viewer.may(self.permission)
+        return self.viewer.has_permission(self.permission)
 
     def only_restricts(self, form_data: dict[str, Any]) -> bool:
         """Whether these values only reduce access or spending, and so need no password."""
         return False
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         """Return the reasons that currently block the action."""
         return []
 
     def is_offered(self) -> bool:
         """Whether to show the action's button. The row's page calls this for every action."""
-        return self.may() and not self.obstacles()
+        return self.has_permission() and not self.get_violations()
 
     def get_effects(self) -> list[str]:
         """Describe the action's effects."""
@@ -142,7 +142,7 @@ class Action(Generic[Row]):
         """Return a warning to highlight above the form, if there is one."""
         return ""
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         """Return the details to review before confirming, as (label, value)."""
         return []
 
@@ -161,11 +161,11 @@ class Action(Generic[Row]):
         """Return the page to show after the action."""
         return self.back
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         """Return the success message."""
         return self.success_message
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         """Return the message for an unknown outcome."""
         return "It may have been done. It is being checked; do not do it again."
 
@@ -194,8 +194,8 @@ def serve(request: HttpRequest, action: Action[Any]) -> HttpResponse:
     """
     if request.method not in {"GET", "HEAD", "POST"}:
         return HttpResponseNotAllowed(["GET", "HEAD", "POST"])
-    if not action.may():
-        lacks_permission = not action.viewer.may(action.permission)
+    if not action.has_permission():
+        lacks_permission = not action.viewer.has_permission(action.permission)
         raise PermissionDenied(action.permission if lacks_permission else "")
     is_post = request.method == "POST"
     if is_post and "intent" in request.POST:
@@ -251,9 +251,9 @@ def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
     else:
         result = result_of(
             response,
-            done=action.done(form.cleaned_data),
+            done=action.get_success_message(form.cleaned_data),
             pending_message=action.pending_message(form.cleaned_data),
-            unknown=action.unknown(form.cleaned_data),
+            unknown=action.get_unknown_message(form.cleaned_data),
         )
     messages.add_message(request, result.level, result.sentence)
     return HttpResponseRedirect(action.next_url(response, claim), status=SEE_OTHER)
@@ -303,9 +303,9 @@ def _render_form(
     context = {
         "step": action,
         "title": action.title,
-        "facts": action.facts(),
+        "facts": action.summary_rows(),
         "anew": request.path,
-        "obstacles": [] if is_open else action.obstacles(),
+        "obstacles": [] if is_open else action.get_violations(),
         "sentences": action.get_effects(),
         "form": form,
         "problem": problem,

@@ -67,7 +67,7 @@ class Assign(OrderAction):
     title, form_class, template = "Assign amount", AssignForm, "people/assign.html"
     phrase = "assign an amount of"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return [] if account_of(self.row).amount_unassigned else [NOTHING_UNASSIGNED]
 
     def initial(self) -> dict[str, Any]:
@@ -120,5 +120,5 @@ class Assign(OrderAction):
             now=timezone.now(),
         )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"Assigned to {chosen_items(self.row, form_data).describe(self.row)}."

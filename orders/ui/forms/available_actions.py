@@ -52,8 +52,8 @@ class ActionLink:
 def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     """Return the order's available actions for this viewer, the likeliest first."""
     classes = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
-    possible = [action for cls in classes if not (action := cls(viewer, order)).obstacles()]
-    allowed = [action for action in possible if action.may()]
+    possible = [action for cls in classes if not (action := cls(viewer, order)).get_violations()]
+    allowed = [action for action in possible if action.has_permission()]
     fulfilling = [action for action in allowed if action.slug in FULFILMENT_ACTIONS]
     main = next((action for action in fulfilling if not action.warning()), None)
     offers = [
@@ -67,7 +67,7 @@ def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     ]
     others: dict[str, list[str]] = {}
     for action in possible:
-        if not action.may():
+        if not action.has_permission():
             others.setdefault(action.who, []).append(action.phrase or action.slug)
     return offers + [
         ActionLink(label=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")

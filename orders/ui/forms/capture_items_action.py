@@ -39,11 +39,11 @@ class CaptureItems(Capture):
     slug, title, form_class = "capture-items", "Capture items", CaptureItemsForm
     permission = Void.permission  # it releases the rest
 
-    def may(self) -> bool:
-        return super().may() and self.viewer.may(Capture.permission)
+    def has_permission(self) -> bool:
+        return super().has_permission() and self.viewer.has_permission(Capture.permission)
 
-    def obstacles(self) -> list[str]:
-        return Capture(self.viewer, self.row).obstacles()
+    def get_violations(self) -> list[str]:
+        return Capture(self.viewer, self.row).get_violations()
 
     def initial(self) -> dict[str, Any]:
         account = account_of(self.row)

@@ -58,7 +58,7 @@ class CredentialsForm(ActionForm):
         self.fields["confirmed"] = forms.BooleanField(
             label="Save the credentials despite this warning", required=False
         )
-        self.show_only_if("confirmed", is_asked=bool(self.data.get("confirmed")))
+        self.show_only_if("confirmed", condition=bool(self.data.get("confirmed")))
         if self.is_bound:
             self.data = {**dict(self.data.items()), "entered": " ".join(sorted(to_retype))}
 
@@ -141,7 +141,7 @@ class CredentialsAction(Action[Merchant]):
     def webhook_url(self) -> str:
         return webhook_url(self.row.id, self.handler)
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         missing = [
             field.label
             for field in self.schema.fields
@@ -160,7 +160,7 @@ class CredentialsAction(Action[Merchant]):
         return {PAGE_KEY: self.stored_key, **shown}
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
-        if obstacles := self.obstacles():
+        if obstacles := self.get_violations():
             raise Invalid(obstacles[0])
         names = [field.name for field in self.fields if form_data[field.name] or not field.secret]
         try:

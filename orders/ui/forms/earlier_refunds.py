@@ -30,4 +30,4 @@ class ApprovalForm(ActionForm):
             field.help_text = (
                 f"If staff entered one of those refunds again, choose “{self.alternative}” instead."
             )
-        self.show_only_if("is_additional", is_asked=bool(repaid))
+        self.show_only_if("is_additional", condition=bool(repaid))

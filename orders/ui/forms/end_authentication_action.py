@@ -16,12 +16,12 @@ from orders.ui.forms.operation_form import OperationForm
 class EndAuthentication(OperationForm):
     route, permission = END, "orders.cancel_operation"
     title, submit_label = "Cancel payment", "Cancel payment"
-    begins = (Operation.Status.INDETERMINATE,)
+    allowed_statuses = (Operation.Status.INDETERMINATE,)
     success_message = "The payment was cancelled."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         reason = why_cannot_end(self.row)
-        return [reason] if reason else super().obstacles()
+        return [reason] if reason else super().get_violations()
 
     def get_effects(self) -> list[str]:
         return [
@@ -36,12 +36,12 @@ class EndAuthentication(OperationForm):
         charge = end_hand_off(operation_id=self.row.id, claim=claim)
         if charge.status == Operation.Status.SUCCEEDED:
             return "The buyer had already paid, so the order was created. Nothing was cancelled."
-        return self.done(form_data) if charge.is_final else pending_response(charge)
+        return self.get_success_message(form_data) if charge.is_final else pending_response(charge)
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         return (
             f"{label_of(self.row.handler)} has not confirmed the cancellation yet. The purchase"
             " stays on hold, and the payment may still go through."
         )
 
-    pending_message = unknown
+    pending_message = get_unknown_message

@@ -31,7 +31,7 @@ class RestockForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.show_only_if("restock", is_asked=has_stock(self.action.row))
+        self.show_only_if("restock", condition=has_stock(self.action.row))
 
 
 class ItemFields(RestockForm):
@@ -53,7 +53,7 @@ class ItemFields(RestockForm):
                 field.in_currency(order.currency)
         for name, amount in shipping_fields(self.account).items():
             self.fields[name].help_text = f"Up to {format_amount(amount, order.currency)}."
-            self.show_only_if(name, is_asked=amount > 0)
+            self.show_only_if(name, condition=amount > 0)
         left = [format_amount(amount, order.currency) for amount in self.account.left]
         self.lines = [
             LineFields(

@@ -52,7 +52,7 @@ class ItemsForm(ItemFields, RefundReasonForm):
         unassigned = self.account.amount_unassigned
         money = format_amount(unassigned, self.action.row.currency)
         self.fields["despite_unassigned"].label = f"The unassigned {money} was not for these items"
-        self.show_only_if("despite_unassigned", is_asked=unassigned > 0)
+        self.show_only_if("despite_unassigned", condition=unassigned > 0)
 
     def typed(self) -> dict[str, Any]:
         """A new form can have another unassigned amount, so it asks again."""
@@ -114,10 +114,10 @@ class RefundItems(ItemAction):
     def get_effects(self) -> list[str]:
         return ["These items will not ship."] if self.row.is_free else super().get_effects()
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if account_of(self.row).has_free_units:
             return []
-        return super().obstacles() or ([] if self.has_items_left else [NOTHING_LEFT])
+        return super().get_violations() or ([] if self.has_items_left else [NOTHING_LEFT])
 
     def items(self, form_data: dict[str, Any]) -> ItemChoice:
         return chosen_items(self.row, form_data)
@@ -130,7 +130,7 @@ class RefundItems(ItemAction):
         try:
             return super().perform(form_data, claim)
         except PossiblyRefunded as error:
-            errors = {"despite_unassigned": error.fields["violations"]}
+            errors = {"despite_unassigned": error.extra_fields["violations"]}
             raise Invalid(error.detail, errors=errors) from error
 
     def button(self, form: ActionForm) -> Button:
@@ -164,10 +164,10 @@ class CancelOrder(ItemAction):
     slug, title, form_class = "cancel-order", "Cancel order", CancelForm
     template = "people/step.html"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if self.row.status == Order.Status.REFUNDED:
             return ["The order is already cancelled and refunded."]
-        return [HAS_SHIPPED] if parcels_of(self.row) else super().obstacles()
+        return [HAS_SHIPPED] if parcels_of(self.row) else super().get_violations()
 
     def items(self, form_data: dict[str, Any]) -> ItemChoice:
         return ItemChoice(restock=form_data["restock"], cancels=True)

@@ -46,7 +46,7 @@ class RecordOfflineRefund(OrderAction):
     def owed(self) -> int:
         return amounts_owed([self.row.id])[self.row.id]
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         problem = why_no_offline_refund(self.row, owed=self.owed)
         return [problem] if problem else []
 
@@ -56,9 +56,9 @@ class RecordOfflineRefund(OrderAction):
             return "The provider may still complete an unconfirmed refund and pay the buyer twice."
         return CHECK_PARCELS if has_shipped_despite_refund(self.row) else ""
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         owed = format_amount(self.owed, self.row.currency)
-        return [*super().facts(), ("Owed to the buyer", owed)]
+        return [*super().summary_rows(), ("Owed to the buyer", owed)]
 
     def initial(self) -> dict[str, Any]:
         owed = self.owed
@@ -81,6 +81,6 @@ class RecordOfflineRefund(OrderAction):
             now=timezone.now(),
         )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         money = format_amount(form_data["amount"], self.row.currency)
         return f"{money} marked as paid another way."

@@ -15,14 +15,14 @@ class OperationForm(Action[Operation]):
     """An action on an operation. By default, it redirects to the purchase page."""
 
     section = "orders"
-    begins: tuple[str, ...] = ()  # the statuses that allow the action
+    allowed_statuses: tuple[str, ...] = ()  # the statuses that allow the action
 
     @property
     def back(self) -> str:
         return self.viewer.address("purchase", purchase_id=self.row.subject_id)
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return f"Order {self.row.order.name}" if self.row.order else "Purchase"
 
     @property
@@ -31,12 +31,12 @@ class OperationForm(Action[Operation]):
             return "payment"
         return OPERATION_NAMES.get(self.row.type, self.row.type)
 
-    def obstacles(self) -> list[str]:
-        if self.row.status in self.begins:
+    def get_violations(self) -> list[str]:
+        if self.row.status in self.allowed_statuses:
             return []
         return [f"This is not possible now. Its status is “{status_label(self.row.status)}”."]
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         """Return the details to search for in the provider's dashboard, and the checks so far."""
         operation = self.row
         checkout, sent_at = operation.checkout, operation.submitted_at

@@ -14,7 +14,7 @@ from orders.core.messages.wording import (
 )
 from orders.core.money import is_settling, money_position
 from orders.core.purchase_status.warnings import fraud_warning
-from orders.core.rules.transitions import obstacles
+from orders.core.rules.transitions import action_violations
 from orders.currencies import decimal_text, format_amount
 from orders.fulfilment.capture_order import capture_order
 from orders.fulfilment.confirm_order import confirm_order
@@ -50,7 +50,7 @@ class OrderAction(Action[Order]):
         return self.viewer.address("purchase", purchase_id=self.row.id)
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return f"Order {self.row.name}"
 
     @property
@@ -69,11 +69,11 @@ class OrderAction(Action[Order]):
             order.fraud_warning, provider_name(order.payment_handler)
         )
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         """Return the preconditions that the order fails."""
         if self.slug in ("capture", "void") and is_settling(self.row):
             return [CHECKING]
-        return obstacles(self.row, self.slug)
+        return action_violations(self.row, self.slug)
 
     def identity(self) -> list[tuple[str, Any]]:
         order = self.row
@@ -92,7 +92,7 @@ class OrderAction(Action[Order]):
         ]
         return [(label, value) for label, value in facts if value]
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         """Return the order's identifying details and amounts."""
         order, money = self.row, money_position(self.row)
         amounts = [
@@ -144,7 +144,7 @@ class Capture(OrderAction):
     @property
     def may_release(self) -> bool:
         """Whether the user may capture partially. Shippers may not: it releases the remainder."""
-        return self.viewer.is_staff or self.viewer.may(Void.permission)
+        return self.viewer.is_staff or self.viewer.has_permission(Void.permission)
 
     @property
     def money(self) -> str:
@@ -178,13 +178,13 @@ class Capture(OrderAction):
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return capture_order(claim=claim, amount=form_data.get("amount"), now=timezone.now())
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         amount = self.amount(form_data)
         remainder = self.row.amount_total - amount
         released = f", {format_amount(remainder, self.row.currency)} released" if remainder else ""
         return f"{format_amount(amount, self.row.currency)} captured{released}."
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         money = format_amount(self.amount(form_data), self.row.currency)
         return f"{money} may have been captured; it is being checked. Do not ship yet."
 
@@ -208,10 +208,10 @@ class Void(OrderAction):
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return void_order(claim=claim, now=timezone.now())
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"{self.money} released, and the order is cancelled."
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         return f"{self.money} may have been released; it is being checked. Do not ship."
 
 
@@ -223,7 +223,7 @@ class ConfirmForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        self.show_only_if("in_stock", is_asked=not self.action.row.stock_available)
+        self.show_only_if("in_stock", condition=not self.action.row.stock_available)
 
 
 class Confirm(OrderAction):
@@ -235,12 +235,12 @@ class Confirm(OrderAction):
     effects = ["You can ship the order once it is confirmed. The buyer is not charged again."]
     success_message = "The order is confirmed."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         """Return the failed preconditions, except for stock, which the form asks about."""
         in_stock = self.row.stock_available
         self.row.stock_available = True
         try:
-            return super().obstacles()
+            return super().get_violations()
         finally:
             self.row.stock_available = in_stock
 

@@ -80,13 +80,13 @@ class ParcelAction(OrderAction):
     def day_of(self, moment: datetime) -> date:
         return moment.astimezone(self.viewer.clock.zone).date()
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return []
 
     def notice(self) -> str:
         return ""
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         items = ", ".join(item_names(self.row, self.parcel["line_items"]))
         return [*self.identity(), (f"Parcel {self.position}", items)]
 
@@ -122,7 +122,7 @@ class MarkDelivered(ParcelAction):
         day = self.delivered_on or self.day_of(timezone.now())
         return {"delivered_on": day, "version": shipping_version(self.row)}
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"Parcel {self.position} is marked as delivered."
 
 
@@ -144,7 +144,7 @@ class EditTracking(ParcelAction):
             changes["tracking_url"] = form_data["tracking_url"]
         return changes
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"Parcel {self.position} is updated."
 
 

@@ -47,7 +47,7 @@ class ParcelForm(ActionForm):
         typed = self.data.get("tracking_number", "").strip()
         warning = tracking_warning(typed) if typed != self.stored_number() else ""
         self.fields["tracking_is_correct"].error_messages = {"required": warning}
-        self.show_only_if("tracking_is_correct", is_asked=bool(warning))
+        self.show_only_if("tracking_is_correct", condition=bool(warning))
 
     def stored_number(self) -> str | None:
         """Return the number that needs no second confirmation."""

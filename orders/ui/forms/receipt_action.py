@@ -28,7 +28,7 @@ class SendReceipt(OrderAction):
     title, submit_label = "Send receipt", "Send receipt"
     form_class = ReceiptForm
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         """A receipt needs a mail server and a payment."""
         reason = why_no_receipt(self.row)
         return [reason] if reason else []
@@ -46,6 +46,6 @@ class SendReceipt(OrderAction):
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return send_receipt(recipient=form_data["recipient"], claim=claim, now=timezone.now())
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         recipient = form_data["recipient"]
         return f"The receipt is on its way to {recipient}. The history shows when it is sent."

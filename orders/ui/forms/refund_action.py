@@ -18,7 +18,7 @@ from orders.core.messages.wording import provider_name
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_status.warnings import top_up
 from orders.core.rules.item_rules import ItemChoice, amounts_left
-from orders.core.rules.transitions import obstacles
+from orders.core.rules.transitions import action_violations
 from orders.currencies import (
     InvalidAmount,
     decimal_text,
@@ -101,12 +101,12 @@ class Refund(OrderAction):
     def alone(self) -> int:
         """The amount that the viewer can refund without approval, in minor units."""
         refundable = self.row.amount_refundable
-        if self.viewer.may(WITHOUT_LIMIT):
+        if self.viewer.has_permission(WITHOUT_LIMIT):
             return refundable
         return min(left_within_limit(self.row), refundable)
 
-    def obstacles(self) -> list[str]:
-        return obstacles(self.row, Refund.slug)
+    def get_violations(self) -> list[str]:
+        return action_violations(self.row, Refund.slug)
 
     def initial(self) -> dict[str, Any]:
         """Default to the amount owed after failed refunds, or else the refundable amount.
@@ -141,17 +141,17 @@ class Refund(OrderAction):
             f" made here is in addition to that. {notice}"
         ).strip()
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         """Add the refundable amount."""
         left = format_amount(self.row.amount_refundable, self.row.currency)
-        return [*super().facts(), ("Refundable", left)]
+        return [*super().summary_rows(), ("Refundable", left)]
 
     def get_effects(self) -> list[str]:
         """Explain the refund's effects and the viewer's limit."""
         return [self._limit_notice(), *(self._owed_notices() if self.slug == Refund.slug else ())]
 
     def _limit_notice(self) -> str:
-        if self.viewer.may(WITHOUT_LIMIT):
+        if self.viewer.has_permission(WITHOUT_LIMIT):
             return "The refund goes to the original payment method. It cannot be undone."
         if not self.alone:
             return "Finance must approve this refund before it is sent."
@@ -183,8 +183,8 @@ class Refund(OrderAction):
         typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
         shown, pattern = amount_on_button(typed, currency), f"{{}} {currency.upper()}"
         limit = self.alone
-        if self.viewer.may(WITHOUT_LIMIT) or limit in (0, self.row.amount_refundable):
-            verb = REFUND if limit or self.viewer.may(WITHOUT_LIMIT) else REQUEST_REFUND
+        if self.viewer.has_permission(WITHOUT_LIMIT) or limit in (0, self.row.amount_refundable):
+            verb = REFUND if limit or self.viewer.has_permission(WITHOUT_LIMIT) else REQUEST_REFUND
             return Button(label=f"{verb} {shown}", field="amount", pattern=f"{verb} {pattern}")
         verb = REFUND
         with suppress(InvalidAmount):
@@ -212,8 +212,8 @@ class Refund(OrderAction):
                 amount=form_data.get("amount"),
                 items=self.items(form_data),
                 reason=form_data["reason"],
-                seen=snapshot,
-                limited=not self.viewer.may(WITHOUT_LIMIT),
+                snapshot=snapshot,
+                limited=not self.viewer.has_permission(WITHOUT_LIMIT),
                 now=timezone.now(),
             )
         except AboveLimit:
@@ -222,7 +222,7 @@ class Refund(OrderAction):
                 amount=form_data.get("amount"),
                 items=self.items(form_data),
                 reason=form_data["reason"],
-                seen=snapshot,
+                snapshot=snapshot,
                 now=timezone.now(),
             )
         return (
@@ -238,7 +238,7 @@ class Refund(OrderAction):
         """Return the formatted refund amount."""
         return format_amount(form_data["amount"], self.row.currency)
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"{self.money(form_data)} refunded. Banks take 5 to 10 days to show it."
 
     def pending_message(self, form_data: dict[str, Any]) -> str:
@@ -248,7 +248,7 @@ class Refund(OrderAction):
             return top_up(provider_name(self.row.payment_handler), money)
         return f"The refund of {self.money(form_data)} is on its way; banks take 5 to 10 days."
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         return (
             f"{self.money(form_data)} may have been refunded; it is being checked. Do not refund it"
             " again."

@@ -68,18 +68,22 @@ class RequestAction(OrderAction):
     def url(self) -> str:
         return self.viewer.address(self.slug, order_id=self.row.id, request_id=self.request.id)
 
-    def may(self) -> bool:
+    def has_permission(self) -> bool:
         """An address change needs the same permission as editing the address."""
-        return self.viewer.may("orders.ship_order") if self.result.address else super().may()
+        return (
+            self.viewer.has_permission("orders.ship_order")
+            if self.result.address
+            else super().has_permission()
+        )
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         requested = [
             ("Withdrawal received", self.result.received_at if self.request.withdrawal else ""),
             ("Withdrawn" if self.request.withdrawal else "To return", ", ".join(self.result.items)),
             ("Requested address", ", ".join(self.result.address)),
             ("Reason", self.request.reason),
         ]
-        return [*super().facts(), *(fact for fact in requested if fact[1])]
+        return [*super().summary_rows(), *(fact for fact in requested if fact[1])]
 
     def notice(self) -> str:
         return ""
@@ -111,7 +115,7 @@ class DeclineRequest(MessageAction):
     def title(self) -> str:
         return f"Decline {self.result.noun}"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return [] if is_open(self.request) else [f"The request is already {self.result.status}."]
 
     def get_effects(self) -> list[str]:
@@ -124,7 +128,7 @@ class DeclineRequest(MessageAction):
             return ["You approved this return. Tell the buyer why nothing is refunded."]
         return ["The order and its payment do not change."]
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"The {self.result.noun} is declined."
 
 
@@ -138,7 +142,7 @@ class ApproveReturn(MessageAction):
     ]
     success_message = "The return is approved. Refund it when the items arrive."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return list(filter(None, [approval_obstacle(self.result)]))
 
 
@@ -151,12 +155,12 @@ class AcceptAddress(RequestAction):
     ]
     success_message = "The order has the new address."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return list(filter(None, [acceptance_obstacle(self.request, None)]))
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         current = ", ".join(address_lines(self.row.shipping_address))
-        return [*super().facts(), ("Current address", current or "None")]
+        return [*super().summary_rows(), ("Current address", current or "None")]
 
     def notice(self) -> str:
         old, new = place_of(self.row.shipping_address), place_of(self.request.shipping_address)

@@ -70,7 +70,7 @@ class Resend(ParcelAction):
     def holds(self) -> list[Hold]:
         return replacement_holds(self.row, self.units)
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if self.row.is_excluded:
             return [EXCLUDED]
         return [] if self.units else [NOTHING_TO_RESEND]
@@ -82,9 +82,12 @@ class Resend(ParcelAction):
             notices.append(OPEN_RETURN)
         return " ".join(notices)
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         addresses = destinations(self.row.checkout.pricing, self.row.shipping_address)
-        return [*super().facts(), *((name, ", ".join(lines)) for name, lines in addresses.items())]
+        return [
+            *super().summary_rows(),
+            *((name, ", ".join(lines)) for name, lines in addresses.items()),
+        ]
 
     def get_effects(self) -> list[str]:
         checkout = self.row.checkout
@@ -113,6 +116,6 @@ class Resend(ParcelAction):
             now=timezone.now(),
         )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         self.row.refresh_from_db()
         return f"The replacement is {shipped_label(self.row)}."

@@ -58,7 +58,7 @@ class CheckStatus(OperationForm):
 
     route, permission = "look_up_operation", "orders.look_up_operation"
     title, submit_label = "Check status", "Check status"
-    begins = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
+    allowed_statuses = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
     effects = [
         ("Sarvex fetches the status from the provider and records it. Nothing is sent again.")
     ]
@@ -93,12 +93,16 @@ class SettleForm(ActionForm):
         super().__init__(*args, **kwargs)
         self.show_only_if(
             "accept_late_completion",
-            is_asked=may_still_complete(self.action.row) or is_owed_to_buyer(self.action.row),
+            condition=may_still_complete(self.action.row) or is_owed_to_buyer(self.action.row),
         )
         verdict = self.fields["verdict"]
         assert isinstance(verdict, forms.ChoiceField)
         self._reword()
-        if isinstance(self.action, Resolve) and not self.is_bound and not self.action.obstacles():
+        if (
+            isinstance(self.action, Resolve)
+            and not self.is_bound
+            and not self.action.get_violations()
+        ):
             possible = [item for item in VERDICTS.items() if item[0] not in self.action.impossible]
             verdict.choices = [("", "–"), *possible]
             if len(possible) == 1:
@@ -122,7 +126,7 @@ class Resolve(OperationForm):
 
     route, permission = "resolve_operation", "orders.resolve_operation"
     title, submit_label, is_destructive = "Resolve manually", "Resolve", True
-    begins = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
+    allowed_statuses = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
     form_class = SettleForm
 
     @cached_property
@@ -142,11 +146,11 @@ class Resolve(OperationForm):
 
     def is_offered(self) -> bool:
         """Check only the stored status. The provider is called when the form is opened."""
-        return self.may() and can_be_settled(self.row)
+        return self.has_permission() and can_be_settled(self.row)
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         """If no verdict is available, also explain the next step."""
-        if reasons := super().obstacles():
+        if reasons := super().get_violations():
             return reasons
         if not can_be_settled(self.row):
             return ["It is still being sent. Wait a minute."]
@@ -225,5 +229,5 @@ class Resolve(OperationForm):
             now=timezone.now(),
         )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"The {self.noun} was marked as {form_data['verdict']}."

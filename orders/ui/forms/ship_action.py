@@ -103,7 +103,7 @@ class ShipForm(ParcelForm):
             for name, line in zip(names, lines, strict=True):
                 self.fields[name] = _quantity_field(order, line)
                 self.fields[name].widget.attrs["max"] = line.unshipped
-                self.show_only_if(name, is_asked=bool(line.unshipped))
+                self.show_only_if(name, condition=bool(line.unshipped))
             self.order_fields(names)
 
     def body(self) -> dict[str, Any]:
@@ -145,14 +145,14 @@ class Ship(OrderAction):
         """Kept for backwards compatibility."""
         return "".join(hold.detail for hold in self.holds if hold.code == Code.LIKELY_DUPLICATE)
 
-    def facts(self) -> list[tuple[str, Any]]:
-        facts = [*super().facts(), *self.shipping_facts()]
+    def summary_rows(self) -> list[tuple[str, Any]]:
+        facts = [*super().summary_rows(), *self.shipping_facts()]
         option = paid_option(self.row.checkout)
         # `shipping_facts` names a pickup.
         return [*facts, ("Shipping option", option)] if option and not option.pickup else facts
 
-    def obstacles(self) -> list[str]:
-        violations = super().obstacles()
+    def get_violations(self) -> list[str]:
+        violations = super().get_violations()
         if violations or left_to_ship(self.row, despite_refund=True):
             return violations
         return [NOTHING_LEFT]
@@ -186,7 +186,7 @@ class Ship(OrderAction):
             now=timezone.now(),
         )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         self.row.refresh_from_db()
         if self.row.status == Order.Status.SHIPPED:
             return f"The order is {shipped_label(self.row)}."

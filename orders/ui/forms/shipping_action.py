@@ -12,8 +12,8 @@ from orders.accounting.order_units import parcels_of
 from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
 from orders.fulfilment.corrections import address_errors
 from orders.fulfilment.update_shipping import (
-    shipping_obstacles,
     shipping_version,
+    shipping_violations,
     update_shipping,
 )
 from orders.models import Order, StoreOrder
@@ -41,7 +41,7 @@ class ShippingForm(ParcelForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         for name in PARCEL_FIELDS:
-            self.show_only_if(name, is_asked=len(parcels_of(self.action.row)) == 1)
+            self.show_only_if(name, condition=len(parcels_of(self.action.row)) == 1)
 
     def body(self) -> dict[str, Any]:
         """Fingerprint the country as typed, so that "UK" matches a form that 0.5.0 accepted."""
@@ -72,15 +72,15 @@ class EditShipping(OrderAction):
     title, submit_label = "Edit shipping", "Save"
     form_class = ShippingForm
 
-    def obstacles(self) -> list[str]:
-        return shipping_obstacles(self.row)
+    def get_violations(self) -> list[str]:
+        return shipping_violations(self.row)
 
     def initial(self) -> dict[str, Any]:
         order = self.row
         parcel = {name: getattr(order, name) for name in PARCEL_FIELDS}
         return {**(order.shipping_address or {}), **parcel, "version": shipping_version(order)}
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [*self.identity(), *self.shipping_facts()]
 
     def notice(self) -> str:
@@ -100,7 +100,7 @@ class EditShipping(OrderAction):
             claim=claim, changes=changes, expected_version=form_data["version"], now=timezone.now()
         )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"Shipping details saved. {self.notice()}".strip()
 
 

@@ -25,7 +25,7 @@ class EndpointAction(Action[WebhookEndpoint]):
     """An action on a webhook endpoint."""
 
     section = "webhooks"
-    about = "Webhook endpoint"
+    subject_label = "Webhook endpoint"
 
     @property
     def back(self) -> str:
@@ -33,11 +33,11 @@ class EndpointAction(Action[WebhookEndpoint]):
             return reverse("admin:orders_webhookendpoint_change", args=[self.row.id])
         return reverse("pages:webhook", kwargs={"endpoint_id": self.row.id})
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         merchant = [("Merchant", self.row.merchant_id)] if self.viewer.is_staff else []
         return [("URL", self.row.url), *merchant]
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return [DELETED] if self.row.deleted_at else []
 
 
@@ -53,8 +53,8 @@ class Disable(EndpointAction):
         )
     ]
 
-    def obstacles(self) -> list[str]:
-        return super().obstacles() or (["It is disabled."] if self.row.disabled_at else [])
+    def get_violations(self) -> list[str]:
+        return super().get_violations() or (["It is disabled."] if self.row.disabled_at else [])
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         disable_endpoint(
@@ -75,8 +75,8 @@ class Enable(EndpointAction):
     needs_password = True
     effects = ["Deliveries resume, starting with the events missed in the last 30 days."]
 
-    def obstacles(self) -> list[str]:
-        return super().obstacles() or ([] if self.row.disabled_at else ["It is enabled."])
+    def get_violations(self) -> list[str]:
+        return super().get_violations() or ([] if self.row.disabled_at else ["It is enabled."])
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         enable_endpoint(
@@ -204,7 +204,7 @@ class RedeliverWebhook(Action[WebhookDelivery]):
         """The delivery's back office page. Managers resend without this form."""
         return reverse("admin:orders_webhookdelivery_change", args=[self.row.id])
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [
             ("Event", self.row.event.type),
             ("Endpoint", self.row.endpoint.url),
@@ -212,7 +212,7 @@ class RedeliverWebhook(Action[WebhookDelivery]):
             ("Status", delivery_state(self.row).label),
         ]
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return [DELETED] if self.row.endpoint.deleted_at else []
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:

@@ -71,6 +71,6 @@ def _delegated(sentence: str, actions: dict[str, Action], viewer: Viewer) -> str
 def _role_to_ask(action: Action, viewer: Viewer) -> str:
     if not (viewer.is_staff or action.is_for_members):
         return "Sarvex staff"
-    if viewer.may(action.permission):
+    if viewer.has_permission(action.permission):
         return ""
     return action.staff if viewer.is_staff else "a manager"

@@ -59,7 +59,7 @@ def comments_context(
     viewer: Viewer, checkout: CheckoutSession, *, form: CommentForm | None = None
 ) -> dict[str, Any]:
     """Return the context of `people/comments.html`."""
-    if form is None and viewer.may(COMMENT):
+    if form is None and viewer.has_permission(COMMENT):
         initial = {"comment_id": f"com_{secrets.token_hex(16)}"}
         form = CommentForm(viewer=viewer, initial=initial)
     zone = viewer.clock.zone
@@ -76,7 +76,7 @@ def comments_context(
                 "done_address": viewer.address(
                     "follow-up", checkout_id=checkout.id, comment_id=row.id
                 )
-                if row.needs_follow_up and viewer.may(COMMENT)
+                if row.needs_follow_up and viewer.has_permission(COMMENT)
                 else "",
             }
             for row in comments_on(checkout.id, is_by_staff=viewer.is_staff)

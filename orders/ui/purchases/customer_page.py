@@ -57,7 +57,7 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "most": MAX_MATCHES,
         "assistants": assistants_of(email, purchase.checkout.merchant_id, viewer),
         "max_assistants": MAX_ASSISTANTS,
-        "may_erase": bool(email) and viewer.may(EraseCustomer.permission),
+        "may_erase": bool(email) and viewer.has_permission(EraseCustomer.permission),
     }
     return viewer.page(request, "people/customer.html", context, section="orders")
 

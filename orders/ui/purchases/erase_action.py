@@ -43,7 +43,7 @@ class Preview:
     """The dry run's result, or the reasons why there is none."""
 
     erasure: Erasure | None = None
-    obstacles: list[str] = field(default_factory=list)
+    violations: list[str] = field(default_factory=list)
 
 
 class EraseForm(ActionForm):
@@ -62,7 +62,11 @@ class EraseCustomer(Action[CheckoutSession]):
 
     route, permission, section = "erase_buyer", "orders.delete_buyer", "orders"
     form_class, template = EraseForm, "people/erase_customer.html"
-    title, submit_label, about = "Erase personal data", "Erase this customer's data", "Purchase"
+    title, submit_label, subject_label = (
+        "Erase personal data",
+        "Erase this customer's data",
+        "Purchase",
+    )
     needs_password = is_destructive = True
 
     @property
@@ -77,22 +81,22 @@ class EraseCustomer(Action[CheckoutSession]):
     @cached_property
     def preview(self) -> Preview:
         if not self.email:
-            return Preview(obstacles=[NO_EMAIL])
+            return Preview(violations=[NO_EMAIL])
         try:
             return Preview(self._erase(force=True))
         except ErasureRejected as error:
-            return Preview(obstacles=[obstacle.message for obstacle in error.obstacles])
+            return Preview(violations=[obstacle.message for obstacle in error.obstacles])
         except (OperationalError, _TooSlow):
-            return Preview(obstacles=[f"The preview did not finish in time. {USE_COMMAND}"])
+            return Preview(violations=[f"The preview did not finish in time. {USE_COMMAND}"])
 
     def counts(self) -> list[tuple[str, int]]:
         """Return a list, because templates resolve `Counter.items` as a missing key."""
         return list(self.preview.erasure.counts.items()) if self.preview.erasure else []
 
-    def obstacles(self) -> list[str]:
-        return self.preview.obstacles
+    def get_violations(self) -> list[str]:
+        return self.preview.violations
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         merchant = [("Merchant", self.merchant_id)] if self.viewer.is_staff else []
         return [*merchant, ("Customer", self.email)] if self.email else merchant
 
@@ -101,9 +105,9 @@ class EraseCustomer(Action[CheckoutSession]):
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         if form_data["email"] != self.email:
-            if entries_for_keys(claim.merchant, [claim.key], at_most=1):
+            if entries_for_keys(claim.merchant, [claim.key], limit=1):
                 return f"{ERASED} This form was already submitted."
-            self.preview = Preview(obstacles=["Go back to see the purchase as it is now."])
+            self.preview = Preview(violations=["Go back to see the purchase as it is now."])
             raise Invalid("The purchase's email address changed while this form was open.")
         try:
             erasure = self._erase(force=form_data["waived"].split(), claim=claim)
@@ -112,7 +116,7 @@ class EraseCustomer(Action[CheckoutSession]):
         except CacheUnavailable as error:
             raise Invalid("Redis does not respond, so nothing was erased. Try again.") from error
         except (OperationalError, _TooSlow) as error:
-            self.preview = Preview(obstacles=[USE_COMMAND])
+            self.preview = Preview(violations=[USE_COMMAND])
             raise Invalid(
                 "The database did not confirm the erasure. Check whether the purchase still names"
                 " the customer."

@@ -26,7 +26,7 @@ def parcel_rows(viewer: Viewer, order: Order | None) -> list[dict[str, Any]]:
             "note": parcel_note(order, parcel),
             "is_pickup": is_pickup(order, parcel),
             "can_resend": not order.is_excluded and bool(resendable_units(order, parcel)),
-            "may_edit": viewer.may(ParcelAction.permission),
+            "may_edit": viewer.has_permission(ParcelAction.permission),
         }
         for position, parcel in enumerate(shipments_of(order), start=1)
     ]

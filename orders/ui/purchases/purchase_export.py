@@ -45,7 +45,7 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
         # This file cannot mark test orders, so a search does not add them.
         statuses = _stored_statuses(form) & form.status_condition()
         filters = replace(filters, orders=statuses, mode=form.cleaned_data["mode"])
-    has_only_orders = is_short and form.given.keys() <= FIRST_RELEASE_FILTERS
+    has_only_orders = is_short and form.query_params.keys() <= FIRST_RELEASE_FILTERS
     # Check first: the indexer may catch up while the rows are read.
     is_incomplete = bool(filters.text) and is_index_behind(filters.merchants)
     with page_query_plan():
@@ -63,20 +63,20 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
         name="orders",
         label="-".join(filter(None, ["orders", merchant_id, f"{today:%Y-%m-%d}"])),
         merchant_id=merchant_id,
-        filters=form.given,
-        spelling=spelling,
+        filters=form.query_params,
+        csv_format=spelling,
         is_search_incomplete=is_incomplete,
     )
 
 
 def _lines(
-    queries: list[QuerySet[Any]], columns: dict[str, str], spelling: CsvFormat
+    queries: list[QuerySet[Any]], columns: dict[str, str], csv_format: CsvFormat
 ) -> Iterator[list[str]]:
     yield list(columns)
     streams = [chain.from_iterable(iter_batches(rows, NEWEST_FIRST)) for rows in queries]
     rows = heapq.merge(*streams, key=lambda row: (row.created_at, row.id), reverse=True)
     while batch := [listed_purchase(row) for row in islice(rows, BATCH_SIZE)]:
-        yield from purchase_cells(batch, columns=columns, spelling=spelling)
+        yield from purchase_cells(batch, columns=columns, csv_format=csv_format)
 
 
 def _stored_statuses(form: PurchaseFilterForm) -> Q:

@@ -209,7 +209,7 @@ class PurchaseFilterForm(forms.Form):
         return suggested_merchants(self.viewer)
 
     @property
-    def given(self) -> dict[str, str]:
+    def query_params(self) -> dict[str, str]:
         """The active filters as URL parameters."""
         return {name: self.data[name] for name in self.fields if self.data.get(name)}
 
@@ -220,14 +220,16 @@ class PurchaseFilterForm(forms.Form):
 
     def query_with(self, **changes: str) -> str:
         """Return the query string with some filters changed; empty ones are left out."""
-        return urlencode({name: text for name, text in {**self.given, **changes}.items() if text})
+        return urlencode(
+            {name: text for name, text in {**self.query_params, **changes}.items() if text}
+        )
 
     @property
     def chips(self) -> list[Chip]:
         """The filters that are set besides the queue, each with the query that removes it."""
         return [
             Chip(CHIPS[name].format(self._label(name, text)), self.query_with(**{name: ""}))
-            for name, text in self.given.items()
+            for name, text in self.query_params.items()
             if name in CHIPS
         ]
 

@@ -36,8 +36,8 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     context: dict[str, Any] = {
         "form": form,
         "views": SavedView.objects.filter(owner=viewer.actor).order_by("name"),
-        "may_ship": viewer.may("orders.ship_order"),
-        "may_export": viewer.may("orders.export_lists"),
+        "may_ship": viewer.has_permission("orders.ship_order"),
+        "may_export": viewer.has_permission("orders.export_lists"),
     }
     if not form.is_valid():
         return viewer.page(request, "people/purchases.html", context, section="orders")
@@ -46,7 +46,7 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     with page_query_plan():
         page, links, count = _paginate(filters, request)
         rows = purchase_rows(page, viewer)
-        tabs = tabs_of(filters, merchant=form.given.get("merchant", ""))
+        tabs = tabs_of(filters, merchant=form.query_params.get("merchant", ""))
         hides_tests = _hides_tests(form, filters)
     context |= {
         "tabs": tabs,

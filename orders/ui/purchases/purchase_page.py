@@ -129,7 +129,9 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[ActionLi
         return [*_store_request_offers(viewer, order), *(replace(o, is_main=False) for o in offers)]
     if waiting is None or not viewer.is_staff:
         return offers
-    may_approve = viewer.may("orders.decide_refundrequest") and waiting.asked_by != viewer.actor
+    may_approve = (
+        viewer.has_permission("orders.decide_refundrequest") and waiting.asked_by != viewer.actor
+    )
     label, action = (
         ("Approve refund", "approve") if may_approve else ("View refund request", "change")
     )
@@ -147,7 +149,7 @@ def _store_request_offers(viewer: Viewer, order: Order) -> list[ActionLink]:
             is_main=action is actions[0],
         )
         for action in actions
-        if action.may()
+        if action.has_permission()
     ]
 
 
@@ -155,7 +157,7 @@ def _orphan_actions(viewer: Viewer, checkout: CheckoutSession) -> list[ActionLin
     """Return the link with which staff resolve the checkout's orphan charge."""
     if not viewer.is_staff:
         return []
-    may_settle = viewer.may("orders.resolve_operation")
+    may_settle = viewer.has_permission("orders.resolve_operation")
     return [
         ActionLink(
             label="Create order or release payment" if may_settle else "View payment",
@@ -260,7 +262,7 @@ def _other_purchases(
 
 def _evidence(purchase: Purchase, viewer: Viewer) -> dict[str, str]:
     """Return the URL and method of the evidence download, if the viewer may export it."""
-    if purchase.order is None or not viewer.may("orders.export_lists"):
+    if purchase.order is None or not viewer.has_permission("orders.export_lists"):
         return {}
     if viewer.is_staff:
         url = reverse("admin:orders_order_evidence", args=[purchase.order.id])
@@ -287,7 +289,7 @@ def lost_purchase(
     context = {
         "title": "Purchase whose records were lost",
         "sentence": sentence,
-        "may_settle": viewer.may("orders.resolve_operation"),
+        "may_settle": viewer.has_permission("orders.resolve_operation"),
         "movements": movement_rows(map(lost_payment, payments), viewer, newest.merchant),
         "settle_address": reverse("admin:orders_orphancharge_change", args=[newest.id])
         if viewer.is_staff

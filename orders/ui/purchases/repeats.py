@@ -40,7 +40,7 @@ def repeat_of(
     """
     if repeat := intended.get(other_id):
         return {"confirmed_by": username_of(repeat.confirmed_by), "reason": repeat.reason}
-    is_allowed = viewer.may(CONFIRM)
+    is_allowed = viewer.has_permission(CONFIRM)
     return {"confirm_address": confirm_address(viewer, checkout_id, other_id) if is_allowed else ""}
 
 

@@ -56,7 +56,7 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
         note = f"{result.shortfall_message} {result.payment_message}".strip()
         return RequestCard(result=result, title=title, note=note)
     order, accept = request.order, AcceptRequest(viewer, request.order, request.id)
-    obstacles = accept.obstacles()
+    obstacles = accept.get_violations()
     is_owed = order.payment_status == Order.Payment.AUTHORIZED or amounts_owed([order.id])[order.id]
     return RequestCard(
         result=result,
@@ -64,7 +64,7 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
         note=" ".join([result.payment_message, *(obstacles if is_owed else ())]),
         needs_action=bool(is_owed or not obstacles),
         offers=(ActionLink(label="Try again", address=accept.url, is_main=True),)
-        if accept.may() and not obstacles
+        if accept.has_permission() and not obstacles
         else (),
     )
 
@@ -83,15 +83,15 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     request = result.request
     accept = AcceptRequest.of(viewer, request.order, request.id)
     decline = DeclineRequest(viewer, request.order, request.id)
-    notes, offers = accept.obstacles(), []
-    if accept.may() and not notes:
+    notes, offers = accept.get_violations(), []
+    if accept.has_permission() and not notes:
         label = "Items arrived" if request.approved_at else "Accept"
         offers.append(ActionLink(label=label, address=accept.url, is_main=True))
-    elif not accept.may():
+    elif not accept.has_permission():
         notes.append(f"{'Finance' if viewer.is_staff else 'A manager'} can accept it.")
     if (approve := ApproveReturn(viewer, request.order, request.id)).is_offered():
         offers.append(ActionLink(label="Approve, refund on arrival", address=approve.url))
-    if decline.may():
+    if decline.has_permission():
         offers.append(ActionLink(label="Decline", address=decline.url))
     return RequestCard(
         result=result,

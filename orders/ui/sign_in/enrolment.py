@@ -100,16 +100,16 @@ class Enrolment(View):
     """
 
     template_name = ""
-    itself = ""
-    actors = ""  # the actor name in the audit log, with {} for the username
+    url_name = ""
+    actor_format = ""  # the actor name in the audit log, with {} for the username
 
-    def frame(self, request: HttpRequest) -> dict[str, Any]:
+    def layout_context(self, request: HttpRequest) -> dict[str, Any]:
         """Return the context of the base template."""
         return {}
 
     def actor(self, user: User) -> str:
         """Return the user's actor name for the audit log."""
-        return self.actors.format(user.get_username())
+        return self.actor_format.format(user.get_username())
 
     def get(self, request: HttpRequest) -> HttpResponse:
         """Show the current status and the available actions."""
@@ -132,14 +132,14 @@ class Enrolment(View):
         if not form.is_valid() or second_factor.is_set_up(_user(request)):
             return self.shown(request, password_form=form)
         begin(_user(request))
-        return redirect(self.itself)
+        return redirect(self.url_name)
 
     def confirm(self, request: HttpRequest) -> HttpResponse:
         """Activate the device if the code is valid, and show the recovery codes."""
         user, form = _user(request), CodeForm(request.POST)
         device = TOTPDevice.objects.filter(user=user, confirmed=False).first()
         if device is None:
-            return redirect(self.itself)
+            return redirect(self.url_name)
         if not form.is_valid():
             return self.shown(request, code_form=form)
         if not device.verify_token(form.cleaned_data["code"].replace(" ", "")):
@@ -176,7 +176,7 @@ class Enrolment(View):
             remove_devices(user)
             second_factor_changed(self.actor(user), now=timezone.now(), to="given up")
         log.warning("second_factor_given_up", user=user.pk)
-        return redirect(self.itself)
+        return redirect(self.url_name)
 
     def shown(
         self,
@@ -195,7 +195,7 @@ class Enrolment(View):
             request,
             self.template_name,
             {
-                **self.frame(request),
+                **self.layout_context(request),
                 "set_up": set_up,
                 "secret": secret_of(unconfirmed) if unconfirmed and not set_up else None,
                 "codes": codes,

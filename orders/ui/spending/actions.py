@@ -35,9 +35,9 @@ class SpendingAction(Action[Row]):
     def back(self) -> str:
         return url_of(self.viewer, self.row.pk)
 
-    def may(self) -> bool:
+    def has_permission(self) -> bool:
         """Staff can stop spending but never widen it, although a superuser has every permission."""
-        return super().may() and not (self.viewer.is_staff and self.permission == WIDEN)
+        return super().has_permission() and not (self.viewer.is_staff and self.permission == WIDEN)
 
     def merchant_facts(self) -> list[tuple[str, Any]]:
         """Name the merchant for staff."""
@@ -60,12 +60,12 @@ class CreateAction(SpendingAction[Merchant]):
         return self.viewer.address(self.list_name)
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return self.list_name.capitalize()
 
     def is_offered(self) -> bool:
         """Offer it despite obstacles, so that the form can say what is missing."""
-        return self.may()
+        return self.has_permission()
 
     def next_url(self, response: ActionResponse | str, claim: Claim) -> str:
         """Return the page of the object that the request created, or began to create."""

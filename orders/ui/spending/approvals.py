@@ -39,17 +39,17 @@ class Decision(SpendingAction[ConfirmationIntent]):
     sources: tuple[str, ...]
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return title_of(self.row)
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [
-            ("Request", self.about),
+            ("Request", self.subject_label),
             ("Requested by", actor_name(self.row.actor)),
             *request_facts(self.row, self.viewer),
         ]
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         status = self.row.status_at(timezone.now())
         return [] if status in self.sources else [f"This request is already {status}."]
 
@@ -60,9 +60,9 @@ class Approve(Decision):
     needs_password = True
     success_message = "The request was approved."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         reason = why_not_payable(self.row, now=timezone.now())
-        return super().obstacles() or ([reason] if reason else [])
+        return super().get_violations() or ([reason] if reason else [])
 
     def get_effects(self) -> list[str]:
         if self.row.is_payment:

@@ -64,7 +64,7 @@ class DisconnectAssistant(Action[Connection]):
 
     route, permission, section = "disconnect_assistant", "orders.stop_mandate", "orders"
     title, submit_label, is_destructive = "Disconnect assistant", "Disconnect the assistant", True
-    about = "Customer"
+    subject_label = "Customer"
     effects = [
         (
             "The assistant's budgets are revoked at once, and it loses its access within"
@@ -86,10 +86,10 @@ class DisconnectAssistant(Action[Connection]):
             return self.viewer.address("purchases")
         return self.viewer.address("customer", purchase_id=checkouts[0].id)
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return ["The assistant is already disconnected."] if self.row.revoked_at else []
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         return [
             *([("Merchant", self.merchant_id)] if self.viewer.is_staff else []),
             ("Buyer", self.row.buyer.email or "Erased"),

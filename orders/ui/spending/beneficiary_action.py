@@ -72,7 +72,7 @@ class CreateBeneficiary(CreateAction):
     effects = ["An agent can pay a beneficiary only under a mandate that lists it."]
     success_message = "The beneficiary is saved."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if payout_handlers(self.row.id):
             return []
         return ["Payouts need Stripe or PayPal. Ask an administrator to configure one of them."]
@@ -82,5 +82,5 @@ class CreateBeneficiary(CreateAction):
         details = BeneficiaryDetails(**fields)
         return create_beneficiary(claim=claim, details=details, now=timezone.now())
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         return "The account may have been created. Sarvex is checking; do not create it again."

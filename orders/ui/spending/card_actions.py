@@ -61,7 +61,7 @@ class CreateCard(CreateAction):
     effects = ["Stripe issues a virtual card. Sarvex never sees its number."]
     success_message = "The card is created."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if _mandates(self.row.id):
             return []
         return ["A card needs an active mandate that allows Stripe and lists no SKUs."]
@@ -79,7 +79,7 @@ class CreateCard(CreateAction):
             now=timezone.now(),
         )
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         return "Stripe has not confirmed the card yet. Sarvex is checking; do not create it again."
 
 
@@ -89,21 +89,21 @@ class CardAction(SpendingAction[Card]):
     permission = "orders.freeze_card"
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return card_name(self.row)
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         mandate = mandate_name(self.row.mandate)
-        return [*self.merchant_facts(), ("Card", self.about), ("Mandate", mandate)]
+        return [*self.merchant_facts(), ("Card", self.subject_label), ("Mandate", mandate)]
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if self.row.status == Status.FAILED:
             return ["The card was never issued."]
         if self.row.status == Status.EXPIRED:
             return ["The card has expired."]
         return ["The card is already closed."] if self.row.target == Card.Target.CLOSED else []
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         return "Sarvex now declines the card's payments. Stripe has not confirmed the change yet."
 
 
@@ -113,11 +113,11 @@ class FreezeCard(CardAction):
     effects = ["New payments are declined until a manager unfreezes the card.", CAN_BE_CAPTURED]
     success_message = "The card was frozen."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         """Allow it after a freeze that would end without a manager."""
         is_temporary = self.row.frozen_reason in (Reason.MANDATE, Reason.PROVIDER)
         is_frozen = self.row.target == Card.Target.FROZEN and not is_temporary
-        return super().obstacles() or (["The card is already frozen."] if is_frozen else [])
+        return super().get_violations() or (["The card is already frozen."] if is_frozen else [])
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return freeze_card(claim=claim, card_id=self.row.id, now=timezone.now())
@@ -130,16 +130,16 @@ class UnfreezeCard(CardAction):
     effects = ["The card can spend within its mandate's limits again."]
     success_message = "The card was unfrozen."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if error := why_unusable(self.row.mandate, now=timezone.now()):
             return [error.reason]
         is_frozen = self.row.status in (Status.FROZEN, Status.FREEZE_PENDING)
-        return super().obstacles() or ([] if is_frozen else ["The card is not frozen."])
+        return super().get_violations() or ([] if is_frozen else ["The card is not frozen."])
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return unfreeze_card(claim=claim, card_id=self.row.id, now=timezone.now())
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
         return "Stripe has not confirmed the change yet. Until then, payments are declined."
 
 
@@ -186,7 +186,7 @@ class ReleaseHold(CardAction):
     ]
     success_message = "The hold was released."
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         kept = self.row.authorizations.filter(held__gt=0, hold_ends_at__isnull=False)
         return [] if kept.exists() else ["No amount is held for a late capture."]
 

@@ -85,7 +85,7 @@ def list_page(request: HttpRequest, viewer: Viewer, rows: QuerySet[Row]) -> Page
 
 
 def render_list(
-    request: HttpRequest, viewer: Viewer, name: str, offers: list[ActionLink], **context: Any
+    request: HttpRequest, viewer: Viewer, name: str, links: list[ActionLink], **context: Any
 ) -> HttpResponse:
     """Render the list with this URL name below the tabs."""
     merchant_id = request.GET.get("merchant", "")
@@ -96,11 +96,11 @@ def render_list(
         "tab": name,
         "tab_query": query,
         "hidden_tabs": hidden,
-        "more_tabs": hidden & CREATABLE if viewer.may(WIDEN) else (),
+        "more_tabs": hidden & CREATABLE if viewer.has_permission(WIDEN) else (),
         "title": TABS[name],
         "only_merchant": merchant_id,
     }
-    return render(request, viewer, name, offers=offers, **context)
+    return render(request, viewer, name, offers=links, **context)
 
 
 def render(request: HttpRequest, viewer: Viewer, template: str, **context: Any) -> HttpResponse:

@@ -88,7 +88,9 @@ def _create(
 ) -> ActionResponse:
     fields = {name: value for name, value in form_data.items() if name not in ("intent", "seen")}
     terms = Terms(**fields, replaces_id=replaces_id)
-    return create_mandate(claim=claim, terms=terms, seen=form_data.get("seen"), now=timezone.now())
+    return create_mandate(
+        claim=claim, terms=terms, expected_limits=form_data.get("seen"), now=timezone.now()
+    )
 
 
 class CreateMandate(CreateAction):
@@ -96,7 +98,7 @@ class CreateMandate(CreateAction):
     title, submit_label = "New mandate", "Create the mandate"
     form_class, template = MandateForm, "people/spending/mandate_form.html"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if agent_names(self.row.id):
             return []
         return ["A mandate belongs to an agent. Create an agent key on the API keys page first."]
@@ -110,7 +112,7 @@ class CreateMandate(CreateAction):
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return _create(form_data, claim)
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return "The mandate is created. Give its ID to the agent."
 
 
@@ -118,10 +120,10 @@ class MandateAction(SpendingAction[Mandate]):
     """An action on an existing mandate."""
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return mandate_name(self.row)
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         bar = main_bar(self.row, read_usage(self.row.id, now=database_now()))
         return [
             *self.merchant_facts(),
@@ -129,7 +131,7 @@ class MandateAction(SpendingAction[Mandate]):
             (bar.title, ", ".join(part.text for part in bar.parts)),
         ]
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return [REVOKED] if self.row.status == Status.REVOKED else []
 
 
@@ -150,12 +152,12 @@ class ChangeLimits(MandateAction):
         snapshot = form_data["seen"]
         return not any(is_wider(form_data[name], than=snapshot[name]) for name in snapshot)
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         reason = why_ended(self.row, now=timezone.now())
         return [reason] if reason else []
 
-    def facts(self) -> list[tuple[str, Any]]:
-        return [*super().facts(), *limit_facts(self.row)]
+    def summary_rows(self) -> list[tuple[str, Any]]:
+        return [*super().summary_rows(), *limit_facts(self.row)]
 
     def get_effects(self) -> list[str]:
         return [
@@ -175,9 +177,11 @@ class ChangeLimits(MandateAction):
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         snapshot = form_data["seen"]
         edited = {name: form_data[name] for name in snapshot if form_data[name] != snapshot[name]}
-        return change_limits(claim=claim, limits=edited, seen=snapshot, now=timezone.now())
+        return change_limits(
+            claim=claim, limits=edited, expected_limits=snapshot, now=timezone.now()
+        )
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return "The limits are saved."
 
 
@@ -203,8 +207,8 @@ class ReplaceMandate(ReportedAction):
     form_class, template = MandateForm, CreateMandate.template
     needs_password = True
 
-    def obstacles(self) -> list[str]:
-        return [NOT_REPLACEABLE] if self.row.owner_id else super().obstacles()
+    def get_violations(self) -> list[str]:
+        return [NOT_REPLACEABLE] if self.row.owner_id else super().get_violations()
 
     def get_effects(self) -> list[str]:
         return [
@@ -225,11 +229,11 @@ class ReplaceMandate(ReportedAction):
         if self.row.owner_id:
             raise Invalid(NOT_REPLACEABLE)
         is_replay = earlier_request(self.viewer, self.merchant_id, form_data["intent"])
-        if self.obstacles() and not is_replay:  # a stale form would grant a second mandate
+        if self.get_violations() and not is_replay:  # a stale form would grant a second mandate
             raise Invalid("The mandate was revoked or replaced while this form was open.")
         return _create(form_data, claim, replaces_id=self.row.id)
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         return "The mandate is replaced. Give the new ID to the agent."
 
 
@@ -244,7 +248,7 @@ class StopMandate(ReportedAction):
         self.row = Mandate.objects.get(id=self.row.id)
         return response
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         """Report the stored status: a suspension does not change a revoked mandate."""
         return f"The mandate is {self.row.status}."
 
@@ -253,9 +257,9 @@ class SuspendMandate(StopMandate):
     name, route, action = "suspend-mandate", "suspend_mandate", SUSPEND
     title, submit_label = "Suspend", "Suspend the mandate"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         is_suspended = self.row.status == Status.SUSPENDED and not why_only_buyer_resumes(self.row)
-        return ["The mandate is already suspended."] if is_suspended else super().obstacles()
+        return ["The mandate is already suspended."] if is_suspended else super().get_violations()
 
     def get_effects(self) -> list[str]:
         if self.row.owner_id:
@@ -289,16 +293,16 @@ class ResumeMandate(MandateAction):
     title, submit_label = "Resume", "Resume the mandate"
     needs_password = True
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         if reason := why_only_buyer_resumes(self.row):
             return [reason]
         if self.row.has_expired(timezone.now()):
             return ["The mandate has expired. Create a new one."]
         is_active = self.row.status == Status.ACTIVE
-        return ["The mandate is not suspended."] if is_active else super().obstacles()
+        return ["The mandate is not suspended."] if is_active else super().get_violations()
 
-    def facts(self) -> list[tuple[str, Any]]:
-        return [*super().facts(), *limit_facts(self.row)]
+    def summary_rows(self) -> list[tuple[str, Any]]:
+        return [*super().summary_rows(), *limit_facts(self.row)]
 
     def get_effects(self) -> list[str]:
         if pauses_of(self.row) - LIFTED_BY_MERCHANT:
@@ -308,7 +312,7 @@ class ResumeMandate(MandateAction):
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         return change_mandate(claim=claim, action=RESUME, now=timezone.now())
 
-    def done(self, form_data: dict[str, Any]) -> str:
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
         remaining = why_only_buyer_resumes(Mandate.objects.get(id=self.row.id))
         return f"Your pause is lifted. {remaining}" if remaining else "The mandate was resumed."
 

@@ -71,7 +71,7 @@ def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpR
         consents=consents_of_mandate(mandate, viewer),
         denials=mandate_history.recent_denials(mandate),
         changes=mandate_history.recent_changes(mandate),
-        offers_card=not viewer.is_staff and viewer.may(WIDEN) and allows_cards(mandate),
+        offers_card=not viewer.is_staff and viewer.has_permission(WIDEN) and allows_cards(mandate),
         cards=paginate(request, mandate.cards.all(), parameter="older_cards"),
     )
 

@@ -55,14 +55,14 @@ class StoreRequestAction(OrderAction):
         requests = self.row.refund_requests.filter(asked_by=STORE, id=form_data["request"])
         return first_or_404(requests, "No such request.")
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         return [] if self.request else ["No refund from the store awaits a decision."]
 
     def initial(self) -> dict[str, Any]:
         return {"request": request.id} if (request := self.request) else {}
 
-    def facts(self) -> list[tuple[str, Any]]:
-        facts = super().facts()
+    def summary_rows(self) -> list[tuple[str, Any]]:
+        facts = super().summary_rows()
         if request := self.request:
             facts.append((request.reason, format_amount(request.amount, request.currency)))
             facts += [("For", requested_items(request))] if request.items else []
@@ -104,14 +104,14 @@ class SendStoreRefund(StoreRequestAction):
         self._sent = {"amount": request.amount}
         return approve_refund(request_id=request.id, claim=claim, now=timezone.now())
 
-    def done(self, form_data: dict[str, Any]) -> str:
-        return Refund(self.viewer, self.row).done(self._sent)
+    def get_success_message(self, form_data: dict[str, Any]) -> str:
+        return Refund(self.viewer, self.row).get_success_message(self._sent)
 
     def pending_message(self, form_data: dict[str, Any]) -> str:
         return Refund(self.viewer, self.row).pending_message(self._sent)
 
-    def unknown(self, form_data: dict[str, Any]) -> str:
-        return Refund(self.viewer, self.row).unknown(self._sent)
+    def get_unknown_message(self, form_data: dict[str, Any]) -> str:
+        return Refund(self.viewer, self.row).get_unknown_message(self._sent)
 
 
 class StoreRefundPaid(StoreRequestAction):

@@ -38,14 +38,14 @@ class RetryStoreOrder(Action[StoreOrder]):
         return self.viewer.address("purchase", purchase_id=self.row.order_id)
 
     @property
-    def about(self) -> str:
+    def subject_label(self) -> str:
         return f"Order {self.row.order.name}"
 
-    def obstacles(self) -> list[str]:
+    def get_violations(self) -> list[str]:
         is_synced = self.row.state == StoreOrder.State.SYNCED
         return ["The order is in sync with the store."] if is_synced else []
 
-    def facts(self) -> list[tuple[str, Any]]:
+    def summary_rows(self) -> list[tuple[str, Any]]:
         status, store = sync_status(self.row, now=timezone.now()), self.row.store
         facts = [
             ("Merchant", self.merchant_id if self.viewer.is_staff else ""),

@@ -38,7 +38,7 @@ def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
         "doubled": doubled,
         "item_notes": _item_notes(order, row.store.kind) if row.lacks_items else [],
         "has_store_problem": status.has_problem or bool(doubled),
-        "may_retry": viewer.may(PERMISSION),
+        "may_retry": viewer.has_permission(PERMISSION),
         "retry_writes_again": recreates_copy(row, order),
     }
 

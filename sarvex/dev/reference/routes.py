@@ -13,12 +13,12 @@ from django.urls.resolvers import RoutePattern
 
 from orders.api import urls
 from orders.api.openapi.document_schemas import SCHEMAS, Schema
-from orders.api.openapi.responses import BODY_ERRORS, EVERYWHERE, KEY_ERRORS
+from orders.api.openapi.responses import BODY_ERRORS, GLOBAL_ERRORS, KEY_ERRORS
 from orders.errors import PROBLEM_TYPE
 from sarvex.dev.reference.markdown import code_list, heading_link, notes, prose, table
 from sarvex.openapi import openapi_document
 
-COMMON_ERRORS = {*EVERYWHERE, *BODY_ERRORS, *KEY_ERRORS, "idempotency_key_missing"}
+COMMON_ERRORS = {*GLOBAL_ERRORS, *BODY_ERRORS, *KEY_ERRORS, "idempotency_key_missing"}
 TITLES = {"checkout": "Checkouts", "handlers": "Provider callbacks", "mutations": "Audit log"}
 BOUNDS = (
     ("minimum", "maximum", "Range"),

@@ -27,10 +27,10 @@ def shop(stripe, settings):
 
 def reported(shop):
     """Deliver the events twice, and return the anomalies and the mails' subjects."""
-    deliver_due(time_limit=timedelta(minutes=1), apart=False)
+    deliver_due(time_limit=timedelta(minutes=1), for_senders=False)
     for event in OutboxEvent.objects.filter(merchant=shop.id, topic="payment.wrong_mode"):
         redeliver(event.event_id)
-    deliver_due(time_limit=timedelta(minutes=1), apart=False)
+    deliver_due(time_limit=timedelta(minutes=1), for_senders=False)
     mismatches = [row for row in anomalies(shop.id, now=timezone.now()) if row.kind == "wrong_mode"]
     mails = Mail.objects.filter(merchant=shop.id, kind="missing_credentials")
     return mismatches, list(mails.values_list("subject", flat=True))

@@ -104,7 +104,7 @@ def outcome(headers, *, method="POST", path=PATH, body=BODY):
     try:
         verify_request(request, KEYS, signed_headers=["ucp-agent", "signature-agent"])
     except SignatureError as error:
-        return " ".join([error.code, *error.fields.get("components", ())])
+        return " ".join([error.code, *error.extra_fields.get("components", ())])
     return "valid"
 
 

@@ -71,7 +71,7 @@ def notices(shop):
     """Deliver every event again, and return the mails about pauses."""
     for event in OutboxEvent.objects.filter(merchant=shop.id, topic__startswith="budget."):
         redeliver(event.event_id)
-    deliver_due(time_limit=timedelta(minutes=1), apart=False)
+    deliver_due(time_limit=timedelta(minutes=1), for_senders=False)
     return Mail.objects.filter(merchant=shop.id, subject__contains="paused")
 
 

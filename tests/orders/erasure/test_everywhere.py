@@ -171,7 +171,7 @@ def write_notes(shop, order, other_checkout_id):
 def run_workers(shop):
     shop.deliver_events()
     OutboxEvent.objects.filter(topic__startswith="mail.").update(due_at=Now())
-    deliver_due(time_limit=timedelta(minutes=5), apart=True)
+    deliver_due(time_limit=timedelta(minutes=5), for_senders=True)
     while send_due():
         pass
     index_orders.index_orders(time_limit=timedelta(minutes=5))

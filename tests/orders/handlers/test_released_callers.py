@@ -18,7 +18,7 @@ DEADLINE = timedelta(seconds=30)
 
 def fields(operation):
     return MONEY | {
-        "handler_key": handler_key(merchant="acme", key=operation, generation=0, longest=255),
+        "handler_key": handler_key(merchant="acme", key=operation, generation=0, max_length=255),
         "metadata": {"sarvex_operation": operation},
         "begin_within": DEADLINE,
     }

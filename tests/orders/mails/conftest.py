@@ -26,7 +26,7 @@ def mails(monkeypatch: pytest.MonkeyPatch) -> Iterator[MailServer]:
             "SARVEX_URL": "https://sarvex.example.com",
         }.items():
             monkeypatch.setattr(settings, name, value)
-        deliver_due(time_limit=timedelta(minutes=5), apart=True)  # flush other tests' emails
+        deliver_due(time_limit=timedelta(minutes=5), for_senders=True)  # flush other tests' emails
         server.received.clear()
         server.has_received.clear()
         yield server

@@ -29,11 +29,11 @@ def deliver_twice(shop: Shop) -> None:
     events = OutboxEvent.objects.filter(merchant=shop.id, topic=MAIL_DUE)
     events = events.filter(id__in=list(events.values_list("id", flat=True)))  # not those postponed
     events.update(due_at=Now())
-    deliver_due(time_limit=timedelta(minutes=5), apart=True)
+    deliver_due(time_limit=timedelta(minutes=5), for_senders=True)
     for event in events:
         assert event.delivered_at, event.last_error
         redeliver(event.event_id)
-    deliver_due(time_limit=timedelta(minutes=5), apart=True)
+    deliver_due(time_limit=timedelta(minutes=5), for_senders=True)
 
 
 class TestAnAutomaticReceipt:

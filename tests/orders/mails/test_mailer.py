@@ -71,7 +71,7 @@ def run_mailer():
 
 
 def run_outbox():
-    deliver_due(time_limit=timedelta(minutes=1), apart=True)
+    deliver_due(time_limit=timedelta(minutes=1), for_senders=True)
 
 
 @transaction.atomic
@@ -224,7 +224,7 @@ class TestABacklog:
         columns = [field.name for field in Mail._meta.fields if not field.name.endswith("_at")]
 
         with CaptureQueriesContext(connection) as queries:
-            deliver_due(time_limit=timedelta(minutes=1), only_one=True, apart=True)
+            deliver_due(time_limit=timedelta(minutes=1), only_one=True, for_senders=True)
         assert (rows.count(), len(queries) <= 8) == (5, True)
         run_mailer()
         events.update(delivered_at=None, attempts=0)
@@ -243,7 +243,7 @@ class TestABacklog:
 
         def write_one_batch():
             with closing(connection):
-                deliver_due(time_limit=timedelta(minutes=1), only_one=True, apart=True)
+                deliver_due(time_limit=timedelta(minutes=1), only_one=True, for_senders=True)
 
         with ThreadPoolExecutor() as threads, transaction.atomic():
             locks.order(orders[1])

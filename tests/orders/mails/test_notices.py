@@ -30,7 +30,7 @@ def add_email(user: SignedInUser) -> str:
 
 def received(mails: MailServer, recipient: str) -> list[str]:
     """Deliver queued emails, and return the subject and text of those sent to `recipient`."""
-    deliver_due(time_limit=timedelta(minutes=5), apart=True)
+    deliver_due(time_limit=timedelta(minutes=5), for_senders=True)
     return [
         f"{mail['Subject']}\n{text_of(mail)}" for mail in mails.received if mail["To"] == recipient
     ]

@@ -60,7 +60,7 @@ def queued_receipt(shop: Shop) -> Mail:
 
 def deliver() -> None:
     """Send the due emails, as the delivery process does."""
-    deliver_due(time_limit=timedelta(minutes=5), apart=True)
+    deliver_due(time_limit=timedelta(minutes=5), for_senders=True)
 
 
 def history(mail: Mail) -> tuple[str, str]:

@@ -95,7 +95,7 @@ class TestHandlerKey:
         self, generation: int, step: str, expected: str
     ) -> None:
         name = handler_key(
-            merchant="acme", key="key", generation=generation, step=step, longest=255
+            merchant="acme", key="key", generation=generation, step=step, max_length=255
         )
 
         assert name == expected
@@ -104,7 +104,7 @@ class TestHandlerKey:
     def test_is_hashed_only_above_the_providers_maximum_length(self, longest: int) -> None:
         fits = "k" * (longest - len("acme:"))
         unhashed, hashed = (
-            handler_key(merchant="acme", key=key, generation=0, longest=longest)
+            handler_key(merchant="acme", key=key, generation=0, max_length=longest)
             for key in (fits, fits + "k")
         )
 
@@ -121,14 +121,16 @@ class TestHandlerKey:
     def test_never_exceeds_the_maximum_length(
         self, key: str, generation: int, longest: int
     ) -> None:
-        name = handler_key(merchant="acme", key=key, generation=generation, longest=longest)
+        name = handler_key(merchant="acme", key=key, generation=generation, max_length=longest)
 
         assert 0 < len(name) <= longest
-        assert name == handler_key(merchant="acme", key=key, generation=generation, longest=longest)
+        assert name == handler_key(
+            merchant="acme", key=key, generation=generation, max_length=longest
+        )
 
     def test_distinguishes_long_keys_by_their_last_character(self) -> None:
         keys = {
-            handler_key(merchant="acme", key="k" * 254 + end, generation=0, longest=64)
+            handler_key(merchant="acme", key="k" * 254 + end, generation=0, max_length=64)
             for end in "abcdefgh"
         }
 

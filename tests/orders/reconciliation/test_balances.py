@@ -44,7 +44,7 @@ def read(shop: Shop) -> None:
 def exported(shop: Shop) -> list[dict[str, str]]:
     now = timezone.now()
     rows = movements([shop.id], begin=now - HOUR, end=now + HOUR)
-    content = csv_lines(movement_rows(rows, spelling=PLAIN, complete_until=None))
+    content = csv_lines(movement_rows(rows, csv_format=PLAIN, complete_until=None))
     text = b"".join(content).decode("utf-8-sig")
     return list(csv.DictReader(io.StringIO(text, newline="")))
 
@@ -149,7 +149,7 @@ class TestAnIncompleteFile:
         rows = movements([acme.id], begin=now - HOUR, end=now + HOUR)
         until = None if is_complete else now
 
-        *_, last = movement_rows(rows, spelling=PLAIN, complete_until=until)
+        *_, last = movement_rows(rows, csv_format=PLAIN, complete_until=until)
 
         assert last[0].startswith("Not complete") != is_complete
 

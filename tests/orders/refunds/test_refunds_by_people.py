@@ -40,7 +40,12 @@ def claim(shop, order_id, actor="staff:finance"):
 def request_approval(shop, order_id, amount=1000, snapshot=NO_REFUNDS, items=None):
     support = claim(shop, order_id, "staff:support")
     return request_refund(
-        claim=support, amount=amount, reason="Late", seen=snapshot, items=items, now=timezone.now()
+        claim=support,
+        amount=amount,
+        reason="Late",
+        snapshot=snapshot,
+        items=items,
+        now=timezone.now(),
     )
 
 

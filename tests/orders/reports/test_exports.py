@@ -32,7 +32,7 @@ pytestmark = pytest.mark.slow
 
 def exported(shop: Shop, spelling: CsvFormat = PLAIN) -> list[dict[str, str]]:
     """Export a merchant's orders, and return the parsed rows."""
-    rows = order_rows(Order.objects.filter(merchant_id=shop.id), spelling=spelling)
+    rows = order_rows(Order.objects.filter(merchant_id=shop.id), csv_format=spelling)
     text = b"".join(csv_lines(rows, separator=spelling.separator)).decode("utf-8-sig")
     return list(csv.DictReader(io.StringIO(text, newline=""), delimiter=spelling.separator))
 

@@ -9,7 +9,7 @@ from django.db.models.functions import Now
 from django.utils import timezone
 
 from idempotency.models import OutboxEvent
-from idempotency.prune import reap
+from idempotency.prune import prune_idempotency
 from orders.core.events import ORDER_CREATED
 from orders.models import MerchantEvent
 from orders.webhooks.publish import publish_events
@@ -59,7 +59,7 @@ def test_a_failing_subscriber_is_retried_without_delaying_the_merchant(acme):
     deliver()
     assert (received, MerchantEvent.objects.filter(merchant=acme.id).count()) == ([], 1)
 
-    reap(before=timezone.now() + timedelta(minutes=1), needed=Q(pk__gt=0))
+    prune_idempotency(before=timezone.now() + timedelta(minutes=1), needed=Q(pk__gt=0))
     OutboxEvent.objects.filter(delivered_at=None).update(due_at=Now())
     deliver()
     assert len(received) == 1

@@ -73,10 +73,10 @@ def _against_budget(purchase: OpenPurchase, budget: Mandate) -> Iterator[str]:
         rules.check_mandate_scope(budget, spend, currency=checkout.currency, handler="")
         rules.check_mandate_limits(budget, read_usage(budget.id, now=now), spend, amount=total)
     except rules.MandateLimitExceeded as error:
-        limit_type = error.fields["limit_type"]
+        limit_type = error.extra_fields["limit_type"]
         yield _(LIMITS.get(limit_type, NOT_COVERED))
         if purchase.account_id and limit_type != PURCHASES:
-            left = local_amount(error.fields["left"], budget.currency)
+            left = local_amount(error.extra_fields["left"], budget.currency)
             yield _("Available: %(amount)s.") % {"amount": left}
     except rules.MandateError as error:
         yield _(STOPPED.get(error.code, NOT_COVERED))

@@ -101,7 +101,7 @@ def _send(request: HttpRequest, order: Order, link: BuyerLink) -> HttpResponse:
 
 def _add_address_errors(form: RequestForm, error: Invalid) -> None:
     """The API's messages are English, so other languages get a general one."""
-    for path, messages in error.fields["errors"].items():
+    for path, messages in error.extra_fields["errors"].items():
         name = path.removeprefix("shipping_address.")
         general = (
             _("This does not match the rest of the address.")

@@ -274,7 +274,9 @@ class TestLongMerchantOrderId:
 class TestAProviderKey:
     def test_differs_for_each_key_and_generation(self, acme: Shop, stripe: SandboxControl) -> None:
         def provider_key(key: str, generation: int, step: str = "") -> str:
-            return handler_key(merchant="m", key=key, generation=generation, step=step, longest=255)
+            return handler_key(
+                merchant="m", key=key, generation=generation, step=step, max_length=255
+            )
 
         names = [
             provider_key(key, generation, step)

@@ -54,7 +54,7 @@ class TestCreate:
         with pytest.raises(Invalid) as error:
             add(kind, **VALID[kind] | values)
 
-        assert list(error.value.fields["errors"]) == [field]
+        assert list(error.value.extra_fields["errors"]) == [field]
         assert not kind.objects.filter(merchant=merchant).exists()
 
     def test_requires_a_multiple_of_the_currencys_smallest_amount(self, add, merchant):

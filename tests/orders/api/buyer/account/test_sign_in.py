@@ -49,7 +49,7 @@ class TestSigningIn:
         ada = BuyerBrowser(acme)
 
         assert EMAIL in ada.request_code(" Ada@Example.COM ", next=next_path)
-        deliver_due(time_limit=timedelta(minutes=1), apart=True)
+        deliver_due(time_limit=timedelta(minutes=1), for_senders=True)
 
         [mail], [code] = mails.received, mailed_codes(acme)
         assert (mail["From"], mail["To"]) == ("Acme <sarvex@example.com>", EMAIL)
