@@ -22,6 +22,7 @@ from orders.api.mcp.instructions import END, RETRIES, START
 from orders.api.protocols.calls import Call
 from orders.api.protocols.pay import mandate_of
 from orders.api.protocols.shops import shop_of
+from orders.api.rest.endpoints import Endpoint
 from orders.checkouts.complete_free_checkout import place_free_order
 from orders.checkouts.completions import Completion
 from orders.checkouts.offers import QUOTE_TIMEOUT
@@ -134,3 +135,8 @@ def difference(order: Order) -> str:
 
 def refund_that_waits(order: Order) -> str:
     return "".join(str(hold) for hold in holds_of(order) if hold.code == Code.REFUND_TO_APPROVE)
+
+
+class DirectEndpoint(Endpoint):
+    def post(self, request: Any, *args: Any, **kwargs: Any) -> Any:
+        raise NotImplementedError

@@ -21,7 +21,7 @@ from sarvex.config.integrity import integrity_hashes
 from sarvex.config.keys import read_keys
 from sarvex.config.readers import env, env_bool, env_int, home_folder, hosts, invalid, seconds, url
 from sarvex.config.redis_url import broker_tls, broker_url, client_url
-from sarvex.config.renamed_entries import DottedPaths, Schedule
+from sarvex.config.renamed_entries import Schedule, dotted_paths
 from sarvex.config.variables import variables
 from sarvex.home import metrics_folder, read_env, sandbox_url
 from sarvex.installation import IMPORT_ROOT, RESOURCES
@@ -286,7 +286,7 @@ SARVEX_DEFAULT_MERCHANT = env.str("SARVEX_DEFAULT_MERCHANT", default="").strip()
 # --- Outbox -------------------------------------------------------------------------------------
 
 OUTBOX_SUBSCRIBERS = {
-    "serving.checkout.order_intent": ["orders.subscribers.recovery.recover_operation"],
+    "serving.checkout.order_intent": dotted_paths("orders.subscribers.recovery.recover_operation"),
     "budget.declined": ["orders.buyers.automatic_pauses.pause_after_decline"],
     "budget.disputed": ["orders.buyers.automatic_pauses.pause_after_dispute"],
     "payment.wrong_mode": ["orders.anomalies.wrong_mode.report_wrong_mode"],
@@ -346,23 +346,21 @@ INSTALLED_APPS = [
 ]
 
 # API requests use only the first three. The rest apply only to UI paths.
-MIDDLEWARE = DottedPaths(
-    [
-        "sarvex.middleware.RequestContext",
-        "sarvex.database.deadlines.RequestDeadline",
-        "sarvex.middleware.StaticFiles",
-        "sarvex.middleware.WebSecurity",
-        "sarvex.middleware.WebPolicy",
-        "sarvex.middleware.WebSession",
-        "sarvex.middleware.WebCommon",
-        "sarvex.middleware.WebForms",
-        "sarvex.middleware.WebCsrf",
-        "sarvex.middleware.WebAuthentication",
-        "sarvex.middleware.WebSecondFactor",
-        "sarvex.middleware.WebPresence",
-        "sarvex.middleware.WebMessages",
-        "sarvex.middleware.WebFrames",
-    ]
+MIDDLEWARE = dotted_paths(
+    "sarvex.middleware.RequestContext",
+    "sarvex.database.deadlines.RequestDeadline",
+    "sarvex.middleware.StaticFiles",
+    "sarvex.middleware.WebSecurity",
+    "sarvex.middleware.WebPolicy",
+    "sarvex.middleware.WebSession",
+    "sarvex.middleware.WebCommon",
+    "sarvex.middleware.WebForms",
+    "sarvex.middleware.WebCsrf",
+    "sarvex.middleware.WebAuthentication",
+    "sarvex.middleware.WebSecondFactor",
+    "sarvex.middleware.WebPresence",
+    "sarvex.middleware.WebMessages",
+    "sarvex.middleware.WebFrames",
 )
 
 TEMPLATES = [
@@ -382,7 +380,7 @@ TEMPLATES = [
 
 # --- Users: sign-in, sessions, cookies, transport -------------------------------------------------
 
-PASSWORD_HASHERS = ["orders.ui.sign_in.hashing.QueuedPasswordHasher"]
+PASSWORD_HASHERS = dotted_paths("orders.ui.sign_in.hashing.QueuedPasswordHasher")
 AUTH_PASSWORD_VALIDATORS = [
     {"NAME": "django.contrib.auth.password_validation.UserAttributeSimilarityValidator"},
     {"NAME": "django.contrib.auth.password_validation.MinimumLengthValidator"},

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import reduce
+from itertools import product
 from types import ModuleType
 from typing import Any
 
@@ -58,12 +59,16 @@ def alias_members(module: ModuleType, path: str, names: Mapping[str, str]) -> No
 
 
 def _link(cls: Any, names: Mapping[str, str]) -> None:
-    own = vars(cls)
+    """Give both names the first definition of either one, which may be in a mixin."""
     for old, new in names.items():
-        if old in own and not isinstance(own[old], _Forward):
-            setattr(cls, new, own[old])
-        if new in own:
-            # A forwarded method would make an override's `super().old()` call the override again.
-            setattr(cls, old, own[new] if hasattr(own[new], "__get__") else _Forward(new))
+        for base, name in product(cls.__mro__, (old, new)):
+            if name in vars(base) and not isinstance(value := vars(base)[name], _Forward):
+                # A base's definition under the new name is inherited as usual.
+                if base is cls or new not in vars(base):
+                    if name == old:
+                        setattr(cls, new, value)
+                    # Forwarded, an override's `super().old()` would call the override again.
+                    setattr(cls, old, value if hasattr(value, "__get__") else _Forward(new))
+                break
     for subclass in cls.__subclasses__():
         _link(subclass, names)

@@ -22,17 +22,19 @@ class Schedule(UserDict[str, dict[str, Any]]):
         return SCHEDULE_ALIASES.get(str(name), name) in self.data
 
 
-class DottedPaths(list[str]):
-    def index(self, path: str, *bounds: Any) -> int:
-        return super().index(_current(path), *bounds)
+class DottedPath(str):
+    """Equal to its released spelling too, so that `index`, `remove` and filters find it."""
 
-    def remove(self, path: str) -> None:
-        super().remove(_current(path))
+    __slots__ = ()
+    __hash__ = str.__hash__
 
-    def __contains__(self, path: object) -> bool:
-        return super().__contains__(_current(str(path)))
+    def __eq__(self, other: object) -> bool:
+        module, _, name = str(other).rpartition(".")
+        return str(self) == f"{module}.{ALIASES.get(f'{module}:{name}', name)}"
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
 
 
-def _current(path: str) -> str:
-    module, _, name = path.rpartition(".")
-    return f"{module}.{ALIASES.get(f'{module}:{name}', name)}"
+def dotted_paths(*paths: str) -> list[str]:
+    return [DottedPath(path) for path in paths]

@@ -81,6 +81,17 @@ class TestRenamedAttributes:
         action.button_words = "Cancel"
         assert action.submit_label == action.button_words == "Cancel"
 
+    def test_a_mixins_check_still_runs_before_a_void(self):
+        class Guard:
+            def do(self, form, claim):
+                raise PermissionError
+
+        class Custom(Guard, resolve_name("orders.people.order_steps:Void")):
+            pass
+
+        with pytest.raises(PermissionError):
+            object.__new__(Custom).perform(None, None)
+
     def test_an_old_method_can_call_super(self):
         class Base:
             def new(self):
@@ -116,7 +127,8 @@ count = len(CELERY_BEAT_SCHEDULE)
 CELERY_BEAT_SCHEDULE["seal the trail"]["schedule"] = 5
 CELERY_BEAT_SCHEDULE["verify the trail"] = {"task": "audit.verify_trail", "schedule": 5}
 CELERY_BEAT_SCHEDULE.pop("delete what is old enough", None)
-MIDDLEWARE.remove("sarvex.middleware.PeopleFrames")
+MIDDLEWARE = [path for path in MIDDLEWARE if path != "sarvex.middleware.PeopleFrames"]
+assert "sarvex.middleware.WebFrames" not in MIDDLEWARE
 print(count - len(CELERY_BEAT_SCHEDULE))
 print(MIDDLEWARE[MIDDLEWARE.index("sarvex.middleware.PeopleCsrf")])
 """

@@ -5,6 +5,8 @@ import inspect
 import re
 from importlib import import_module
 
+from orders.base.alias_attributes import _Forward
+
 PACKAGES = ("audit", "idempotency", "orders", "sarvex")
 INTERFACE_PAGES = ("python.md", "writing-a-handler.md")
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
@@ -95,6 +97,8 @@ def _public_names(node):
 
 def _has(owner, name):
     """Fields of dataclasses, forms and serializers are not always class attributes."""
+    if isinstance(alias := inspect.getattr_static(owner, name, None), _Forward):
+        name = alias.name
     return hasattr(owner, name) or any(
         name in getattr(base, fields, ())
         for base in getattr(owner, "__mro__", ())
