@@ -115,11 +115,11 @@ def dump_text(value: Any) -> Any:
     if not isinstance(value, CodedText):
         return value
     params = {name: dump_text(param) for name, param in value.params.items()}
-    return {"text": str(value), "code": value.code, "params": params}
+    return {"message": str(value), "code": value.code, "params": params}
 
 
 def load_text(stored: Any) -> Any:
     if not isinstance(stored, dict):
         return stored
     params = {name: load_text(param) for name, param in stored["params"].items()}
-    return with_code(stored["text"], stored["code"], **params)
+    return with_code(stored["message"], stored["code"], **params)

@@ -138,7 +138,7 @@ def dump_codes(messages: Iterable[Message]) -> list[dict[str, Any]]:
 def load_messages(stored: Mapping[str, Any] | None) -> list[Message]:
     """Return the messages of a checkout's `pricing`, with the codes of their texts."""
     stored = stored or {}
-    coded = {each["text"]: load_text(each) for each in stored.get("message_codes", ())}
+    coded = {each["message"]: load_text(each) for each in stored.get("message_codes", ())}
     return [
         Message(**fields | {"message": coded.get(fields["message"], fields["message"])})
         for fields in stored.get("messages", ())

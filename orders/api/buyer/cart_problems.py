@@ -49,7 +49,11 @@ def problem_text(message: Message, checkout: CheckoutSession | None = None) -> s
     if message.code in _BY_CODE and not isinstance(message.message, CodedText):
         return _(_BY_CODE[message.code])
     items = checkout.line_items if checkout else ()
-    return buyer_sentence(message.message, {item.get("sku", ""): line_name(item) for item in items})
+    names = {item.get("sku", ""): line_name(item) for item in items}
+    sku, _separator, reason = message.message.partition(": ")
+    if reason and sku in names and not isinstance(message.message, CodedText):
+        return f"{names[sku]}: {reason}"  # a store's own message about a line
+    return buyer_sentence(message.message, names)
 
 
 def buyer_sentence(text: object, names: Mapping[str, str] | None = None) -> str:

@@ -2,7 +2,10 @@
 
 import pytest
 
+from orders.erasure.originals import _checkout
 from orders.erasure.redaction import Redactor
+from orders.models import CheckoutSession
+from orders.stores import quotes
 
 ADA = Redactor(["ada@example.com", "Ada Byron", "+1 503 555 0100", "王小明先生", "Bo"])
 
@@ -52,3 +55,14 @@ def test_keeps_reason_codes_and_the_bytes_of_an_impersonal_response():
     )
 
     assert ADA.body(body) == body
+
+
+def test_erases_the_buyer_from_the_parameters_of_a_carts_message():
+    message = quotes.discount_code_invalid("ada@example.com", "Not valid for ada@example.com.")
+    quote = quotes.Quote(currency="eur", lines=(), messages=(message,))
+    pricing = {"quote": quote.dump(), "message_codes": quotes.dump_codes([message])}
+
+    erased = _checkout(CheckoutSession(pricing=pricing), ADA)["pricing"]
+
+    assert "ada@" not in str(erased)
+    assert quotes.Quote.load(erased["quote"]).messages[0].message.code == "code_rejected"

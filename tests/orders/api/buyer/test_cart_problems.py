@@ -147,3 +147,7 @@ def test_a_message_of_an_earlier_release_is_shown_without_its_code():
     stored = {"type": "error", "code": "address_required", "field": "", "message": "Add `line1`."}
 
     assert shown(quotes.load_messages({"messages": [stored]})) == "Add street address."
+
+
+def test_a_stores_message_about_a_line_names_the_product():
+    assert shown([quotes.item_unavailable("MUG: Sold in pairs.")]) == "Tasse: Sold in pairs."
