@@ -28,7 +28,7 @@ SETTINGS = "".join(
     for path in (CHECKOUT / "sarvex/settings.py", *CHECKOUT.glob("sarvex/config/*.py"))
 )
 VARIABLE = re.compile(
-    r"\b(?:(?:env|source)\.\w+|seconds|whole|integrity_hashes|switch|url|items|hosts)\(\s*\"([A-Z][A-Z_]+)\""
+    r"\b(?:(?:env|source)\.\w+|seconds|env_int|integrity_hashes|env_bool|url|items|hosts)\(\s*\"([A-Z][A-Z_]+)\""
 )
 VERSION = re.compile(r"^## (\d+\.\d+\.\d+)", re.MULTILINE)
 

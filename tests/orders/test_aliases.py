@@ -53,7 +53,7 @@ print(orders.verbs.__name__, ChargeOrder.__name__, Outcome.__name__, readings.__
 """
         output = subprocess.check_output([sys.executable, "-Werror", "-c", program], text=True)
 
-        assert output == "orders.base.verbs ChargeRequest Outcome orders.search.parse\n"
+        assert output == "orders.base.operation_types ChargeRequest Outcome orders.search.parse\n"
 
     @pytest.mark.extended
     def test_are_not_used_by_sarvex_itself(self):

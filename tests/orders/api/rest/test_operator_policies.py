@@ -11,6 +11,7 @@ from rest_framework.views import APIView
 
 from orders.api.buyer import onboarding
 from orders.api.path_ids import SPENDING_IDS
+from orders.api.rest.payouts import onboarding_return
 from orders.api.urls import urlpatterns
 from sarvex.dev.servers import CHECKOUT
 from tests.support.deployment.processes import LONG_DATABASE_WAITS, web_process
@@ -43,7 +44,8 @@ def server(tmp_path_factory, database, stripe_url):
 def every_request(merchant_id):
     ids = {name: f"{prefix}_{'0' * 32}" for name, prefix in PREFIXES.items()}
     ids |= {"merchant": merchant_id, "order": "0" * 24}
-    for route in set(urlpatterns) - set(onboarding.urlpatterns):  # those are web pages
+    pages = {route.callback for route in onboarding.urlpatterns} | {onboarding_return}
+    for route in (route for route in urlpatterns if route.callback not in pages):
         path = re.sub(r"<(\w+)[^>]*>", lambda match: ids.get(match[1], "1"), str(route.pattern))
         for method in route.callback.view_class().allowed_methods:
             yield method, path
