@@ -17,7 +17,7 @@ def attempts(*, merchant_id: str | None) -> QuerySet[MutationAttempt]:
     """Return each attempt's newest entry, oldest attempt first. None selects all merchants.
 
     The query is one indexed anti-join, so a page's cost depends only on its size. The annotation
-    `checked_when_asked` holds the preconditions of the `attempted` entry, if any, because the
+    `initial_preconditions` holds the preconditions of the `attempted` entry, if any, because the
     newest entry does not repeat them.
     """
     outer_phase = ExpressionWrapper(OuterRef("phase"), output_field=CharField())
@@ -34,9 +34,9 @@ def attempts(*, merchant_id: str | None) -> QuerySet[MutationAttempt]:
     rows = MutationAttempt.objects.filter(~Exists(newer))
     if merchant_id is not None:
         rows = rows.filter(merchant_id=merchant_id)
-    return rows.annotate(checked_when_asked=Subquery(entries.values("preconditions")[:1])).order_by(
-        "mutation_id"
-    )
+    return rows.annotate(
+        initial_preconditions=Subquery(entries.values("preconditions")[:1])
+    ).order_by("mutation_id")
 
 
 def attempts_between(

@@ -43,7 +43,7 @@ class BrokenSeal:
     """A link or seal that fails verification, in the form that 0.1.0 returned."""
 
     seal: Link | LegacySeal
-    why: str
+    reason: str
 
 
 @dataclass(slots=True)

@@ -62,7 +62,7 @@ _HAS_STANDBY = (
 # replay window. Of two concurrent claims, the second waits for the first to commit and inserts
 # nothing. Its snapshot predates that commit, so it has to run the statement again.
 _CLAIM = f"""
-WITH standing AS (
+WITH existing AS (
     SELECT {_COLUMNS} FROM idempotency_idempotencyrecord
     WHERE merchant = %(merchant)s AND key = %(key)s AND (
         state <> 'answered' OR expires_at > statement_timestamp()
@@ -81,13 +81,13 @@ WITH standing AS (
            %(fingerprint)s, %(actor)s, %(route)s, %(subject)s, %(bound_to)s, %(request_id)s,
            %(traceparent)s, 'open', %(operation_id)s, '', statement_timestamp(), '{{}}',
            %(sent_key)s, %(platform)s, %(min_window)s::interval
-    WHERE NOT EXISTS (SELECT 1 FROM standing)
+    WHERE NOT EXISTS (SELECT 1 FROM existing)
     ON CONFLICT DO NOTHING
     RETURNING {_COLUMNS}
 )
 SELECT true, statement_timestamp(), *, false FROM fresh
 UNION ALL
-SELECT false, statement_timestamp(), *, {_HAS_STANDBY} FROM standing
+SELECT false, statement_timestamp(), *, {_HAS_STANDBY} FROM existing
 """  # noqa: S608 (only column names are interpolated)
 
 _READ = f"""

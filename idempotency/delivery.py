@@ -40,7 +40,8 @@ IS_URGENT = f"payload ? '{URGENT}'"
 _NEXT = f"""
 SELECT id FROM idempotency_outboxevent
 WHERE {IS_DUE} AND {{}} AND topic NOT LIKE 'sync.%%'
-    AND (%(apart)s::boolean IS NULL OR (topic = ANY(%(topics)s::text[])) = %(apart)s::boolean)
+    AND (%(for_senders)s::boolean IS NULL
+        OR (topic = ANY(%(topics)s::text[])) = %(for_senders)s::boolean)
 ORDER BY due_at, id
 LIMIT 1
 FOR UPDATE SKIP LOCKED
@@ -77,10 +78,10 @@ def deliver_due(
 ) -> DeliveryCounts:
     """Deliver due events, most overdue first, until none is left or `time_limit` has passed.
 
-    `apart=True` selects only the topics in `OUTBOX_APART`, and `apart=False` only the others.
-    `only_one` stops after the first event; `one` is its 0.1.0 name. A failing subscriber delays
-    only its own event. Merchants with slow deliveries are served last. `OUTBOX_SWEEP` first clears
-    the events that need no work, many at a time.
+    `for_senders=True` selects only the topics in `OUTBOX_APART`, and `for_senders=False` only the
+    others. `only_one` stops after the first event; `one` is its 0.1.0 name. A failing subscriber
+    delays only its own event. Merchants with slow deliveries are served last. `OUTBOX_SWEEP` first
+    clears the events that need no work, many at a time.
     """
     deadline = time.monotonic() + time_limit.total_seconds()
     delivered = failed = 0
@@ -97,7 +98,7 @@ def deliver_due(
             event = claim_one(for_senders=for_senders)
         if event is None:
             break
-        with _fair_share.of(event.merchant):
+        with _fair_share.track(event.merchant):
             is_delivered = deliver_leased(event)
         if is_delivered:
             delivered += 1
@@ -122,7 +123,7 @@ def claim_one(
     parameters = {
         "lease": settings.SARVEX_OUTBOX_LEASE,
         "excluded": list(excluded),
-        "apart": for_senders,
+        "for_senders": for_senders,
         "topics": settings.OUTBOX_APART,
     }
     events = list(OutboxEvent.objects.raw(_CLAIM, parameters))

@@ -22,7 +22,7 @@ class FairShare:
         self._slow_until: dict[str, float] = {}
 
     @contextmanager
-    def of(self, merchant: str) -> Iterator[None]:
+    def track(self, merchant: str) -> Iterator[None]:
         """Time one job of a merchant."""
         started = time.monotonic()
         try:

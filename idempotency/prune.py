@@ -16,7 +16,7 @@ BATCH_SIZE = 5000  # rows per statement, to keep statements short and locks few
 
 @dataclass(slots=True)
 class DeletedCounts:
-    """Counts of deleted logged requests (`arrivals`), events, keys and bodies (`responses`)."""
+    """Counts of deleted logged requests, events, keys and bodies (`responses`)."""
 
     logged_requests: int = 0
     events: int = 0

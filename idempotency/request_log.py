@@ -34,7 +34,7 @@ def _insert(rows: Sequence[Row]) -> None:
         cursor.execute(_INSERT, [orjson.dumps(rows).decode()])
 
 
-_writer: WriteBuffer[Row] = WriteBuffer("arrivals", _insert)
+_writer: WriteBuffer[Row] = WriteBuffer("request-log", _insert)
 
 
 def log_request(claim: Claim, outcome: str, *, now: datetime) -> None:

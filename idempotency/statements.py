@@ -44,7 +44,7 @@ class RowWrite(NamedTuple):
     model: Model
     is_new: bool
     columns: tuple[str, ...]
-    later: frozenset[str]
+    deferred: frozenset[str]
     called: tuple[tuple[str, str], ...]  # an attribute and its function
     returned: tuple[str, ...]
 
@@ -95,7 +95,7 @@ def layout(model: Model, is_new: bool, names: tuple[str, ...], types: tuple[type
         model=model,
         is_new=is_new,
         columns=tuple(kinds),
-        later=frozenset(name for name, kind in kinds.items() if kind is WriteTime),
+        deferred=frozenset(name for name, kind in kinds.items() if kind is WriteTime),
         called=tuple(called.items()),
         returned=tuple(
             name
@@ -182,7 +182,7 @@ def _write(part: RowWrite, placeholders: Iterator[str], *, after: str) -> str:
 
 
 def _value(part: RowWrite, name: str, placeholders: Iterator[str]) -> str:
-    if name in part.later:
+    if name in part.deferred:
         return f"statement_timestamp() + {next(placeholders)}::interval"
     if function := dict(part.called).get(name):
         return f"{function}({next(placeholders)})"

@@ -44,7 +44,7 @@ def _publish(batch: Sequence[None]) -> None:
 
 
 # Send the first immediately and throttle the rest: each is work for the broker and a worker.
-_wake_ups: WriteBuffer[None] = WriteBuffer("nudges", _send, batch_window=0, cooldown=0.25)
+_wake_ups: WriteBuffer[None] = WriteBuffer("wake-ups", _send, batch_window=0, cooldown=0.25)
 _sender_wake_ups: WriteBuffer[None] = WriteBuffer(
     "wake-ups", _publish, batch_window=0, cooldown=0.25
 )

@@ -70,7 +70,7 @@ class RemoteClock:
         self._failed_at: Stopwatch | None = None
         self._is_reachable = True
 
-    def hear(self, provider_time: datetime, *, asked_at: Stopwatch) -> None:
+    def observe(self, provider_time: datetime, *, asked_at: Stopwatch) -> None:
         """Record the time in a provider's response. `asked_at` is when the request started."""
         self._last_response, self._failed_at = (provider_time, asked_at), None
 
@@ -87,7 +87,7 @@ class RemoteClock:
         return None if elapsed is None else provider_time + elapsed
 
     @property
-    def is_worth_asking(self) -> bool:
+    def needs_sync(self) -> bool:
         """Whether the time is unknown and no request for it has failed recently."""
         return self.now() is None and not self._failed_recently
 

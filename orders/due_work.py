@@ -142,7 +142,7 @@ class SenderWatch(Thread):
             wake_ups.close()
 
     def wait(
-        self, name: str, meanwhile: Callable[[], None] = lambda: None, *, timeout: float = MAX_IDLE
+        self, name: str, on_poll: Callable[[], None] = lambda: None, *, timeout: float = MAX_IDLE
     ) -> None:
         """Block until this sender has work or must stop. Never block once the watch has ended."""
         if self._has_work[name].is_set():
@@ -151,6 +151,6 @@ class SenderWatch(Thread):
         while self.is_alive() and not self._stopping.is_set() and time.monotonic() < deadline:
             if self._has_work[name].wait(STOP_INTERVAL):
                 break
-            meanwhile()
+            on_poll()
         if not connection.is_usable():  # a proxy or a failover may have ended it meanwhile
             connection.close()

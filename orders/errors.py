@@ -158,7 +158,7 @@ class ProblemDocument(Document):
 
 
 class ServiceError(Exception):
-    """Base class for API errors. `members` are extra fields for the problem document."""
+    """Base class for API errors. `extra_fields` are added to the problem document."""
 
     code: ClassVar[str] = "invalid_request"
 

@@ -247,7 +247,7 @@ class WebSecondFactor(_UiOnly, OTPMiddleware):  # type: ignore[misc]
     """Track whether the user has passed two-factor authentication."""
 
 
-class WebPresence(_UiOnly, MiddlewareMixin):
+class WebIdleTimeout(_UiOnly, MiddlewareMixin):
     """Sign out a user who has been idle for `SARVEX_SESSION_IDLE`.
 
     The last activity is saved at most once a minute, to avoid a session write on every request.

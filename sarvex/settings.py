@@ -358,7 +358,7 @@ MIDDLEWARE = dotted_paths(
     "sarvex.middleware.WebCsrf",
     "sarvex.middleware.WebAuthentication",
     "sarvex.middleware.WebSecondFactor",
-    "sarvex.middleware.WebPresence",
+    "sarvex.middleware.WebIdleTimeout",
     "sarvex.middleware.WebMessages",
     "sarvex.middleware.WebFrames",
 )

@@ -49,7 +49,7 @@ def account_page(site: BackOffice) -> Any:
             "title": "Your account",
             "crumbs": [("Your account", "")],
             "groups": list(user.groups.order_by("name").values_list("name", flat=True)),
-            "rights": [label for name, label in PERMISSION_LABELS if user.has_perm(name)],
+            "permissions": [label for name, label in PERMISSION_LABELS if user.has_perm(name)],
             "second_factor": second_factor.is_set_up(user),
         }
         return admin_page(site, request, "admin/account.html", context)

@@ -55,7 +55,7 @@ class ActionModelAdmin(ReadOnlyModelAdmin):
         return action_paths(self, self.row_actions)
 
     def detail_context(self, request: HttpRequest, row: Any) -> dict[str, Any]:
-        return {"offers": offers(request, row, self.row_actions)}
+        return {"action_links": action_links(request, row, self.row_actions)}
 
 
 def action_paths(admin: ReadOnlyModelAdmin, actions: Actions) -> list[URLPattern]:
@@ -70,7 +70,7 @@ def action_paths(admin: ReadOnlyModelAdmin, actions: Actions) -> list[URLPattern
     ]
 
 
-def offers(request: HttpRequest, row: Any, actions: Actions) -> list[ActionLink]:
+def action_links(request: HttpRequest, row: Any, actions: Actions) -> list[ActionLink]:
     """Return the actions available to the user. The first is the primary action."""
     viewer, name = viewer_of(request), f"{row._meta.app_label}_{row._meta.model_name}"
     available = [
@@ -81,7 +81,7 @@ def offers(request: HttpRequest, row: Any, actions: Actions) -> list[ActionLink]
     return [
         ActionLink(
             label=action.title,
-            address=reverse(f"admin:{name}_{slug}", args=[row.pk]),
+            url=reverse(f"admin:{name}_{slug}", args=[row.pk]),
             is_main=index == 0,
             is_destructive=action.is_destructive,
         )

@@ -160,7 +160,7 @@ class MutationAttemptAdmin(ReadOnlyModelAdmin):
         """Return the attempt's earlier entries."""
         earlier = MutationAttempt.objects.filter(mutation_id=row.mutation_id).exclude(pk=row.pk)
         return {
-            "lines": [
+            "entries": [
                 (
                     entry.phase,
                     outcome_badge(entry),

@@ -199,12 +199,12 @@ def lines(parts: list[Any]) -> SafeString | str:
     return format_html_join("", '<span class="line">{}</span>', ((part,) for part in parts))
 
 
-def filter_link(address: str, name: str, value: str, *, text: str = "") -> SafeString | str:
+def filter_link(url: str, name: str, value: str, *, text: str = "") -> SafeString | str:
     """Return a link to a list filtered by one value."""
     if not value:
         return EMPTY_VALUE
     query = urlencode({name: value})
-    return format_html('<a href="{}?{}"><code>{}</code></a>', address, query, text or value)
+    return format_html('<a href="{}?{}"><code>{}</code></a>', url, query, text or value)
 
 
 def link_to_subject(subject: str) -> SafeString | str:

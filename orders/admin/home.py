@@ -75,7 +75,7 @@ def home_page(site: BackOffice) -> Any:
             "tabs": tabs,
             "form": form,
             "merchants": suggested_merchants(viewer),
-            "concerns": attention_items(merchant_id, now=now),
+            "attention_items": attention_items(merchant_id, now=now),
             "at": utc_time(now),
         }
         return admin_page(site, request, "admin/front.html", context)
@@ -132,7 +132,7 @@ def attention_items(merchant_id: str = "", *, now: datetime) -> list[AttentionIt
         ),
         make_item(
             "notifications that failed",
-            attention.parked,
+            attention.dead_lettered,
             f"{events}?delivery=parked",
             "Each one shows the cause. Once it is corrected, support or finance can resend them.",
             Runbook.OUTBOX_STUCK,

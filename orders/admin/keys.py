@@ -112,7 +112,7 @@ class IdempotencyRecordAdmin(ReadOnlyModelAdmin):
         """Return the key's logged requests."""
         logged_requests = Arrival.objects.filter(merchant=row.merchant, key=row.key).order_by("id")
         return {
-            "arrivals": [
+            "logged_requests": [
                 {
                     "at": utc_time(logged.arrived_at),
                     "actor": actor_of(logged.actor),

@@ -113,8 +113,8 @@ class Column(Generic[Row]):
 class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
     """A read-only list with a detail page for each row.
 
-    `columns` appear in the list and `facts` on the detail page. Each names a model field or a
-    `Column` of the class. `keyset` orders the list: one or two columns, the last one unique, both
+    `columns` appear in the list and `detail_fields` on the detail page. Each names a model field or
+    a `Column` of the class. `keyset` orders the list: one or two columns, the last one unique, both
     ascending or both descending. Detail pages use the list's queryset, so a row that the list
     excludes cannot be opened by URL.
     """
@@ -210,7 +210,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
             "form": form,
             "headers": headers,
             "rows": [(row.pk, list(zip(headers, self._cells(row), strict=True))) for row in page],
-            "for_chosen": self.bulk_action(request) if page else None,
+            "bulk_action": self.bulk_action(request) if page else None,
             "count": f"{count:,}" if count <= MAX_COUNT else f"more than {MAX_COUNT:,}",
             "number": count,
             "older": urlencode({**form.query_params, "after": CURSOR_SEPARATOR.join(next_cursor)})
@@ -269,7 +269,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
                 self.verbose_names[0] if self.verbose_names else str(self.opts.verbose_name)
             ),
             "crumbs": [(self.title, list_url), (self.name_of(row), "")],
-            "facts": self._detail_fields(row),
+            "detail_fields": self._detail_fields(row),
             **self.detail_context(request, row),
             **(extra_context or {}),
         }
@@ -277,8 +277,8 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
 
     def _detail_fields(self, row: Any) -> list[tuple[str, Any]]:
         """Return the label and value of each non-empty field."""
-        facts = [(self._label(name), self.display_value(name, row)) for name in self.detail_fields]
-        return [(label, value) for label, value in facts if value != EMPTY_VALUE]
+        rows = [(self._label(name), self.display_value(name, row)) for name in self.detail_fields]
+        return [(label, value) for label, value in rows if value != EMPTY_VALUE]
 
     def detail_context(self, request: HttpRequest, row: Any) -> dict[str, Any]:
         """Return extra context for the detail page."""

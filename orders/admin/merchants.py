@@ -86,7 +86,7 @@ class MerchantAdmin(ActionModelAdmin):
             "may_set_provider": request.user.has_perm(PERMISSION),
             "merchant_id": row.id,
             "keys": row.api_keys.order_by("-id")[:100],
-            "people": row.members.select_related("user").order_by("id")[:100],
+            "members": row.members.select_related("user").order_by("id")[:100],
             "orders": filter_link(orders, "merchant", row.id, text="View orders"),
             "mandates": filter_link(
                 reverse("admin:mandates"), "merchant", row.id, text="View mandates"

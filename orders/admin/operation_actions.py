@@ -18,7 +18,7 @@ from orders.ui.forms.resolve_actions import OUTCOME_TEXTS as OUTCOME_TEXTS
 from orders.ui.forms.resolve_actions import VERDICTS as VERDICTS
 from orders.ui.forms.resolve_actions import WRITE_OUTCOME_TEXTS as WRITE_OUTCOME_TEXTS
 from orders.ui.forms.resolve_actions import CheckStatus, Resolve
-from orders.ui.forms.resolve_actions import SettleForm as SettleForm
+from orders.ui.forms.resolve_actions import ResolveForm as ResolveForm
 
 
 class OperationAction(RowAction[Operation], OperationForm):
@@ -29,12 +29,10 @@ class OperationAction(RowAction[Operation], OperationForm):
         return self.row.id
 
     def summary_rows(self) -> list[tuple[str, Any]]:
-        facts = [*super().summary_rows(), ("Status", operation_badge(self.row))]
+        rows = [*super().summary_rows(), ("Status", operation_badge(self.row))]
         if not self.row.checkout_id:
-            facts.append(
-                (self.row.subject_field.capitalize(), link_to_subject(self.row.subject_id))
-            )
-        return facts
+            rows.append((self.row.subject_field.capitalize(), link_to_subject(self.row.subject_id)))
+        return rows
 
 
 class Cancel(OperationAction):
@@ -59,13 +57,13 @@ class CancelPayment(OperationAction, EndAuthentication):
     pass
 
 
-class Settle(OperationAction, Resolve):
+class ResolveOperation(OperationAction, Resolve):
     calls_provider = True
 
 
 OPERATION_ACTIONS: dict[str, type[OperationAction]] = {
     "look-up": LookUp,
-    "settle": Settle,
+    "settle": ResolveOperation,
     "cancel": Cancel,
     "end-authentication": CancelPayment,
 }

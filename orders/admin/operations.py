@@ -183,7 +183,7 @@ class OperationAdmin(ActionModelAdmin):
             **super().detail_context(request, row),
             "status": operation_badge(row),
             "reason": row.handler_request.get("reason", ""),
-            "lines": [
+            "entries": [
                 {
                     "at": utc_time(entry.completed_at or entry.recorded_at),
                     "phase": entry.phase,

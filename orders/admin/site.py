@@ -62,8 +62,8 @@ class BackOffice(AdminSite):
         self.disable_action("delete_selected")
         self.pages: list[tuple[str, str, Page]] = []
 
-    def add_page(self, address: str, name: str, view: Page) -> None:
-        self.pages.append((address, name, view))
+    def add_page(self, url: str, name: str, view: Page) -> None:
+        self.pages.append((url, name, view))
 
     def has_permission(self, request: HttpRequest) -> bool:
         """Whether the user may enter the back office. The result is cached on the request."""

@@ -10,8 +10,8 @@ from django.http import HttpRequest
 from orders.ui.viewer import Viewer
 
 
-def viewer_of(request: HttpRequest, frame_context: Mapping[str, Any] | None = None) -> Viewer:
-    """Return the request's viewer. Rendering a page requires `frame_context`."""
+def viewer_of(request: HttpRequest, layout_context: Mapping[str, Any] | None = None) -> Viewer:
+    """Return the request's viewer. Rendering a page requires `layout_context`."""
     username = request.user.get_username()
     return Viewer(
         actor=f"staff:{username}",
@@ -20,5 +20,5 @@ def viewer_of(request: HttpRequest, frame_context: Mapping[str, Any] | None = No
         merchant=None,
         permissions=frozenset(request.user.get_all_permissions()),
         base_template="admin/base.html",
-        frame_context=frame_context or {},
+        layout_context=layout_context or {},
     )

@@ -78,22 +78,22 @@ def anomalies(
     kinds: tuple[str, ...] = KINDS,
     before: tuple[datetime, str] | None = None,
     limit: int = 100,
-    anew: bool = False,
+    rescan: bool = False,
 ) -> list[Anomaly]:
     """Return anomalies of one merchant or all, newest first, from the cursor `before` (time, id).
 
     Each kind is read from a selective index. Likely duplicates and double payments come from the
     stored findings, plus a check of the orders since the latest scan. Closed findings are omitted.
 
-    The periodic scan passes `anew`, which checks all orders of the last seven days and includes
+    The periodic scan passes `rescan`, which checks all orders of the last seven days and includes
     closed findings.
     """
     results: list[Anomaly] = []
     while True:
-        page = Page(merchant_id=merchant_id, now=now, before=before, limit=limit, anew=anew)
+        page = Page(merchant_id=merchant_id, now=now, before=before, limit=limit, rescan=rescan)
         found = [anomaly for kind in kinds for anomaly in FINDERS[kind](page)]
         rows = sorted(found, key=lambda anomaly: (anomaly.at, anomaly.id), reverse=True)[:limit]
-        results += without_intended(rows if anew else without_closed(rows))
+        results += without_intended(rows if rescan else without_closed(rows))
         if len(rows) < limit or len(results) >= limit:
             return results[:limit]
         before = (rows[-1].at, rows[-1].id)

@@ -122,14 +122,14 @@ class Anomaly:
 class Page:
     """The merchant, cursor and size of a page of anomalies.
 
-    The periodic scan sets `anew` to check all rows instead of relying on stored findings.
+    The periodic scan sets `rescan` to check all rows instead of relying on stored findings.
     """
 
     merchant_id: str | None
     now: datetime
     before: tuple[datetime, str] | None
     limit: int
-    anew: bool = False
+    rescan: bool = False
 
     def of(self, rows: QuerySet[Row], *, kind: str, time: str, key: str = "pk") -> list[Row]:
         """Return one kind's rows for this page, newest first; `key` holds the anomaly's subject."""

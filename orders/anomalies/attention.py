@@ -41,13 +41,13 @@ EMPTY = Queue(count=0, oldest_at=None)
 class Attention:
     """Counts of the items that are stalled or need manual action.
 
-    `anomalies` has a count for each kind, capped at 101. `uncompared` counts overdue
+    `anomalies` has a count for each kind, capped at 101. `unreconciled` counts overdue
     reconciliations: those merchants may have undetected discrepancies.
     """
 
     indeterminate: Queue
     accepted: Queue
-    parked: Queue
+    dead_lettered: Queue
     overdue: Queue
     unreconciled: Queue
     outbox_lag_seconds: float
@@ -57,7 +57,13 @@ class Attention:
     @property
     def is_clear(self) -> bool:
         """Whether nothing needs attention."""
-        queues = (self.indeterminate, self.accepted, self.parked, self.overdue, self.unreconciled)
+        queues = (
+            self.indeterminate,
+            self.accepted,
+            self.dead_lettered,
+            self.overdue,
+            self.unreconciled,
+        )
         return not self.anomalies and not any(
             queue.count for queue in (*queues, self.misconfigured)
         )
@@ -79,7 +85,7 @@ def needs_attention(merchant_id: str | None = None, *, now: datetime) -> Attenti
         accepted=queue_of(
             operations.filter(status=Inline(status.ACCEPTED), created_at__lte=late), "created_at"
         ),
-        parked=queue_of(events.filter(parked_at__isnull=False), "parked_at"),
+        dead_lettered=queue_of(events.filter(parked_at__isnull=False), "parked_at"),
         overdue=waiting,
         unreconciled=queue_of(overdue_reconciliations(merchant_id, now=now), "compared_until"),
         outbox_lag_seconds=(now - waiting.oldest_at).total_seconds() if waiting.oldest_at else 0.0,

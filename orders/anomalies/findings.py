@@ -31,7 +31,7 @@ LATERAL (
 
 def checked_until(page: Page, kind: str) -> datetime | None:
     """Return the time up to which the findings cover orders, or None if all must be checked."""
-    if not page.anew:
+    if not page.rescan:
         for (began_at,) in all_rows(_last_run, kind):
             if began_at > page.now - MAX_RUN_AGE:
                 return cast("datetime", began_at - MAX_COMMIT_DELAY)

@@ -100,9 +100,9 @@ def _excesses(page: Page) -> dict[str, list[Excess]]:
         .order_by("-used")
     )
     candidates = {*findings.values_list("subject", flat=True), *(row[0] for row in payments)}
-    if not candidates and not page.anew:
+    if not candidates and not page.rescan:
         return {}
-    sums = fetch_all(_EXCESSES, {"all": page.anew, "ids": sorted(candidates)})
+    sums = fetch_all(_EXCESSES, {"all": page.rescan, "ids": sorted(candidates)})
     ids = candidates | {row[0] for row in sums}
     mandates = Mandate.objects.prefetch_related("limit_changes").in_bulk(ids)
     excesses: dict[str, list[Excess]] = defaultdict(list)

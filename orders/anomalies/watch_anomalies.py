@@ -82,7 +82,7 @@ def _pages(kind: str, now: datetime) -> Iterator[list[Anomaly]]:
         return
     before: tuple[datetime, str] | None = None
     while True:
-        page = anomalies(now=now, kinds=(kind,), before=before, limit=PAGE_SIZE, anew=True)
+        page = anomalies(now=now, kinds=(kind,), before=before, limit=PAGE_SIZE, rescan=True)
         yield page
         if len(page) < PAGE_SIZE:
             return

@@ -70,4 +70,4 @@ register_converter(WebhookDeliveryId, "webhook_delivery")
 for _name, _prefix in SPENDING_IDS.items():
     register_converter(type(f"{_name}_id", (_Text,), {"regex": f"{_prefix}_[0-9a-f]{{32}}"}), _name)
 
-M = "merchants/<merchant:merchant_id>"
+MERCHANT_PATH = "merchants/<merchant:merchant_id>"

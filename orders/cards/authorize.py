@@ -26,7 +26,7 @@ from orders.models import Card, CardAuthorization, Mandate, Merchant, Operation
 from orders.models.cards import RequestEntry
 from orders.payments.accept import accept
 from orders.payments.movements.card_status import lock_card
-from orders.payments.plans import AttemptContext, Intent, Plan
+from orders.payments.plans import AttemptContext, Plan, Submission
 
 log = structlog.get_logger(__name__)
 
@@ -62,7 +62,7 @@ def authorize(
             _check(card, card.mandate, request, claim, now=now)
             return _record(card, request, claim, (APPROVED, ""), now=now)
         spend = _Spend(card.id, card.mandate_id, merchant, request, now)
-        if isinstance(accept(spend, claim, lock_timeout=LOCK_TIMEOUT, now=now), Intent):
+        if isinstance(accept(spend, claim, lock_timeout=LOCK_TIMEOUT, now=now), Submission):
             return APPROVED
         reason = UNAVAILABLE  # It is a duplicate, so `_record` finds the first decision.
     except Declined as declined:
@@ -198,5 +198,5 @@ class _Spend:
             inbound=True,
         )
 
-    def note(self, claim: Claim, error: ServiceError) -> None:
+    def record_error(self, claim: Claim, error: ServiceError) -> None:
         """`authorize` records declines itself."""

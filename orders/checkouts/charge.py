@@ -233,7 +233,7 @@ class Charge(Completion):
                 )
         if not self.payment.browser:  # the agent has not seen the buyer's page
             mark_seen(checkout, actor=snapshot.actor)
-        checkout.keep_mandate(snapshot.actor, self.mandate_id)
+        checkout.set_mandate(snapshot.actor, self.mandate_id)
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id
         return self._plan(
@@ -288,7 +288,7 @@ class Charge(Completion):
             spend=Spend(skus=checkout.skus) if snapshot.mandate else None,
         )
 
-    def note(self, claim: Claim, error: ServiceError) -> None:
+    def record_error(self, claim: Claim, error: ServiceError) -> None:
         """Record a state conflict in the audit log."""
         withdraw_quote(claim, error, self.quoter)
         email = (self.buyer or {}).get("email")

@@ -27,7 +27,7 @@ from orders.payments.orphans import (
     lost_charge,
     lost_order_id,
 )
-from orders.payments.plans import AttemptContext, Intent, Plan
+from orders.payments.plans import AttemptContext, Plan, Submission
 from orders.payments.retries.keyless import complete_without_key
 from orders.payments.submit import submit
 
@@ -113,9 +113,9 @@ def recover_late_charge(operation_id: str, *, actor: str, now: datetime) -> None
         late_charge=late_charge,
         now=now,
     )
-    intent = accept(charge, _rebuild_claim(late_charge), now=now)
-    if isinstance(intent, Intent):
-        submit(intent, actor=actor)
+    submission = accept(charge, _rebuild_claim(late_charge), now=now)
+    if isinstance(submission, Submission):
+        submit(submission, actor=actor)
 
 
 def recover_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> ActionResponse:

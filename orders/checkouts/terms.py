@@ -134,7 +134,7 @@ def keep_mandate_on_error(claim: Claim, mandate_id: str) -> Iterator[None]:
         if mandate_id:
             with suppress(NotFound), transaction.atomic(durable=True):
                 checkout = access.locked_checkout(claim)
-                checkout.keep_mandate(claim.actor, mandate_id)
+                checkout.set_mandate(claim.actor, mandate_id)
                 write([checkout])
         raise
 

@@ -14,7 +14,7 @@ from idempotency.responses import Claim
 from orders.base.id_formats import CHECKOUT_ID
 from orders.core.sent_keys import uses_of
 from orders.models import OrphanCharge
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 
 # An attempt that was rejected, or lost in a restore, has a number but no record.
 MAX_UNRECORDED_ATTEMPTS = 20
@@ -55,9 +55,7 @@ def resolve_alias(claim: Claim) -> Claim:
     send it back. A paid attempt whose record was lost in a restore comes first.
     """
     keys = expand_alias(claim.key, merchants=[claim.merchant])
-    by_digits = {
-        request_digits(merchant=claim.merchant, key=key, generation=0): key for key in keys
-    }
+    by_digits = {key_digest(merchant=claim.merchant, key=key, generation=0): key for key in keys}
     orphans = OrphanCharge.held().filter(merchant_id=claim.merchant, request_digits__in=by_digits)
     if orphan := orphans.order_by("made_at").last():
         return replace(claim, key=by_digits[orphan.request_digits])

@@ -321,7 +321,7 @@ class _UnknownClock(RemoteClock):
         return None
 
     @property
-    def is_worth_asking(self) -> bool:
+    def needs_sync(self) -> bool:
         return False
 
     @property
@@ -410,7 +410,7 @@ class Handler(Protocol):
     supports_partial_capture: bool = False
     # A digest of the credentials, up to 64 characters. Ignored without `read_account`.
     credentials: str = ""
-    # The provider's time, shared by all instances and fed by responses. Ignored without `ask_time`.
+    # The provider's time, shared by all instances and fed by responses. Requires `sync_clock`.
     clock: RemoteClock = _UnknownClock()
 
     # The provider's name and features. A class attribute.
@@ -464,8 +464,8 @@ class Handler(Protocol):
         """Return the account id, empty if unknown (the default), or raise `CredentialsRefused`."""
         return ""
 
-    def ask_time(self) -> None:
-        """Request the provider's time, then call `clock.hear` or `clock.miss`."""
+    def sync_clock(self) -> None:
+        """Request the provider's time, then call `clock.observe` or `clock.miss`."""
         return
 
     def check_key(self) -> KeyCheck:

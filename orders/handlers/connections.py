@@ -62,7 +62,7 @@ class ResponseTooLong(OSError):
 
 
 @contextmanager
-def begun_within(limit: timedelta) -> Iterator[None]:
+def send_deadline(limit: timedelta) -> Iterator[None]:
     """Abort any request in this block that has not started sending within `limit`."""
     _thread_local.until = time.monotonic() + limit.total_seconds()
     try:
@@ -195,7 +195,7 @@ class _DeadlineHttpsPool(HTTPSConnectionPool):
 POOLS = {"http": _DeadlineHttpPool, "https": _DeadlineHttpsPool}
 
 
-def deadline_pools(address: str, *, ca_bundle: str) -> urllib3.PoolManager:
+def deadline_pools(url: str, *, ca_bundle: str) -> urllib3.PoolManager:
     """Return a thread-safe pool of deadline-aware connections for a base URL.
 
     Proxy settings are read from the environment once. `.netrc` is ignored, because it could replace
@@ -208,7 +208,7 @@ def deadline_pools(address: str, *, ca_bundle: str) -> urllib3.PoolManager:
         "ca_certs": ca_bundle,
     }
     pools: urllib3.PoolManager
-    if proxy := proxy_to(address):
+    if proxy := proxy_to(url):
         user, password = get_auth_from_url(proxy)
         headers = urllib3.make_headers(proxy_basic_auth=f"{user}:{password}") if user else None
         pools = urllib3.ProxyManager(proxy, proxy_headers=headers, **options)
@@ -218,10 +218,10 @@ def deadline_pools(address: str, *, ca_bundle: str) -> urllib3.PoolManager:
     return pools
 
 
-def proxy_to(address: str) -> str:
+def proxy_to(url: str) -> str:
     """Return the environment's proxy for a URL, or "" if there is none.
 
     SOCKS proxies are unsupported, which a system check reports.
     """
-    proxy = select_proxy(address, get_environ_proxies(address))
+    proxy = select_proxy(url, get_environ_proxies(url))
     return str(prepend_scheme_if_needed(proxy, "http")) if proxy else ""  # type: ignore[no-untyped-call]

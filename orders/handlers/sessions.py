@@ -9,12 +9,12 @@ from typing import Any
 import requests
 from requests.adapters import HTTPAdapter
 
-from orders.handlers.connections import POOLS, begun_within, socket_options
+from orders.handlers.connections import POOLS, send_deadline, socket_options
 
 
 def deadline(seconds: float) -> AbstractContextManager[None]:
-    """Like `begun_within`, in seconds."""
-    return begun_within(timedelta(seconds=seconds))
+    """Like `send_deadline`, in seconds."""
+    return send_deadline(timedelta(seconds=seconds))
 
 
 class DeadlineAdapter(HTTPAdapter):
@@ -32,11 +32,11 @@ class DeadlineAdapter(HTTPAdapter):
         return manager
 
 
-def session_for(address: str) -> requests.Session:
+def session_for(url: str) -> requests.Session:
     """Return a session for a provider's URL. It ignores `.netrc`, which could replace the key."""
     session = requests.Session()
     session.trust_env = False
-    session.proxies = requests.utils.get_environ_proxies(address)
+    session.proxies = requests.utils.get_environ_proxies(url)
     session.mount("http://", DeadlineAdapter())
     session.mount("https://", DeadlineAdapter())
     return session

@@ -40,14 +40,14 @@ class ProviderSession(requests.Session):
     Whatever an SDK asks for, it applies Sarvex's timeouts, follows no redirect and keeps no cookie.
     """
 
-    def __init__(self, address: str) -> None:
+    def __init__(self, url: str) -> None:
         super().__init__()
         self.trust_env = False  # `.netrc` could replace the credentials
         self.cookies.set_policy(DefaultCookiePolicy(allowed_domains=[]))
         for scheme in ("http://", "https://"):
             self.mount(scheme, DeadlineAdapter(pool_maxsize=MAX_POOL_SIZE))
-        self._address = address
-        self._proxies = requests.utils.get_environ_proxies(address)
+        self._address = url
+        self._proxies = requests.utils.get_environ_proxies(url)
 
     @property
     def _clock(self) -> RemoteClock:
@@ -61,7 +61,7 @@ class ProviderSession(requests.Session):
     def close(self) -> None:
         """Keep the shared connections when an SDK closes the session."""
 
-    def ask_time(self, path: str) -> None:
+    def sync_clock(self, path: str) -> None:
         """Set the provider's clock from an unauthenticated request that gets a JSON response."""
         request = self.prepare_request(requests.Request("GET", f"{self._address}{path}"))
         try:
@@ -88,18 +88,18 @@ class ProviderSession(requests.Session):
         responded_at = time_in(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
         if responded_at is not None and "json" in response.headers.get("Content-Type", ""):
-            self._clock.hear(responded_at, asked_at=sent_at)
+            self._clock.observe(responded_at, asked_at=sent_at)
         return response
 
 
 @lru_cache(maxsize=1024)
-def session_at(address: str) -> ProviderSession:
+def session_at(url: str) -> ProviderSession:
     """Return the shared session for a provider's base URL."""
-    return ProviderSession(address)
+    return ProviderSession(url)
 
 
 @lru_cache(maxsize=1024)
-def clock_at(address: str) -> RemoteClock:
+def clock_at(url: str) -> RemoteClock:
     """Return the clock of the provider at a URL, which every response from there sets."""
     return RemoteClock()
 

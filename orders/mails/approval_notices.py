@@ -27,7 +27,7 @@ def approval_requested(intent_id: str, *, traceparent: str) -> Rows:
         merchant=intent.merchant,
         requested_by=intent.actor,
         traceparent=traceparent,
-        once_for=intent.id,
+        dedupe_key=intent.id,
     )
 
 

@@ -90,7 +90,7 @@ def _order_mail(event: OutboxEvent, order: Order, *, skips_written: bool = True)
         checkout_id=order.checkout_id,
         requested_by=ACTOR,
         traceparent=event.traceparent,
-        once_for=cause,
+        dedupe_key=cause,
         skips_written=skips_written,
     )
 
@@ -125,7 +125,7 @@ def _write_budget_notice(event: OutboxEvent) -> None:
         checkout_id=checkout_id,
         requested_by=ACTOR,
         traceparent=event.traceparent,
-        once_for=f"{content.kind}:{cause}",
+        dedupe_key=f"{content.kind}:{cause}",
     )
     write(rows)
 
@@ -137,7 +137,7 @@ def _write_card_notice(event: OutboxEvent) -> None:
         recipients=manager_emails(card.merchant_id),
         merchant=card.merchant,
         requested_by=ACTOR,
-        once_for=event.event_id,
+        dedupe_key=event.event_id,
     )
     write(rows)
 

@@ -57,7 +57,7 @@ def _daily(merchant: Merchant, cause: str, subject: str, paragraphs: list[str]) 
     )
     recipients = manager_emails(merchant.id)
     return write_mail(
-        content, recipients=recipients, merchant=merchant, requested_by=ACTOR, once_for=cause
+        content, recipients=recipients, merchant=merchant, requested_by=ACTOR, dedupe_key=cause
     )
 
 

@@ -46,7 +46,7 @@ def held_payment(event: OutboxEvent) -> Rows:
         checkout_id=operation.checkout_id,
         requested_by=ACTOR,
         traceparent=event.traceparent,
-        once_for=cause,
+        dedupe_key=cause,
     )
 
 

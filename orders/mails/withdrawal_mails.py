@@ -50,7 +50,7 @@ def acknowledge(request: OrderRequest, email: str, *, origin: Origin) -> Rows:
             checkout_id=order.checkout_id,
             requested_by=origin.actor,
             traceparent=origin.traceparent,
-            once_for=f"withdrawal:{request.id}",
+            dedupe_key=f"withdrawal:{request.id}",
         )
     return rows
 

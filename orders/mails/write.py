@@ -43,43 +43,43 @@ def buyer_language(order: Order) -> AbstractContextManager[None]:
 
 
 def write_mail(
-    letter: MailContent,
+    content: MailContent,
     *,
     recipients: list[str],
     merchant: Merchant | None,
     checkout_id: str | None = None,
     requested_by: str,
     traceparent: str = "",
-    once_for: str = "",
+    dedupe_key: str = "",
     skips_written: bool = True,
 ) -> Rows:
     """Return the unsaved rows that queue an email for each recipient.
 
     Returns no rows if email is not configured, since nothing would send them. A recipient gets at
-    most one email for each `once_for`, provided that the caller holds a lock against concurrent
+    most one email for each `dedupe_key`, provided that the caller holds a lock against concurrent
     writers. Without `skips_written`, the caller must leave out the emails that already exist.
     """
     if not settings.SENDS_MAIL:
         return []
-    with use_locale(letter.locale if letter.kind in Mail.TO_BUYERS else "en"):
-        subject, text, html = _render(letter, merchant)
+    with use_locale(content.locale if content.kind in Mail.TO_BUYERS else "en"):
+        subject, text, html = _render(content, merchant)
     rows: Rows = []
     for recipient in recipients:
-        mail_id = _derived_id(once_for, recipient) if once_for else new_mail_id()
-        if once_for and skips_written and Mail.objects.filter(id=mail_id).exists():
+        mail_id = _derived_id(dedupe_key, recipient) if dedupe_key else new_mail_id()
+        if dedupe_key and skips_written and Mail.objects.filter(id=mail_id).exists():
             continue
         mail = Mail(
             id=mail_id,
             merchant_id=merchant.id if merchant else None,
             checkout_id=checkout_id,
-            kind=letter.kind,
+            kind=content.kind,
             recipient=recipient,
             subject=subject,
             text=text,
             html=html,
             requested_by=requested_by,
         )
-        is_urgent = letter.is_urgent or letter.kind in Mail.AWAITED
+        is_urgent = content.is_urgent or content.kind in Mail.AWAITED
         rows += [mail, _event(mail, is_urgent=is_urgent, traceparent=traceparent)]
     return rows
 
@@ -107,7 +107,7 @@ def _render(content: MailContent, merchant: Merchant | None) -> tuple[str, str, 
 
 
 def was_written(cause: str, recipient: str) -> bool:
-    """Whether the recipient's email for this `once_for` exists and was not rejected."""
+    """Whether the recipient's email for this `dedupe_key` exists and was not rejected."""
     mails = Mail.objects.filter(id=_derived_id(cause, recipient))
     return mails.exclude(status=Mail.Status.REFUSED).exists()
 

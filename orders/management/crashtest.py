@@ -48,11 +48,11 @@ class Run:
 
     step: str
     follow_up: str
-    answer: str
+    outcome: str
     charges: int
     orders: int
-    held: bool
-    why: str = ""
+    passed: bool
+    failure_reason: str = ""
 
 
 def select_scenarios(stack: Stack) -> dict[str, dict[str, Any]]:
@@ -116,11 +116,11 @@ class _TestCase:
         return Run(
             step=self.scenario,
             follow_up=self.follow_up,
-            answer=outcome,
+            outcome=outcome,
             charges=charges,
             orders=orders,
-            held=not failure,
-            why=failure,
+            passed=not failure,
+            failure_reason=failure,
         )
 
     def _create_checkout(self) -> str:

@@ -31,15 +31,15 @@ Status = Invitation.Status
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Invitee:
-    """A submitted invitation form. `intent` is random, and the same if it is submitted again."""
+    """A submitted invitation form. `form_token` is random, and the same on a resubmission."""
 
     email: str
     role: str
-    intent: str
+    form_token: str
 
     def token(self, merchant_id: str, actor: str) -> str:
         """Derive the token, so that a resubmission can show the link without it being stored."""
-        seed = "\n".join([merchant_id, actor, self.email, self.role, self.intent])
+        seed = "\n".join([merchant_id, actor, self.email, self.role, self.form_token])
         return salted_hmac("sarvex.invitation", seed, algorithm="sha256").hexdigest()
 
 
@@ -80,11 +80,11 @@ def invite(*, merchant_id: str, invitee: Invitee, actor: str, now: datetime) -> 
 
 @transaction.atomic(durable=True)
 def resend_invitation(
-    invitation: Invitation, *, intent: str, actor: str, now: datetime
+    invitation: Invitation, *, form_token: str, actor: str, now: datetime
 ) -> IssuedInvitation:
     """Replace a pending or expired invitation with a new link. Raises `Invalid`."""
     merchant = lock_team(invitation.merchant_id, actor=actor)
-    invitee = Invitee(email=invitation.email, role=invitation.role, intent=intent)
+    invitee = Invitee(email=invitation.email, role=invitation.role, form_token=form_token)
     if issued := issued_before(merchant.id, invitee, actor=actor):
         return issued
     invitation.refresh_from_db()

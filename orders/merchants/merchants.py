@@ -137,12 +137,12 @@ def create_api_key(
     name: str,
     actor: str,
     now: datetime,
-    intent: str = "",
+    form_token: str = "",
     requires_mandate: bool = False,
 ) -> tuple[str, ApiKey]:
     """Create an API key, and return the full key and its row. An empty name is generated.
 
-    Repeating an `intent` returns the same key. `requires_mandate` applies to all agent keys with
+    Repeating a `form_token` returns the same key. `requires_mandate` applies to all agent keys with
     the name; without it, the new key inherits their requirement. It also inherits the public keys
     of its role and name.
 
@@ -159,11 +159,11 @@ def create_api_key(
         in_use = merchant.api_keys.filter(role=role, name=name, revoked_at=None)
         if not is_one_line(name) or not in_use.exists():
             raise NameReserved(reason)
-    for secret_key in (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS) if intent else ():
-        full_key, _, digest = new_api_key(role, intent, secret_key=secret_key)
+    for secret_key in (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS) if form_token else ():
+        full_key, _, digest = new_api_key(role, form_token, secret_key=secret_key)
         if existing_key := ApiKey.objects.filter(merchant=merchant, hash=digest).first():
             return full_key, existing_key
-    full_key, key = _new_key(merchant, role, name=name, created_by=actor, intent=intent)
+    full_key, key = _new_key(merchant, role, name=name, created_by=actor, form_token=form_token)
     record([audit_entries.of_api_key(key, "create_api_key", actor=actor, now=now)])
     change = f"created the {role} API key {key.prefix}, named “{key.name}”"
     notify_managers(merchant_id, change, actor=actor, now=now)
@@ -185,9 +185,9 @@ def client_name_error(name: str) -> str:
 
 
 def _new_key(
-    merchant: Merchant, role: str, *, name: str, created_by: str, intent: str = ""
+    merchant: Merchant, role: str, *, name: str, created_by: str, form_token: str = ""
 ) -> tuple[str, ApiKey]:
-    full_key, prefix, digest = new_api_key(role, intent)
+    full_key, prefix, digest = new_api_key(role, form_token)
     key = ApiKey(
         merchant=merchant,
         role=role,

@@ -17,7 +17,7 @@ class Migration(migrations.Migration):
             field=models.CharField(
                 default="UTC",
                 max_length=64,
-                validators=[orders.models.merchants.known_time_zone],
+                validators=[orders.models.merchants.validate_time_zone],
             ),
         ),
     ]

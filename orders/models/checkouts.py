@@ -178,7 +178,7 @@ class CheckoutSession(QuickTransitions, QuickInit):
             return self.Status.EXPIRED
         return str(self.status)
 
-    def keep_mandate(self, actor: str, mandate_id: str) -> None:
+    def set_mandate(self, actor: str, mandate_id: str) -> None:
         """Set the mandate of the actor's last attempt. The checkout must be locked."""
         if mandate_id:
             self.last_mandates = (self.last_mandates or {}) | {actor: mandate_id}
@@ -199,7 +199,7 @@ class CheckoutSession(QuickTransitions, QuickInit):
         return None if takes_many else self.merchant_order_id
 
     @property
-    def shop_order_digits(self) -> str:
+    def merchant_order_digest(self) -> str:
         """A digest of the merchant order id, or else of the store-priced cart; empty if neither.
 
         The provider stores it with the payment, so it identifies the purchase after a restore.
@@ -214,9 +214,12 @@ class CheckoutSession(QuickTransitions, QuickInit):
             return ""
         return sha256(identity).hexdigest()[:16]
 
-    def has_other_cart_than(self, shop_order_digits: str) -> bool:
+    def has_other_cart_than(self, merchant_order_digest: str) -> bool:
         """Whether a payment was for this checkout after a change that the database has lost."""
-        return self.pricing is not None and shop_order_digits not in ("", self.shop_order_digits)
+        return self.pricing is not None and merchant_order_digest not in (
+            "",
+            self.merchant_order_digest,
+        )
 
     @property
     def pricing_store_id(self) -> int | None:
@@ -244,7 +247,7 @@ class CheckoutSession(QuickTransitions, QuickInit):
         It is sent along with the operation's own identifiers, and lets Sarvex recognise the
         operation if the database has lost its rows.
         """
-        shop_order = self.shop_order_digits
+        shop_order = self.merchant_order_digest
         return {
             "sarvex_checkout": self.id,
             "sarvex_request": request_digits,

@@ -26,7 +26,7 @@ LIMITS = r'^\{("[a-z]{3}": [0-9]{1,15}(, )?)*\}$'
 MERCHANT_ID = r"^[a-z0-9][a-z0-9_-]{0,62}$"
 
 
-def known_time_zone(name: str) -> None:
+def validate_time_zone(name: str) -> None:
     """Validate an IANA time zone name. Raises `ValidationError`."""
     try:
         ZoneInfo(name)
@@ -114,7 +114,7 @@ class Merchant(models.Model):
     # The last answer to an import's question about tracked products without a count.
     uncounted_stock = models.CharField(max_length=10, default="", db_default="", blank=True)
     # The time zone that defines days for the merchant's users. The API uses UTC.
-    time_zone = models.CharField(max_length=64, default="UTC", validators=[known_time_zone])
+    time_zone = models.CharField(max_length=64, default="UTC", validators=[validate_time_zone])
     # The locale of buyers whose checkout and browser name none that has a translation.
     locale = models.CharField(max_length=35, default="en", db_default="en")
     # The amount that support can refund per order without approval: currency → minor units. The
@@ -261,15 +261,15 @@ class ApiKey(models.Model):
         return sorted(set(keys.values_list("name", flat=True)))
 
 
-def new_api_key(role: str, intent: str = "", *, secret_key: str = "") -> tuple[str, str, str]:
+def new_api_key(role: str, form_token: str = "", *, secret_key: str = "") -> tuple[str, str, str]:
     """Generate an API key as (full key, prefix, hash). The full key is shown once.
 
-    `intent` is a secret random seed, and the same seed always gives the same key. A form that is
-    submitted twice therefore creates one key, and both responses can show it without storing it.
+    `form_token` is a secret random seed, and the same seed always gives the same key. A form that
+    is submitted twice therefore creates one key, and both responses can show it without storing it.
     Pass a previous `SECRET_KEY` as `secret_key` for a form that is resubmitted after a rotation.
     """
     signing_key = (secret_key or settings.SECRET_KEY).encode()
-    seed = intent.encode() or secrets.token_bytes(32)
+    seed = form_token.encode() or secrets.token_bytes(32)
     name, secret = (
         hmac.digest(signing_key, b"api-key:%s:%s" % (part, seed), "sha256")
         for part in (b"name", b"secret")

@@ -59,7 +59,7 @@ def new_operation_id(mandate_id: str = "") -> str:
     return f"op_{digits[:12]}{tag}{digits[12 + len(tag) :]}"
 
 
-def mandate_digits(operation_id: str) -> str | None:
+def mandate_id_suffix(operation_id: str) -> str | None:
     """Return how the mandate's id ends: empty without one, and None for an earlier release's id."""
     match = re.fullmatch("op_[0-9a-f]{12}(?:8([0-9a-f]{8})|9)[0-9a-f]+", operation_id)
     return (match[1] or "") if match else None

@@ -31,14 +31,14 @@ def derive_order_id(
 ) -> str:
     """Derive an order id from an idempotency claim, so that every retry gets the same id.
 
-    The id is the claim's Unix time in seconds as eight hex digits, followed by `request_digits`.
+    The id is the claim's Unix time in seconds as eight hex digits, followed by `key_digest`.
     `salt` is incremented only after a collision.
     """
-    digits = request_digits(merchant=merchant, key=key, generation=generation, salt=salt)
+    digits = key_digest(merchant=merchant, key=key, generation=generation, salt=salt)
     return f"{int(claimed_at.timestamp()) & 0xFFFFFFFF:08x}{digits}"
 
 
-def request_digits(*, merchant: str, key: str, generation: int, salt: int = 0) -> str:
+def key_digest(*, merchant: str, key: str, generation: int, salt: int = 0) -> str:
     """Return the time-independent part of an order id, which identifies a lost order.
 
     It is the first 64 bits of a SHA-256 over the arguments. Each is prefixed with its length, so

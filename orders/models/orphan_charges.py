@@ -37,7 +37,7 @@ class OrphanCharge(models.Model):
     planned_order_id = models.CharField(max_length=64, blank=True, default="")
     request_digits = models.CharField(max_length=64, blank=True, default="")
     checkout_session_id = models.CharField(max_length=64, blank=True, default="")
-    # See `CheckoutSession.shop_order_digits`. Also empty for charges that predate this field.
+    # See `CheckoutSession.merchant_order_digest`. Also empty for charges that predate this field.
     shop_order_digits = models.CharField(max_length=64, blank=True, default="", db_default="")
     amount = models.BigIntegerField()
     currency = models.CharField(max_length=3)
@@ -113,8 +113,8 @@ class OrphanCharge(models.Model):
             made_at__gte=checkout.created_at - MAX_CLOCK_SKEW,
         )
         allows_one_payment = checkout.merchant.order_payments == Merchant.OrderPayments.ONE
-        if allows_one_payment and checkout.shop_order_digits:
-            matches |= Q(shop_order_digits=checkout.shop_order_digits)
+        if allows_one_payment and checkout.merchant_order_digest:
+            matches |= Q(shop_order_digits=checkout.merchant_order_digest)
         return cls.held().filter(matches, merchant_id=checkout.merchant_id)
 
     @property

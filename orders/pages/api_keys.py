@@ -19,7 +19,7 @@ from orders.merchants.merchants import (
 from orders.models import ApiKey, Member
 from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
-from orders.ui.forms.claims import new_intent
+from orders.ui.forms.claims import new_form_token
 from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
 
@@ -59,7 +59,7 @@ class KeyForm(forms.Form):
 @for_members
 def keys(request: HttpRequest, member: Member) -> HttpResponse:
     """List the merchant's keys. Managers also see the form to create one."""
-    return _list_page(request, member, KeyForm(initial={"intent": new_intent()}))
+    return _list_page(request, member, KeyForm(initial={"intent": new_form_token()}))
 
 
 def _list_page(
@@ -109,7 +109,7 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
             name=values["name"].strip(),
             actor=actor_of(member),
             now=now,
-            intent=f"{member.merchant_id}:{values['intent']}:{values['role']}",
+            form_token=f"{member.merchant_id}:{values['intent']}:{values['role']}",
             requires_mandate=values["requires_mandate"],
         )
     except NotAnAgent:

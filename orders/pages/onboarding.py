@@ -33,7 +33,7 @@ def create_link(request: HttpRequest, member: Member, beneficiary_id: str) -> Ht
         viewer,
         title="Create an onboarding link",
         effect=f"Anyone with the link can set the bank account of {beneficiary.name}.",
-        back=viewer.address("beneficiary", beneficiary_id=beneficiary.id),
+        back=viewer.url("beneficiary", beneficiary_id=beneficiary.id),
     ):
         return prompt
     claim = claim_of(

@@ -15,7 +15,7 @@ from orders.core.access import Principal
 from orders.errors import NotFound
 from orders.models import ApiKey, Member
 from orders.pages import errors
-from orders.pages.rendering import frame_context, page
+from orders.pages.rendering import layout_context, page
 from orders.pages.roles import EVERY_MEMBER as EVERY_MEMBER
 from orders.pages.roles import MANAGERS as MANAGERS
 from orders.pages.roles import PERMISSIONS
@@ -85,7 +85,7 @@ def viewer_of(member: Member) -> Viewer:
         merchant=member.merchant,
         permissions=PERMISSIONS[member.role],
         base_template="pages/frame.html",
-        frame_context=frame_context(member),
+        layout_context=layout_context(member),
     )
 
 

@@ -22,7 +22,7 @@ def confirmation(
         url = reverse(f"pages:{verb}", args=[order.id], query={"intent": intent})
     else:
         messages.warning(request, "This form has expired. Check the order before you start again.")
-        url = viewer.address("purchase", purchase_id=order.id)
+        url = viewer.url("purchase", purchase_id=order.id)
     return HttpResponseRedirect(
         url, status=HTTPStatus.SEE_OTHER, headers={"Cache-Control": NO_STORE}
     )

@@ -51,13 +51,13 @@ def page(
     status: int = 200,
 ) -> HttpResponse:
     """Render a page in the merchant layout. `section` selects the active menu item."""
-    base_context = {**frame_context(member), "section": section}
+    base_context = {**layout_context(member), "section": section}
     response = render(request, f"pages/{template}", base_context | context, status=status)
     response.headers["Cache-Control"] = NO_STORE
     return response
 
 
-def frame_context(member: Member) -> dict[str, Any]:
+def layout_context(member: Member) -> dict[str, Any]:
     """Return the context of the merchant layout."""
     approvals = pending(member.merchant.confirmation_intents.all()).count()
     return {

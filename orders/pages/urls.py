@@ -34,7 +34,7 @@ from orders.pages.sign_in import SetUpSecondFactor, SignIn, SignOut, VerifyCode
 from orders.pages.store.urls import STORE
 from orders.ui.email import own_email
 from orders.ui.forms.actions import Action, ActionView, Row
-from orders.ui.forms.claims import INTENT
+from orders.ui.forms.claims import FORM_TOKEN_REGEX
 from orders.ui.forms.webhook_actions import Delete, RedeliverSince
 from orders.ui.spending.approvals import approval_page
 from orders.ui.urls import shared_paths
@@ -59,12 +59,12 @@ class ActionName(StringConverter):
     regex = "refund|capture|void|confirm|ship"
 
 
-class Intent(StringConverter):
-    regex = INTENT
+class FormToken(StringConverter):
+    regex = FORM_TOKEN_REGEX
 
 
 register_converter(ActionName, "verb")
-register_converter(Intent, "intent")
+register_converter(FormToken, "intent")
 register_converter(KeyPrefix, "key-prefix")
 register_converter(WebhookEndpointId, "endpoint-id")
 register_converter(WebhookDeliveryId, "delivery-id")

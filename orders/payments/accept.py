@@ -37,10 +37,10 @@ from orders.payments.new_operations import plan_operation
 from orders.payments.orphans import link_recovered_orphan
 from orders.payments.plans import (
     AttemptContext,
-    Intent,
     MoneyRequest,
     NeedsPrerequisite,
     ReadUnlocked,
+    Submission,
 )
 from orders.payments.retries import keys
 from orders.payments.retries.duplicates import respond_to_duplicate, wait_for_original
@@ -76,11 +76,11 @@ def move_money(
             try:
                 accepted = accept(request, claim, respond_async=respond_async, now=now)
             except ServiceError as error:
-                request.note(claim, error)
+                request.record_error(claim, error)
                 raise
             if isinstance(accepted, ClaimedKey):
                 response = respond_to_duplicate(
-                    claim, accepted, patient=not respond_async, waited=waited, now=now
+                    claim, accepted, wait=not respond_async, waited=waited, now=now
                 )
             else:
                 operation = accepted.operation
@@ -106,7 +106,7 @@ def accept(
     respond_async: bool = False,
     lock_timeout: timedelta | None = None,
     now: datetime,
-) -> Intent | ClaimedKey:
+) -> Submission | ClaimedKey:
     """Commit the operation before any money moves, or return the key if another request owns it.
 
     The operation starts as `submitting` if the caller will send it, and as `accepted` if a worker
@@ -134,7 +134,7 @@ def accept(
                     )
                     new_key = first_record(claim, unlocked.context.key)
                     write_guarded(rows, unlocked.guard, new_key=new_key)
-                return Intent(
+                return Submission(
                     operation=operation, handler=handler, begun_at=begun_at, record=new_key
                 )
             with transaction.atomic(durable=True):
@@ -151,7 +151,9 @@ def accept(
             # One transaction wrote both, so the key has the operation's version.
             record = claimed_record(context.key.record_id, min_window=claim.min_window)
             record = track_changes(record, version_of(operation) if context.key.fresh else "")
-            return Intent(operation=operation, handler=handler, begun_at=begun_at, record=record)
+            return Submission(
+                operation=operation, handler=handler, begun_at=begun_at, record=record
+            )
         except (NeedsLocks, ServiceError):
             # Without locks even an error may be stale, or the key may have been taken meanwhile.
             if read_unlocked is None:
@@ -195,7 +197,9 @@ def _raise_unless_lost_race(error: IntegrityError) -> None:
         raise error
 
 
-def _recover_intent(operation_id: str, *, planned: Operation | None, begun_at: Stopwatch) -> Intent:
+def _recover_intent(
+    operation_id: str, *, planned: Operation | None, begun_at: Stopwatch
+) -> Submission:
     """Read the operation back after a lost connection, or raise `ServiceUnavailable`.
 
     The row may be visible but not yet replicated. Locking it and committing waits for replication.
@@ -214,4 +218,4 @@ def _recover_intent(operation_id: str, *, planned: Operation | None, begun_at: S
         # would send the operation too.
         operation = planned
     handler = handler_for(operation.handler, operation.merchant)
-    return Intent(operation=operation, handler=handler, begun_at=begun_at)
+    return Submission(operation=operation, handler=handler, begun_at=begun_at)

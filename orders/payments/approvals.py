@@ -118,7 +118,7 @@ class ApprovalNotRequested(NeedsPrerequisite):
         # The store confirms the price again at payment. A merchant's own deadline is kept.
         if checkout.pricing and checkout.pricing["agent"] and not checkout.pricing.get("is_shared"):
             checkout.expires_at = max(checkout.expires_at, self.now + 2 * PAYMENT_LIFETIME)
-        checkout.keep_mandate(self.claim.actor, self.mandate.id)
+        checkout.set_mandate(self.claim.actor, self.mandate.id)
         write([checkout])
         ConfirmationIntent.objects.filter(
             subject=self.mandate.id,

@@ -195,7 +195,7 @@ def look_up_request_for(
         spans=absences.spans_of(operation, with_itself=with_itself),
         sent_at=operation.provider_sent_at,
         payment=operation.handler_request.get("payment", ""),
-        request_digits=lost_requests.digits_of(operation),
+        request_digits=lost_requests.operation_digest(operation),
         hands_off=bool(operation.hand_off_url or operation.action_expires_at),
         token=operation.handler_request.get("token", ""),
         prepared=operation.prepared,

@@ -16,7 +16,7 @@ from orders.handlers.modes import livemode_of
 from orders.handlers.registry import handler_for
 from orders.models import Operation, ProviderCredential, StockHold
 from orders.models.operations import Subject, handler_key
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from orders.payments import exclusive_tokens
 from orders.payments.approvals import use_approval
 from orders.payments.effects.reservations import reserve
@@ -58,9 +58,7 @@ def _build_operation(
 ) -> Operation:
     """Return an unsaved operation with everything that a worker needs to send it."""
     claim, key, earlier, merchant = context.claim, context.key, plan.earlier, subject.merchant
-    request_digest = request_digits(
-        merchant=claim.merchant, key=claim.key, generation=key.generation
-    )
+    request_digest = key_digest(merchant=claim.merchant, key=claim.key, generation=key.generation)
     metadata = (
         plan.checkout.provider_metadata(request_digest)
         if plan.checkout

@@ -20,7 +20,7 @@ from orders.core.spending.lost_spends import release_lost
 from orders.errors import Invalid, NotFound, ServiceError, ServiceUnavailable, first_or_404
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from orders.payments.effects.balance import reopen_unless_held
 from orders.payments.outcomes.double_charges import update_charged_twice
 from orders.payments.plans import AttemptContext
@@ -209,7 +209,7 @@ def _release(
 def _orphan_of_request(context: AttemptContext) -> OrphanCharge | None:
     claim = context.claim
     orphans = OrphanCharge.without_order().filter(merchant_id=claim.merchant)
-    request_digest = request_digits(
+    request_digest = key_digest(
         merchant=claim.merchant, key=claim.key, generation=context.key.generation
     )
     return orphans.filter(request_digits=request_digest).order_by("-made_at").first()

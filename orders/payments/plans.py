@@ -24,7 +24,7 @@ SnapshotT = TypeVar("SnapshotT")
 class NeedsPrerequisite(Exception):
     """The decision needs a step outside its transaction, such as a call to a provider or store.
 
-    The caller rolls back, calls `ask` and starts again.
+    The caller rolls back, calls `resolve` and starts again.
     """
 
     def resolve(self) -> None:
@@ -103,7 +103,7 @@ class MoneyRequest(Protocol, Generic[SnapshotT]):
         """
         ...
 
-    def note(self, claim: Claim, error: ServiceError) -> None:
+    def record_error(self, claim: Claim, error: ServiceError) -> None:
         """Record a rejected request in the audit log, in a separate transaction."""
         ...
 
@@ -123,7 +123,7 @@ ReadUnlocked = Callable[[Claim, str], UnlockedRead[SnapshotT] | ClaimedKey]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Intent:
+class Submission:
     """A committed operation and the handler that will send it.
 
     `begun_at` is taken before the commit. The submission deadline is measured from it.

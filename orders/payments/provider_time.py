@@ -18,7 +18,7 @@ class NeedsProviderTime(NeedsPrerequisite):
         self.handler = handler
 
     def resolve(self) -> None:
-        self.handler.ask_time()
+        self.handler.sync_clock()
 
 
 def begin_sending(
@@ -34,7 +34,7 @@ def begin_sending(
         NeedsProviderTime: this process has not read the provider's time yet, or the local clock has
             been changed since.
     """
-    if not is_inbound and handler.credentials and handler.clock.is_worth_asking:
+    if not is_inbound and handler.credentials and handler.clock.needs_sync:
         raise NeedsProviderTime(handler)
     operation.begin()
     operation.submitted_at, operation.credentials = at, handler.credentials

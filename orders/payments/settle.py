@@ -39,7 +39,7 @@ from orders.payments.movements import MOVEMENTS
 from orders.payments.outcomes import mismatches
 from orders.payments.outcomes.late_outcomes import record_late_outcome, response_for_audit
 from orders.payments.outcomes.unresolved import REFERENCE_TAKEN, record_unresolved
-from orders.payments.plans import Intent
+from orders.payments.plans import Submission
 from orders.payments.restore.lost_requests import held_for_another
 
 log = structlog.get_logger(__name__)
@@ -59,7 +59,12 @@ ORDERS = Counter("sarvex_orders_created_total", "Orders that were made for charg
 
 
 def settle(
-    operation_id: str, outcome: Outcome, *, actor: str, now: datetime, sent: Intent | None = None
+    operation_id: str,
+    outcome: Outcome,
+    *,
+    actor: str,
+    now: datetime,
+    sent: Submission | None = None,
 ) -> ActionResponse:
     """Commit an operation's outcome and all of its effects in one transaction.
 
@@ -97,7 +102,7 @@ def settle(
     return settle(operation_id, unknown, actor=actor, now=now)
 
 
-def _rows_in_memory(sent: Intent | None, outcome: Outcome) -> tuple[Operation, Guard] | None:
+def _rows_in_memory(sent: Submission | None, outcome: Outcome) -> tuple[Operation, Guard] | None:
     """Return copies of the rows that accept wrote, if they are all that settling needs.
 
     That holds for a first attempt's successful charge, unless it was prepared.

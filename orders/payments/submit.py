@@ -34,7 +34,7 @@ from orders.payments import look_up
 from orders.payments.cancel_operation import cancel_for_mandate, cancel_unsent
 from orders.payments.movements import MOVEMENTS, SUBJECT_MOVEMENTS
 from orders.payments.outcomes import absences
-from orders.payments.plans import Intent, NeedsPrerequisite
+from orders.payments.plans import NeedsPrerequisite, Submission
 from orders.payments.prepared_charges import TOO_LATE
 from orders.payments.provider_time import begin_sending
 from orders.payments.restore.duplicate_outcome import duplicate_outcome
@@ -77,7 +77,7 @@ class SubmittedInsideTransaction(Exception):
 
 
 def submit(
-    intent: Intent, *, actor: str, known_outcome: Outcome | None = None
+    submission: Submission, *, actor: str, known_outcome: Outcome | None = None
 ) -> ActionResponse | None:
     """Send an operation that is committed as `submitting`, and settle the outcome.
 
@@ -91,7 +91,7 @@ def submit(
     Returns None if the provider has a different request under the same key. That request may have
     moved the money, so the operation keeps its holds and the caller must look it up.
     """
-    operation, handler = intent.operation, intent.handler
+    operation, handler = submission.operation, submission.handler
     if transaction.get_connection().in_atomic_block:
         raise SubmittedInsideTransaction(operation.id)
     if known_outcome is None and (operation.retry_count or operation.reference):
@@ -106,7 +106,7 @@ def submit(
     # This process may have stalled since its commit. If it sent after the time limit, another
     # process's look-up could find nothing and conclude that the operation was never sent.
     time_limit: timedelta = settings.SARVEX_STALE_AFTER - settings.SARVEX_PROVIDER_TIMEOUT
-    time_left = time_limit - intent.begun_at.ago()
+    time_left = time_limit - submission.begun_at.ago()
     if known_outcome is not None:
         outcome = known_outcome
     elif operation.credentials != handler.credentials:
@@ -122,7 +122,7 @@ def submit(
         if outcome.code == KEY_SPENT and operation.retry_count:
             outcome = _resolve_replayed_error(operation, outcome)
     try:
-        response = settle(operation.id, outcome, actor=actor, now=timezone.now(), sent=intent)
+        response = settle(operation.id, outcome, actor=actor, now=timezone.now(), sent=submission)
     except Exception:
         # Money may have moved, so never report a failure. The next request looks the operation up.
         log.exception("settle_failed", operation=operation.id, result=outcome.result.value)
@@ -196,21 +196,23 @@ def submit_queued(queued: Operation) -> bool:
     """
     while True:
         try:
-            intent = _begin(queued)
+            submission = _begin(queued)
         except NeedsPrerequisite as prerequisite:
             connection.close()
             prerequisite.resolve()
         else:
             break
-    if intent is not None:
+    if submission is not None:
         submit(
-            intent, actor=intent.operation.actor, known_outcome=duplicate_outcome(intent.operation)
+            submission,
+            actor=submission.operation.actor,
+            known_outcome=duplicate_outcome(submission.operation),
         )
-    return intent is not None
+    return submission is not None
 
 
 @transaction.atomic(durable=True)
-def _begin(queued: Operation) -> Intent | None:
+def _begin(queued: Operation) -> Submission | None:
     begun_at = Stopwatch.now()
     mandate = locks.mandate(merchant_id=queued.merchant_id, mandate_id=queued.mandate_id or "")
     operation = locks.operation(queued.id)
@@ -234,4 +236,4 @@ def _begin(queued: Operation) -> Intent | None:
         return None
     begin_sending(operation, handler, at=write_time())
     write([operation])
-    return Intent(operation=operation, handler=handler, begun_at=begun_at)
+    return Submission(operation=operation, handler=handler, begun_at=begun_at)

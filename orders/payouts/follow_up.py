@@ -13,7 +13,7 @@ from orders.errors import ServiceError
 from orders.handlers.base import ProviderUnreadable, Result
 from orders.models import Operation
 from orders.payments.accept import accept
-from orders.payments.plans import AttemptContext, Intent, Plan
+from orders.payments.plans import AttemptContext, Plan, Submission
 from orders.payments.submit import submit
 from orders.payouts.access import lock_beneficiary, lock_payout
 from orders.payouts.create_beneficiary import onboarding_plan
@@ -54,7 +54,7 @@ class Recovery:
     def decide(self, snapshot: Plan) -> Plan:
         return snapshot
 
-    def note(self, claim: Claim, error: ServiceError) -> None:
+    def record_error(self, claim: Claim, error: ServiceError) -> None:
         """Do nothing: there is no client request to log."""
 
 
@@ -91,6 +91,6 @@ def _recover(late: Operation, *, actor: str) -> None:
         traceparent=late.traceparent,
     )
     with suppress(AlreadyRecovered):
-        intent = accept(Recovery(late=late, now=now), claim, now=now)
-        if isinstance(intent, Intent):
-            submit(intent, actor=actor)
+        submission = accept(Recovery(late=late, now=now), claim, now=now)
+        if isinstance(submission, Submission):
+            submit(submission, actor=actor)

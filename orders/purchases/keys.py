@@ -19,7 +19,7 @@ from orders.core.request_log import first_request
 from orders.core.sent_keys import KeyUse, sender_fields, uses_of
 from orders.errors import NotFound
 from orders.models import ExternalMovement, Operation, OrphanCharge
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 
 MAX_LOGGED_REQUESTS = 500
 # The order of precedence among requests that share a key.
@@ -206,7 +206,7 @@ def _operations(records: list[IdempotencyRecord]) -> dict[str, Operation]:
 
 def _latest_attempt(merchant_id: str, keys: list[str], records: list[IdempotencyRecord]) -> str:
     """Return the key among an alias's `keys` that has the current outcome of the purchase."""
-    by_digits = {request_digits(merchant=merchant_id, key=key, generation=0): key for key in keys}
+    by_digits = {key_digest(merchant=merchant_id, key=key, generation=0): key for key in keys}
     orphans = OrphanCharge.objects.filter(merchant_id=merchant_id, request_digits__in=by_digits)
     orphan = orphans.order_by("-id").first()
     # Not the highest number: an attempt that was not sent is retried under its old key.
@@ -224,7 +224,7 @@ def _latest_attempt(merchant_id: str, keys: list[str], records: list[Idempotency
 
 def _lost(principal: Principal, key: str) -> str:
     """Return an explanation if the database has lost a request that moved money under this key."""
-    digits = request_digits(merchant=principal.merchant_id, key=key, generation=0)
+    digits = key_digest(merchant=principal.merchant_id, key=key, generation=0)
     filters = {"merchant_id": principal.merchant_id, "request_digits": digits}
     charge = OrphanCharge.objects.filter(**filters).first()
     if charge is not None and charge.is_held:

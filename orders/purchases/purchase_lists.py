@@ -151,7 +151,7 @@ def purchases_page(
         purchases=[listed_purchase(row) for row in rows],
         begin=position_of(rows[0], order) if rows else [],
         end=position_of(rows[-1], order) if len(keys) > size else [],
-        count=_count(queries, at_most=MAX_COUNT) if after else _capped(len(keys), MAX_COUNT),
+        count=_count(queries, limit=MAX_COUNT) if after else _capped(len(keys), MAX_COUNT),
     )
 
 
@@ -212,18 +212,18 @@ def _among_checkouts(_merchants: None) -> QuerySet[Any, Any]:
     return first.union(*others, all=True)
 
 
-def count_purchases(filters: PurchaseFilters, *, at_most: int) -> Count:
+def count_purchases(filters: PurchaseFilters, *, limit: int) -> Count:
     """Count the purchases that meet the filters, up to a bound."""
-    return _count(purchase_queries(filters), at_most=at_most)
+    return _count(purchase_queries(filters), limit=limit)
 
 
-def _count(queries: list[QuerySet[Any]], *, at_most: int) -> Count:
+def _count(queries: list[QuerySet[Any]], *, limit: int) -> Count:
     number = 0
     for rows in queries:
-        number += rows.order_by()[: at_most + 1 - number].count()
-        if number > at_most:
+        number += rows.order_by()[: limit + 1 - number].count()
+        if number > limit:
             break
-    return _capped(number, at_most)
+    return _capped(number, limit)
 
 
 def _capped(number: int, limit: int) -> Count:

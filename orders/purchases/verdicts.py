@@ -122,8 +122,8 @@ def checkout_verdict(checkout: CheckoutSession) -> Verdict:
 def _with_lost_charges(verdict: str, sentence: str, checkout: CheckoutSession) -> tuple[str, str]:
     """Return the verdict and its sentence, counting charges that the database has lost."""
     of_checkout = Q(checkout_session_id=checkout.id)
-    if checkout.shop_order_digits:  # the charge's own checkout may be lost too
-        of_checkout |= Q(shop_order_digits=checkout.shop_order_digits)
+    if checkout.merchant_order_digest:  # the charge's own checkout may be lost too
+        of_checkout |= Q(shop_order_digits=checkout.merchant_order_digest)
     charges = OrphanCharge.without_order().filter(of_checkout, merchant_id=checkout.merchant_id)
     released = charges.exclude(released_at=None)
     # A charge that was recovered and then released is already counted through its operation.

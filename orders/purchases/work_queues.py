@@ -41,7 +41,7 @@ from orders.search.merchant_scope import Merchants
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WorkQueue:
-    """The purchases in one of the states in `signs`, or those returned by `checkout_ids`.
+    """The purchases in one of the states in `flags`, or those returned by `checkout_ids`.
 
     `name` appears in URLs. `checkout_ids` takes the merchants, or None for all, and whether the
     viewer is staff. Merchants see no empty queues, and `is_hidden_when_empty` hides one from staff

@@ -100,8 +100,8 @@ def _schedule_retry(progress: ProviderComparison, *, now: datetime) -> None:
 def _listed_until(progress: ProviderComparison, *, now: datetime) -> datetime:
     """Return the end of the provider's complete lists, by its clock; the cursor if unknown."""
     provider = handler_for(progress.handler, progress.merchant)
-    if provider.clock.is_worth_asking:
-        provider.ask_time()
+    if provider.clock.needs_sync:
+        provider.sync_clock()
     try:
         return provider.listed_until(provider.clock.now() or now)
     except ProviderUnreadable as error:

@@ -29,7 +29,7 @@ DEFERRED = "stored, and takes effect later"
 NOT_CONFIRMED = "not confirmed by the provider's API, and closed by staff"
 MAX_INLINE = 5
 # Every deferred event calls the provider, so all of them count as slow.
-_turns = FairShare(slow=0.0)
+_fair_share = FairShare(slow=0.0)
 
 
 def receive_event(
@@ -95,13 +95,13 @@ def recover_due_events(*, time_limit: timedelta) -> int:
     """
     until, attempted = time.monotonic() + time_limit.total_seconds(), 0
     while time.monotonic() < until:
-        last = _turns.slow_merchants()
+        last = _fair_share.slow_merchants()
         event = stored_events.lease_due(excluded=last) or (
             stored_events.lease_due() if last else None
         )
         if event is None:
             break
-        with _turns.of(event.merchant_id):
+        with _fair_share.track(event.merchant_id):
             _apply_or_defer(event, request_id="")
         attempted += 1
     return attempted

@@ -17,7 +17,7 @@ from orders.core.spending.mandate_usage import read_usages
 from orders.currencies import format_amount
 from orders.mandates.change_mandate import RESUME, SUSPEND, apply_change
 from orders.models import ConfirmationIntent, Consent, Mandate, Merchant, OrphanCharge, OrphanPayout
-from orders.models.operations import mandate_digits
+from orders.models.operations import mandate_id_suffix
 from orders.reconciliation.discrepancies import Discrepancy
 
 ACTOR = "system:after-restore"
@@ -87,7 +87,7 @@ def uncounted_payments(merchant: Merchant) -> list[Discrepancy]:
     ]
     findings = []
     for orphan in orphans:
-        digits = mandate_digits(orphan.operation_name)
+        digits = mandate_id_suffix(orphan.operation_name)
         if digits != "" and mandate_of(orphan) is None:
             cause = "its mandate was lost too" if digits else "an earlier release named none"
             detail = f"No mandate counts {format_amount(orphan.amount, orphan.currency)}: {cause}."

@@ -14,7 +14,7 @@ from orders.core.spending.mandate_usage import read_usage
 from orders.mandates.change_limits import apply_limits, is_wider
 from orders.mandates.change_mandate import REVOKE, SUSPEND, apply_change
 from orders.models import Beneficiary, Card, Consent, LostSpend, Mandate, OrphanCharge, Revocation
-from orders.models.operations import mandate_digits
+from orders.models.operations import mandate_id_suffix
 from orders.payments.movements import card_status
 from orders.payouts.renewal_links import revoke_renewals
 from orders.reconciliation.restored_mandates import ACTOR
@@ -54,7 +54,7 @@ def count_lost_budget(entry: Revocation, now: datetime) -> Iterator[str]:
         merchant=entry.merchant_id, released_at=None, operation__mandate=None
     )
     for orphan in orphans.exclude(operation_name__in=LostSpend.objects.values("operation_name")):
-        digits = mandate_digits(orphan.operation_name)
+        digits = mandate_id_suffix(orphan.operation_name)
         if digits and entry.details["mandate"].endswith(digits) and (budget := mandate_of(orphan)):
             count_lost(orphan, amount=orphan.amount, returned=0, made_at=orphan.made_at)
             yield f"the payment {orphan} belongs to the mandate {budget.id}"

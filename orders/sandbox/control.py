@@ -122,7 +122,7 @@ async def show_requests(command: ControlRequest) -> Any:
     if account := command.account_filter():
         filters["account"] = account
     limit = int(filters.pop("limit", "1000"))
-    entries = command.world.arrivals.matching(filters)
+    entries = command.world.request_log.matching(filters)
     return {"data": entries[-limit:], "total": len(entries)}
 
 

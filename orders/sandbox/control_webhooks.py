@@ -14,7 +14,7 @@ async def show(command: ControlRequest) -> Any:
     """Return endpoints, how many events are held and waiting, and the newest deliveries."""
     if "settled_within_ms" in command.query:
         await command.world.webhooks.settled(int(command.query["settled_within_ms"]) / 1000)
-    return command.world.webhooks.told()
+    return command.world.webhooks.snapshot()
 
 
 async def register(command: ControlRequest) -> Any:

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, fields
 from fnmatch import fnmatchcase
 from typing import Any
 
-from .arrivals import LoggedRequest
 from .identifiers import new_id
+from .request_log import LoggedRequest
 
 # Each action's effect, as the client sees it.
 ACTIONS = {

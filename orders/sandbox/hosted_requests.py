@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 from aiohttp import web
 
-from .arrivals import LoggedRequest
 from .faults import Fault
 from .identifiers import new_id
 from .messages import Rejected, Request, Response
 from .pipeline import Dropped, Pipeline
+from .request_log import LoggedRequest
 from .state import ACCOUNT_NAME, Account
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ async def _logged(host: HostedSimulator, request: Request) -> Response:
         },
         body=request.body.decode(errors="replace"),
     )
-    host.world.arrivals.newest.append(logged)
+    host.world.request_log.newest.append(logged)
     try:
         response = await _pipeline(host, request, logged).respond()
     except Rejected as rejected:
@@ -103,7 +103,7 @@ class SimulatorPipeline(Pipeline):
         logged: LoggedRequest,
         faults: list[Fault],
     ) -> None:
-        self.world, self.arrival, self.faults = host.world, logged, faults
+        self.world, self.logged_request, self.faults = host.world, logged, faults
         self.host, self.account, self.request = host, account, request
         request.wrong_amount = self.has_fault("wrong_amount")
 
@@ -122,7 +122,7 @@ class SimulatorPipeline(Pipeline):
             self.account.keys_in_flight.discard(self.request.key)
 
     def execute(self) -> Response:
-        logged = self.arrival
+        logged = self.logged_request
         if logged.kind == "charge" and self.account["_drop_after"].pop(logged.token or "", None):
             self.faults.append(Fault("drop_after"))
         try:
@@ -136,7 +136,7 @@ class SimulatorPipeline(Pipeline):
     def commit(self, response: Response, stored_error: Response | None) -> None:
         if response.replayed:
             self.account.replays += 1
-        self.arrival.acted = self.host.commit(self.account)
+        self.logged_request.acted = self.host.commit(self.account)
         if stored_error is not None and self.request.key is not None and not response.replayed:
             self.host.simulator.store_error(self.account, self.request, stored_error)
             self.host.commit(self.account)

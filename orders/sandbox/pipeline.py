@@ -6,9 +6,9 @@ import asyncio
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING
 
-from .arrivals import LoggedRequest
 from .faults import HANG_MS, Fault
 from .messages import HTML, Response
+from .request_log import LoggedRequest
 
 if TYPE_CHECKING:
     from .world import World
@@ -24,7 +24,7 @@ class Pipeline(ABC):
     """One request. Subclasses supply the provider's behaviour."""
 
     world: World
-    arrival: LoggedRequest
+    logged_request: LoggedRequest
     faults: list[Fault]
 
     @abstractmethod
@@ -50,7 +50,7 @@ class Pipeline(ABC):
 
     async def respond(self) -> Response:
         """Raises: Dropped."""
-        self.arrival.faults = [fault.id for fault in self.faults]
+        self.logged_request.faults = [fault.id for fault in self.faults]
         for fault in self.faults:
             if fault.action == "drop_before":
                 raise Dropped
@@ -75,7 +75,7 @@ class Pipeline(ABC):
             await self._wait_default_delay()
         else:
             return response
-        self.arrival.replayed = response.replayed
+        self.logged_request.replayed = response.replayed
         await self._hold("after")
         return self._after_faults(response)
 

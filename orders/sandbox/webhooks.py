@@ -172,7 +172,7 @@ class Webhooks:
         ]
         return before - len(self.endpoints)
 
-    def told(self) -> dict[str, Any]:
+    def snapshot(self) -> dict[str, Any]:
         """Return the delivery status for the control API."""
         return {
             "endpoints": self.endpoints,

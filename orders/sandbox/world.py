@@ -8,13 +8,13 @@ from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from typing import Any
 
-from .arrivals import RequestLog
 from .clock import Clock
 from .discovery import load_provider, simulator_names
 from .faults import Faults
 from .gates import Gate
 from .journal import Journal
 from .provider import DEFAULT_HANDLER, ProviderAccount
+from .request_log import RequestLog
 from .webhooks import Endpoint, Webhooks
 
 
@@ -36,7 +36,7 @@ class World:
         self.origin = origin
         self.demo_key = demo_key  # the demo merchant's Stripe key
         self.clock = Clock()
-        self.arrivals = RequestLog()
+        self.request_log = RequestLog()
         self.faults = Faults()
         self.gates: defaultdict[str, Gate] = defaultdict(Gate)
         self.late_requests: set[asyncio.Task[None]] = set()  # the loop holds tasks only weakly
@@ -75,7 +75,7 @@ class World:
     def reset(self, key: str | None, handler: str | None = None) -> None:
         """Delete accounts by name and handler; with neither, also faults, endpoints, settings."""
         self.journal.note({"reset": key, "handler": handler})
-        self.arrivals.forget(key, handler)
+        self.request_log.forget(key, handler)
         self._delete_accounts(key, handler)
         if key is not None or handler is not None:
             return

@@ -47,7 +47,7 @@ from orders.models import (
 )
 from orders.models.buyers import BuyerEmail, RequestedBuyerEmail
 from orders.models.checkouts import MerchantOrderId
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from orders.search.merchant_scope import Merchants, owned_by, probing
 
 Row = TypeVar("Row", bound=Model)
@@ -296,7 +296,7 @@ def _key_digests(keys: list[str], lost: QuerySet[Row], merchants: Merchants) -> 
     if merchants is None:
         merchants = list(lost.order_by().values_list("merchant", flat=True).distinct())
     return [
-        request_digits(merchant=merchant, key=name, generation=0)
+        key_digest(merchant=merchant, key=name, generation=0)
         for name in keys
         for merchant in merchants
     ]

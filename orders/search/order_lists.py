@@ -102,7 +102,7 @@ def shown_with_payment(payment: str) -> Q:
     return Q(payment_status=Inline(payment), amount_disputed=0)
 
 
-def capped_count(rows: QuerySet[Order], *, at_most: int = MAX_COUNT) -> Count:
-    """Count rows up to `at_most`, which bounds the cost on large tables."""
-    number = rows.order_by()[: at_most + 1].count()
-    return Count(min(number, at_most), number <= at_most)
+def capped_count(rows: QuerySet[Order], *, limit: int = MAX_COUNT) -> Count:
+    """Count rows up to `limit`, which bounds the cost on large tables."""
+    number = rows.order_by()[: limit + 1].count()
+    return Count(min(number, limit), number <= limit)

@@ -26,9 +26,9 @@ def plugin_keys(merchant_id: str) -> QuerySet[ApiKey]:
 
 @transaction.atomic(durable=True)
 def replace_plugin_key(
-    *, merchant_id: str, intent: str, actor: str, now: datetime
+    *, merchant_id: str, form_token: str, actor: str, now: datetime
 ) -> tuple[str, ApiKey]:
-    """Return a new full key and its row. Repeating an `intent` returns the same key.
+    """Return a new full key and its row. Repeating an `form_token` returns the same key.
 
     Raises:
         Invalid: the merchant's store has no plugin.
@@ -36,7 +36,7 @@ def replace_plugin_key(
     merchant = locks.merchant(merchant_id)
     if merchant is None or not has_plugin(merchant.store):
         raise Invalid("Connect WooCommerce before you download its plugin.")
-    full_key, prefix, _ = new_api_key(ApiKey.Role.STORE, f"{merchant_id}:{actor}:{intent}")
+    full_key, prefix, _ = new_api_key(ApiKey.Role.STORE, f"{merchant_id}:{actor}:{form_token}")
     digest = hash_store_key(full_key)
     if key := merchant.api_keys.filter(hash=digest).first():
         return full_key, key

@@ -55,7 +55,7 @@ def message(viewer: Viewer, text: str) -> str:
 @register.simple_tag
 def address(viewer: Viewer, name: str, **kwargs: str) -> str:
     """Return the URL of a shared page in the viewer's UI."""
-    return viewer.address(name, **kwargs)
+    return viewer.url(name, **kwargs)
 
 
 @register.filter

@@ -48,7 +48,7 @@ def own_email(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         set_email(user, email, actor=viewer.actor, now=timezone.now(), merchant_id=merchant_id)
         message = f"Your email is now {email}." if email else "Your email was removed."
         messages.success(request, message)
-        return redirect(viewer.address("email"))
+        return redirect(viewer.url("email"))
     status = 422 if form.is_bound else 200
     return viewer.page(
         request, "people/email.html", {"form": form}, section="settings", status=status

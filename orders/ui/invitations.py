@@ -20,7 +20,7 @@ from orders.merchants.invitations import (
     revoke_invitation,
 )
 from orders.models import Invitation, Mail, Member, Merchant
-from orders.ui.forms.claims import IS_INTENT, is_intent, new_intent
+from orders.ui.forms.claims import is_form_token, new_form_token, validate_form_token
 from orders.ui.forms.email_field import EmailField
 from orders.ui.sign_in.confirm_password import password_prompt
 from orders.ui.times import Clock
@@ -38,12 +38,14 @@ class InviteForm(forms.Form):
     """Invite a manager, unless a subclass asks for the role."""
 
     email = EmailField(label="Email")
-    intent = forms.CharField(widget=forms.HiddenInput, validators=[IS_INTENT], initial=new_intent)
+    intent = forms.CharField(
+        widget=forms.HiddenInput, validators=[validate_form_token], initial=new_form_token
+    )
 
     def invitee(self) -> Invitee:
         values = self.cleaned_data
         role = values.get("role", Member.Role.MANAGER)
-        return Invitee(email=values["email"], role=role, intent=values["intent"])
+        return Invitee(email=values["email"], role=role, form_token=values["intent"])
 
 
 def pending_invitations(merchant: Merchant, clock: Clock) -> list[dict[str, Any]]:
@@ -62,7 +64,7 @@ def pending_invitations(merchant: Merchant, clock: Clock) -> list[dict[str, Any]
             "problem": DELIVERY_PROBLEMS.get(delivery.get(invitation.mail_id, ""), "")
             if invitation.is_usable(now)
             else "Expired",
-            "intent": new_intent(),
+            "intent": new_form_token(),
         }
         for invitation in pending
     ]
@@ -95,8 +97,10 @@ def update_invitation(
     request: HttpRequest, viewer: Viewer, merchant: Merchant, *, back: str
 ) -> HttpResponse:
     """Resend or revoke the invitation that the submitted row names."""
-    action, intent, pk = (request.POST.get(name, "") for name in ("action", "intent", "invitation"))
-    if action not in {"resend", "revoke"} or not is_intent(intent):
+    action, form_token, pk = (
+        request.POST.get(name, "") for name in ("action", "intent", "invitation")
+    )
+    if action not in {"resend", "revoke"} or not is_form_token(form_token):
         raise BadRequest("not an invitation form")
     try:
         invitation = merchant.invitations.get(pk=pk)
@@ -110,7 +114,9 @@ def update_invitation(
                 request, viewer, title="Resend the invitation", effect=effect, back=back
             ):
                 return prompt
-            issued = resend_invitation(invitation, intent=intent, actor=viewer.actor, now=now)
+            issued = resend_invitation(
+                invitation, form_token=form_token, actor=viewer.actor, now=now
+            )
             return issued_response(request, viewer, issued, back=back)
         revoke_invitation(invitation, actor=viewer.actor, now=now)
         messages.success(request, f"Invitation to {invitation.email} revoked.")

@@ -11,7 +11,7 @@ class MenuItem:
     """A menu link. Its subpages, if any, refer to it by `section`."""
 
     label: str
-    address: str
+    url: str
     section: str = ""
     pending: int = 0  # requests that wait for approval
 
@@ -29,7 +29,7 @@ class MenuGroup:
 
     @property
     def addresses(self) -> set[str]:
-        return {item.address for item in self.items}
+        return {item.url for item in self.items}
 
 
 @dataclass(frozen=True, slots=True)

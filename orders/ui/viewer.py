@@ -31,8 +31,7 @@ class Viewer:
 
     `actor` is their name in all records. `merchant` limits the purchases they see, and is None for
     staff. `permissions` holds Django permission names, such as `orders.refund_order`; a member's
-    apply only to their own merchant. `frame` is the base template, `frame_context` is its context,
-    and `face` is the URL namespace.
+    apply only to their own merchant. `layout_context` is the context of `base_template`.
     """
 
     actor: str
@@ -41,7 +40,7 @@ class Viewer:
     merchant: Merchant | None
     permissions: frozenset[str]
     base_template: str
-    frame_context: Mapping[str, Any] = field(default_factory=dict)
+    layout_context: Mapping[str, Any] = field(default_factory=dict)
 
     @property
     def is_staff(self) -> bool:
@@ -51,7 +50,7 @@ class Viewer:
     @property
     def marks_tests(self) -> bool:
         """Whether test orders need a badge, because the frame's banner does not cover them all."""
-        return not self.frame_context.get("has_only_tests")
+        return not self.layout_context.get("has_only_tests")
 
     @property
     def clock(self) -> Clock:
@@ -89,7 +88,7 @@ class Viewer:
         orders = self.orders().select_related("merchant", "checkout").filter(id=order_id)
         return first_or_404(orders, "No such order.")
 
-    def address(self, name: str, **kwargs: str) -> str:
+    def url(self, name: str, **kwargs: str) -> str:
         """Return a shared page's URL in the viewer's UI. `name` is from `orders.ui.urls`."""
         return reverse(f"{self.namespace}:{name}", kwargs=kwargs)
 
@@ -104,7 +103,7 @@ class Viewer:
     ) -> HttpResponse:
         """Render a page in the viewer's layout. `section` selects the active menu item."""
         base_context = {
-            **self.frame_context,
+            **self.layout_context,
             "viewer": self,
             "frame": self.base_template,
             "section": section,

@@ -74,18 +74,18 @@ RETURNING delivery.id
 """
 
 
-def claim_due(*, failing: bool, at_most: int) -> list[WebhookDelivery]:
+def claim_due(*, failing: bool, limit: int) -> list[WebhookDelivery]:
     """Lease due deliveries, count the attempt, and return them in event order.
 
     With `failing`, claim one for each failing endpoint. Otherwise, claim only for healthy
     endpoints.
     """
-    if at_most <= 0:
+    if limit <= 0:
         return []
     parameters: dict[str, Any] = {
         "share": 1 if failing else MAX_PER_ENDPOINT,
         "failing": failing,
-        "at_most": at_most,
+        "at_most": limit,
         "lease": LEASE,
     }
     ids = [delivery_id for (delivery_id,) in fetch_all(_CLAIM, parameters)]

@@ -110,8 +110,8 @@ class Sender:
         active = sum(not item.is_slow for item in in_flight)
         capacity = min(MAX_ACTIVE - active, THREADS - len(in_flight))
         failing = sum(item.is_failing for item in in_flight)
-        probes = claim_due(failing=True, at_most=min(capacity, FAILING_THREADS - failing))
-        return probes + claim_due(failing=False, at_most=capacity - len(probes))
+        probes = claim_due(failing=True, limit=min(capacity, FAILING_THREADS - failing))
+        return probes + claim_due(failing=False, limit=capacity - len(probes))
 
     def _wait(self, stop: Event, seconds: float) -> None:
         """Wait up to `seconds` for the deliveries in flight."""

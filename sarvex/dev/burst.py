@@ -100,7 +100,7 @@ def naive(provider: Api) -> Row:
     body = urlencode(form).encode()
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
     responses = send_concurrently(
-        lambda _: provider.ask("POST", "/v1/payment_intents", body, headers)
+        lambda _: provider.request("POST", "/v1/payment_intents", body, headers)
     )
     charges = count_charges(provider, "purchase", purchase)
     # A shop without idempotency creates an order for each successful response.

@@ -81,7 +81,7 @@ class Api:
     base: str
     key: str
 
-    def ask(
+    def request(
         self,
         method: str,
         path: str,
@@ -116,10 +116,12 @@ class Api:
         retry_if: Callable[[ApiResponse], bool] = is_retryable,
     ) -> ApiResponse:
         """Repeat a request unchanged until its response is final, or the retries run out."""
-        response = self.ask(method, path, body, headers)
+        response = self.request(method, path, body, headers)
         while retry_if(response) and response.retries < RETRIES:
             time.sleep(backoff(response))
-            response = replace(self.ask(method, path, body, headers), retries=response.retries + 1)
+            response = replace(
+                self.request(method, path, body, headers), retries=response.retries + 1
+            )
         return response
 
     def post_with_retries(self, path: str, body: bytes, headers: dict[str, str]) -> ApiResponse:

@@ -130,44 +130,44 @@ def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> De
     forgets the demo, if its merchant is no longer in the database.
 
     Raises:
-        Refused: a command failed.
+        DevError: a command failed.
     """
     command = [sys.executable, "-m", "sarvex.dev.seeding", *handlers]
-    supervisor.ask(command, purpose="setting up the database")
+    supervisor.check_output(command, purpose="setting up the database")
     return read(home)
 
 
-def show_details(demo: Demo, address: str) -> None:
+def show_details(demo: Demo, url: str) -> None:
     """Print the local demo's URLs, passwords and API keys."""
-    show(f"  MCP URL      {address}/merchants/{MERCHANT}/mcp   API docs {address}/docs")
+    show(f"  MCP URL      {url}/merchants/{MERCHANT}/mcp   API docs {url}/docs")
     for title, path, kind, users in (
         ("order pages", "/orders/", "member", MEMBERS),
         ("back office", "/admin/", "staff", STAFF),
     ):
-        site = f"{title:12} {address}{path:8}"
+        site = f"{title:12} {url}{path:8}"
         for username in users:
             show(f"  {site} {kind:6} {username:12} {demo.passwords[username]}")
             site = " " * len(site)
     if demo.gallery.api_keys:
         sign_in = f"member {GALLERY_MEMBER:12} {demo.gallery.password}"
-        show(f"  failures     {address}/orders/ {sign_in}")
+        show(f"  failures     {url}/orders/ {sign_in}")
         buyer = email_of(BUDGET_BUYER)
-        show(f"  buyer        {address}/account/{MERCHANT}   {buyer} (code appears here)")
+        show(f"  buyer        {url}/account/{MERCHANT}   {buyer} (code appears here)")
     for role in ROLES:
         show(f"  API key      {role:8} {demo.api_keys[role]}")
 
 
-def first_step(demo: Demo, address: str, buy_url: str = "") -> str:
+def first_step(demo: Demo, url: str, buy_url: str = "") -> str:
     """Return the line that says what to try first."""
     if buy_url and demo.handlers and not demo.has_remote_store:
         return f"Try first: pay for an agent's cart in your browser at {buy_url}"
-    return f"Try first: sign in as demo-manager at {address}/orders/{demo.cart_order}"
+    return f"Try first: sign in as demo-manager at {url}/orders/{demo.cart_order}"
 
 
-def show_mcp(demo: Demo, address: str) -> None:
+def show_mcp(demo: Demo, url: str) -> None:
     """Print a configuration in the format that most MCP clients read."""
     headers = {"Authorization": f"Bearer {demo.api_keys['agent']}"}
-    server = {"type": "http", "url": f"{address}/mcp", "headers": headers}
+    server = {"type": "http", "url": f"{url}/mcp", "headers": headers}
     show("  MCP            paste this into your MCP client's configuration:")
     show(f"    {json.dumps({'mcpServers': {'sarvex': server}})}")
     if "stripe" in demo.handlers:

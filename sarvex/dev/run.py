@@ -176,7 +176,7 @@ class Stack:
         """Point every handler at the sandbox, unless its API base is given."""
         command = [sys.executable, "-m", "sarvex.dev.api_bases"]
         with progress("checking the settings", announce=self.verbose):
-            printed = self.supervisor.ask(command, purpose="reading the settings")
+            printed = self.supervisor.check_output(command, purpose="reading the settings")
         if self.ending.is_set():
             return
         self.api_base_settings = json.loads(printed)
@@ -254,7 +254,9 @@ class Stack:
                     )
         else:
             with progress("applying migrations"):
-                self.supervisor.ask([sys.executable, "-m", *demo.MIGRATE], purpose="migrating")
+                self.supervisor.check_output(
+                    [sys.executable, "-m", *demo.MIGRATE], purpose="migrating"
+                )
 
     def _start_service(self) -> None:
         self.supervisor.start(self.commands)
@@ -297,7 +299,7 @@ class Stack:
             return
         with progress(activity):
             command = [sys.executable, "-m", f"sarvex.dev.{module}"]
-            code = self.supervisor.run(command, meanwhile=self._supervise)
+            code = self.supervisor.run(command, on_poll=self._supervise)
         if code == burst.BROKEN:
             raise DevError("the demonstration failed: see the lines above")
         if code != 0 and not self.ending.is_set():
@@ -338,9 +340,7 @@ class Stack:
         command, log = [sys.executable, "-m", "sarvex.dev.samples"], self.home / "logs/samples.log"
         with os.fdopen(logs.open_log(log), "ab") as errors:
             for _ in range(demo.ATTEMPTS):
-                code = self.supervisor.run(
-                    command, errors=errors.fileno(), meanwhile=self._supervise
-                )
+                code = self.supervisor.run(command, errors=errors.fileno(), on_poll=self._supervise)
                 if code == 0 or self.ending.is_set():
                     return
         print_status(f"some samples are missing until the next start: see {log}")

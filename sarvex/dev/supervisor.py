@@ -89,11 +89,11 @@ class Supervisor:
         *,
         output: int | None = None,
         errors: int | None = None,
-        meanwhile: Callable[[], None] = lambda: None,
+        on_poll: Callable[[], None] = lambda: None,
     ) -> int:
         """Run a command, and return its exit code.
 
-        It prints to the terminal, or to the descriptors `output` and `errors`. `meanwhile` is
+        It prints to the terminal, or to the descriptors `output` and `errors`. `on_poll` is
         called repeatedly while it runs. A shutdown signal terminates it.
         """
         child = subprocess.Popen(
@@ -111,11 +111,11 @@ class Supervisor:
                 _send(child, signal.SIGTERM)
                 _wait(child, 5.0)
             else:
-                meanwhile()
+                on_poll()
         _kill_group(child)
         return child.returncode
 
-    def ask(self, command: list[str], *, purpose: str) -> str:
+    def check_output(self, command: list[str], *, purpose: str) -> str:
         """Run a command and return its output.
 
         Raises:

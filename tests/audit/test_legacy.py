@@ -302,7 +302,7 @@ class TestEntriesThatCannotBeChecked:
     def test_must_be_accepted_until_their_key_is_back(self, monkeypatch):
         load()
         use_keys(monkeypatch, NEW_KEY)
-        assert "SECRET_KEY_FALLBACKS" in next(broken_seals()).why
+        assert "SECRET_KEY_FALLBACKS" in next(broken_seals()).reason
         seal_audit_log()
         verify()
 

@@ -29,7 +29,7 @@ from idempotency.models import IdempotencyRecord
 from orders.cards import authorize, postings, sync, system_writes
 from orders.models import Merchant, Operation
 from orders.payments import accept, continue_charge, look_up, prepared_charges, settle, submit
-from orders.payments.plans import Intent
+from orders.payments.plans import Submission
 from orders.payments.retries import keys
 from orders.reconciliation import receive_event, resolve_operation, stored_events
 from tests.crashes.point_names import APPROVED, DEFERRED, POSTED, PREPARE
@@ -55,7 +55,7 @@ def _belongs_to(merchant: str, argument: object) -> bool:
             return any(_belongs_to(merchant, row) for row in argument)
         case str():
             return Operation.objects.filter(id=argument, merchant=merchant).exists()
-        case Intent():
+        case Submission():
             return argument.operation.merchant_id == merchant
         case Merchant():
             return argument.id == merchant

@@ -193,7 +193,7 @@ class TestDemonstration:
         try:
             self.sells_from_the_catalogue(second)
             merchant = Api(second.url, api_keys(second)["merchant"])
-            assert merchant.ask("DELETE", "/merchants/demo/products/MUG").status < 300
+            assert merchant.request("DELETE", "/merchants/demo/products/MUG").status < 300
         finally:
             assert second.end() == 0, second.printed
         old_url, old_key = woo_values(second)["url"], woo_values(second)["agent"]
@@ -205,7 +205,7 @@ class TestDemonstration:
             assert woo_values(third)["agent"] == old_key
             self.sells_from_the_woocommerce_shop(third)
             merchant = Api(third.url, api_keys(third)["merchant"])
-            assert merchant.ask("GET", "/merchants/demo/products/MUG").status == 404
+            assert merchant.request("GET", "/merchants/demo/products/MUG").status == 404
         finally:
             assert third.end() == 0, third.printed
 

@@ -138,9 +138,9 @@ def test_faults_and_counts_cover_a_sample_account_only_by_name(stripe):
     form += b"&allowed_payment_method_types[]=card"
 
     stripe.fault("rate_limited")
-    assert api.ask("POST", "/v1/payment_intents", form).status == 200
+    assert api.request("POST", "/v1/payment_intents", form).status == 200
     stripe.fault("rate_limited", account=api.key)
-    assert api.ask("POST", "/v1/payment_intents", form).status == 429
+    assert api.request("POST", "/v1/payment_intents", form).status == 429
 
     assert stripe.call("GET", "charge-count?handler=stripe") == {"count": before}
     assert stripe.summary(api.key).charges == 1

@@ -8,8 +8,8 @@ from contextlib import ExitStack
 from pathlib import Path
 from threading import Event, Thread
 
-from orders.sandbox.arrivals import MAX_LOGGED_REQUESTS
 from orders.sandbox.client import SandboxControl
+from orders.sandbox.request_log import MAX_LOGGED_REQUESTS
 from sarvex.dev import servers
 from sarvex.dev.console import print_status
 from tests.failover.cluster import Cluster, Leader

@@ -23,12 +23,12 @@ class TestARemoteClock:
     def test_advances_from_the_last_response(self) -> None:
         clock = RemoteClock()
 
-        clock.hear(NOON, asked_at=ago(monotonic=60, wall=60))
+        clock.observe(NOON, asked_at=ago(monotonic=60, wall=60))
 
         now = clock.now()
         assert now is not None
         assert now - NOON >= timedelta(seconds=60)
-        assert not clock.is_worth_asking
+        assert not clock.needs_sync
 
     @pytest.mark.parametrize(("monotonic", "wall"), [(60, 3660), (60, -300), (60, 360)])
     def test_is_unknown_after_a_local_clock_jumps_or_pauses(
@@ -36,10 +36,10 @@ class TestARemoteClock:
     ) -> None:
         clock = RemoteClock()
 
-        clock.hear(NOON, asked_at=ago(monotonic=monotonic, wall=wall))
+        clock.observe(NOON, asked_at=ago(monotonic=monotonic, wall=wall))
 
         assert clock.now() is None
-        assert clock.is_worth_asking
+        assert clock.needs_sync
 
     @pytest.mark.parametrize("is_reachable", [True, False])
     def test_is_not_queried_again_right_after_a_failure(self, is_reachable: bool) -> None:
@@ -47,11 +47,11 @@ class TestARemoteClock:
 
         clock.miss(is_reachable=is_reachable)
 
-        assert not clock.is_worth_asking
+        assert not clock.needs_sync
         assert clock.is_out_of_reach is not is_reachable
 
     def test_needs_a_query_at_first(self) -> None:
-        assert RemoteClock().is_worth_asking
+        assert RemoteClock().needs_sync
 
 
 class TestSpans:

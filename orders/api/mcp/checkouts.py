@@ -27,7 +27,7 @@ from orders.api.validation.cart_inputs import (
     StoreCheckoutInput,
     merchant_only_fields,
 )
-from orders.api.validation.inputs import NothingInput, validated
+from orders.api.validation.inputs import EmptyInput, validated
 from orders.base.actor_names import connection_id_of
 from orders.base.locales import supported_locale
 from orders.buyers.saved_methods import activate_pending
@@ -110,7 +110,7 @@ def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
 
 def cancel_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     checkout_id, key = pop_checkout_id(arguments), pop_key(arguments)
-    validated(NothingInput, arguments)
+    validated(EmptyInput, arguments)
     claim = caller.claim("cancel_checkout", key=key, checkout_id=checkout_id, body=arguments)
     try:
         with unless_lost(caller.call(), checkout_id):
@@ -123,7 +123,7 @@ def cancel_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
 
 def get_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     checkout_id = pop_checkout_id(arguments)
-    validated(NothingInput, arguments)
+    validated(EmptyInput, arguments)
     return current_checkout(caller, checkout_id)
 
 

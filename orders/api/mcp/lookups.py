@@ -24,7 +24,7 @@ from orders.api.mcp.prices import order_prices
 from orders.api.mcp.shared_orders import account_url, as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.shops import shop_of
-from orders.api.validation.inputs import NothingInput, validated
+from orders.api.validation.inputs import EmptyInput, validated
 from orders.base.actor_names import connection_id_of
 from orders.clock import database_now
 from orders.core import access
@@ -97,7 +97,7 @@ def _mandate_step(caller: Caller, mandates: list[dict[str, Any]]) -> str:
 def get_request_status(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     """Return the state of the purchase that a key was used for, whichever key paid for it."""
     key = pop_key(arguments)
-    validated(NothingInput, arguments)
+    validated(EmptyInput, arguments)
     if not key:
         raise invalid("idempotency_key", "This field is required.")
     with unless_lost(caller.call(), ""):

@@ -23,7 +23,7 @@ from orders.api.openapi.responses import (
 )
 from orders.api.validation.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput
 from orders.api.validation.checkout_inputs import CheckoutInput, CompleteInput
-from orders.api.validation.inputs import NothingInput
+from orders.api.validation.inputs import EmptyInput
 from orders.core.api_objects.audit_documents import MutationDocument
 from orders.core.api_objects.checkout_documents import CheckoutSessionDocument
 from orders.core.api_objects.operation_documents import (
@@ -239,7 +239,7 @@ CANCEL_CHECKOUT = describe_route(
     "Cancel a checkout session",
     ok("The checkout session.", CheckoutSessionDocument, examples.CANCELED_CHECKOUT),
     parameters=[key_parameter(required=False)],
-    request=NothingInput,
+    request=EmptyInput,
     codes=(
         "checkout_already_completed",
         "checkout_in_progress",
@@ -275,7 +275,7 @@ CANCEL_OPERATION = describe_route(
         examples.CANCELLED,
     ),
     parameters=[key_parameter(required=False)],
-    request=NothingInput,
+    request=EmptyInput,
     codes=(*BODY_ERRORS, *KEY_ERRORS),
     notes={
         "invalid_transition": ("The operation has finished or may already have been submitted."),
@@ -297,7 +297,7 @@ END_AUTHENTICATION = describe_route(
         status=202,
     ),
     parameters=[key_parameter(required=False)],
-    request=NothingInput,
+    request=EmptyInput,
     codes=(*BODY_ERRORS, *KEY_ERRORS),
     notes={"invalid_transition": "The operation has no challenge that can be ended.", **LOST},
 )
@@ -306,7 +306,7 @@ LOOK_UP_OPERATION = describe_route(
     "Look up an operation at the provider",
     ok("The operation after the look-up.", OperationDocument, examples.INDETERMINATE),
     parameters=[key_parameter(required=False)],
-    request=NothingInput,
+    request=EmptyInput,
     codes=(*BODY_ERRORS, *KEY_ERRORS),
     notes=LOST,
 )

@@ -15,7 +15,7 @@ from orders.api.openapi.responses import (
     page,
 )
 from orders.api.openapi.schemas import PAGE, key_parameter, query, request_example
-from orders.api.validation.inputs import NothingInput
+from orders.api.validation.inputs import EmptyInput
 from orders.api.validation.webhook_inputs import RedeliverInput, WebhookEndpointInput
 from orders.models import WebhookDelivery
 from orders.webhooks.webhook_documents import (
@@ -72,7 +72,7 @@ def _action(name: str, summary: str, success: Success) -> dict[str, Any]:
         summary,
         success,
         parameters=[key_parameter(required=False)],
-        request=NothingInput,
+        request=EmptyInput,
         codes=(*BODY_ERRORS, *KEY_ERRORS),
     )
 

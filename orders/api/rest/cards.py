@@ -19,7 +19,7 @@ from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.capacity import slow_request
 from orders.api.idempotent import confirmation_from, required_key, to_http_response
 from orders.api.openapi import card_schemas as schemas
-from orders.api.path_ids import M
+from orders.api.path_ids import MERCHANT_PATH
 from orders.api.rest.card_authorizations import DecideAuthorization
 from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import Endpoint
@@ -27,7 +27,7 @@ from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import replay, store
 from orders.api.rest.orders import one_of
 from orders.api.validation.card_inputs import CardInput, EphemeralKeyInput
-from orders.api.validation.inputs import NothingInput, validated
+from orders.api.validation.inputs import EmptyInput, validated
 from orders.cards.change_card import close_card, freeze_card, unfreeze_card
 from orders.cards.create_card import create_card
 from orders.cards.ephemeral_keys import create_ephemeral_key
@@ -131,7 +131,7 @@ class StopCard(CardEndpoint):
     route: ClassVar[str]
 
     def post(self, request: Request, merchant_id: str, card_id: str) -> HttpResponse:
-        validated(NothingInput, self.optional_body)
+        validated(EmptyInput, self.optional_body)
         claim = self.claim(self.route, self.optional_body, card_id)
         stop = freeze_card if self.route == FreezeCard.route else close_card
         with ExitStack() as stack:
@@ -163,7 +163,7 @@ class UnfreezeCard(CardEndpoint):
     def post(self, request: Request, merchant_id: str, card_id: str) -> HttpResponse:
         """Lets a frozen card spend again, once the provider has confirmed the change."""
         body, action = self.optional_body, "unfreeze_card"
-        validated(NothingInput, body)
+        validated(EmptyInput, body)
         claim = self.claim(action, body, card_id)
         confirmation = confirmation_from(
             self.http_request, action=action, subject=card_id, body=body
@@ -198,9 +198,9 @@ class CreateEphemeralKey(CardEndpoint):
         )
 
 
-CARD = f"{M}/cards/<card:card_id>"
+CARD = f"{MERCHANT_PATH}/cards/<card:card_id>"
 urlpatterns = [
-    path(f"{M}/cards", Cards.as_view()),
+    path(f"{MERCHANT_PATH}/cards", Cards.as_view()),
     path(CARD, ReadCard.as_view()),
     path(f"{CARD}/authorizations", ListAuthorizations.as_view()),
     path(f"{CARD}/freeze", FreezeCard.as_view()),

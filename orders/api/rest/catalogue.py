@@ -23,7 +23,7 @@ from orders.api.openapi.catalogue_schemas import (
     SHIPPING_OPTIONS,
     TAX_RATES,
 )
-from orders.api.path_ids import M
+from orders.api.path_ids import MERCHANT_PATH
 from orders.api.protocols.products import product_page
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
@@ -139,12 +139,12 @@ def _one_entry(resource: schemas.Resource) -> Any:
 
 
 urlpatterns = [
-    path(f"{M}/products", Products.as_view()),
-    path(f"{M}/products/<path:sku>", _one_entry(PRODUCTS)),
-    path(f"{M}/shipping-options", _collection(SHIPPING_OPTIONS)),
-    path(f"{M}/shipping-options/<str:id>", _one_entry(SHIPPING_OPTIONS)),
-    path(f"{M}/tax-rates", _collection(TAX_RATES)),
-    path(f"{M}/tax-rates/<str:id>", _one_entry(TAX_RATES)),
-    path(f"{M}/discount-codes", _collection(DISCOUNT_CODES)),
-    path(f"{M}/discount-codes/<str:id>", _one_entry(DISCOUNT_CODES)),
+    path(f"{MERCHANT_PATH}/products", Products.as_view()),
+    path(f"{MERCHANT_PATH}/products/<path:sku>", _one_entry(PRODUCTS)),
+    path(f"{MERCHANT_PATH}/shipping-options", _collection(SHIPPING_OPTIONS)),
+    path(f"{MERCHANT_PATH}/shipping-options/<str:id>", _one_entry(SHIPPING_OPTIONS)),
+    path(f"{MERCHANT_PATH}/tax-rates", _collection(TAX_RATES)),
+    path(f"{MERCHANT_PATH}/tax-rates/<str:id>", _one_entry(TAX_RATES)),
+    path(f"{MERCHANT_PATH}/discount-codes", _collection(DISCOUNT_CODES)),
+    path(f"{MERCHANT_PATH}/discount-codes/<str:id>", _one_entry(DISCOUNT_CODES)),
 ]

@@ -34,7 +34,7 @@ from orders.api.validation.cart_inputs import (
     sets_prices,
 )
 from orders.api.validation.checkout_inputs import CheckoutInput, CompleteInput
-from orders.api.validation.inputs import NothingInput, validated
+from orders.api.validation.inputs import EmptyInput, validated
 from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
 from orders.checkouts.repeats import RepeatedPurchase
@@ -181,7 +181,7 @@ class CancelCheckout(Endpoint):
     def post(self, request: Request, checkout_id: str) -> HttpResponse:
         """Cancels an open checkout session. A canceled session cannot be completed."""
         body, now, key = self.optional_body, timezone.now(), key_of(self.http_request)
-        validated(NothingInput, body)
+        validated(EmptyInput, body)
         claim = request_claim(self, key, "cancel_checkout", body, checkout_id=checkout_id)
         base_url = optional_public_url(self.http_request)
         result = cancel_checkout(claim=claim, base_url=base_url, now=now)

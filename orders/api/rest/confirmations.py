@@ -15,7 +15,7 @@ from rest_framework.response import Response
 from orders.api.authentication import MERCHANT, OPERATOR
 from orders.api.idempotent import required_key, to_http_response
 from orders.api.openapi import confirmation_schemas as schemas
-from orders.api.path_ids import M
+from orders.api.path_ids import MERCHANT_PATH
 from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
@@ -80,6 +80,9 @@ def _document(request: Request, intent: ConfirmationIntent) -> dict[str, Any]:
 
 
 urlpatterns = [
-    path(f"{M}/confirmation-intents", ConfirmationIntents.as_view()),
-    path(f"{M}/confirmation-intents/<confirmation:intent_id>", ReadConfirmationIntent.as_view()),
+    path(f"{MERCHANT_PATH}/confirmation-intents", ConfirmationIntents.as_view()),
+    path(
+        f"{MERCHANT_PATH}/confirmation-intents/<confirmation:intent_id>",
+        ReadConfirmationIntent.as_view(),
+    ),
 ]

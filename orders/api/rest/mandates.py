@@ -16,11 +16,11 @@ from idempotency.responses import Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.idempotent import confirmation_from, required_key, to_http_response
 from orders.api.openapi import mandate_schemas as schemas
-from orders.api.path_ids import M
+from orders.api.path_ids import MERCHANT_PATH
 from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
-from orders.api.validation.inputs import NothingInput, validated
+from orders.api.validation.inputs import EmptyInput, validated
 from orders.api.validation.mandate_inputs import limits_from, terms_from
 from orders.clock import database_now
 from orders.core import access
@@ -129,7 +129,7 @@ class ChangeMandate(Endpoint):
             required_key(self.http_request),
             f"{self.change}_mandate",
         )
-        validated(NothingInput, body)
+        validated(EmptyInput, body)
         claim, confirmation = _claim_change(self, route, mandate_id, key=key, body=body)
         response = change_mandate(
             claim=claim, action=self.change, confirmation=confirmation, now=timezone.now()
@@ -153,9 +153,9 @@ class RevokeMandate(ChangeMandate):
     change = REVOKE
 
 
-MANDATE = f"{M}/mandates/<mandate:mandate_id>"
+MANDATE = f"{MERCHANT_PATH}/mandates/<mandate:mandate_id>"
 urlpatterns = [
-    path(f"{M}/mandates", Mandates.as_view()),
+    path(f"{MERCHANT_PATH}/mandates", Mandates.as_view()),
     path(MANDATE, ReadMandate.as_view()),
     path(f"{MANDATE}/reservations", ListReservations.as_view()),
     path(f"{MANDATE}/suspend", SuspendMandate.as_view()),

@@ -19,7 +19,7 @@ from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import claim_of, replay, store
 from orders.api.rest.orders import one_of
-from orders.api.validation.inputs import NothingInput, validated
+from orders.api.validation.inputs import EmptyInput, validated
 from orders.clock import database_now
 from orders.core import access
 from orders.core.api_objects.operation_documents import operation_document
@@ -72,7 +72,7 @@ class CancelOperation(Endpoint):
     @extend_schema(**schemas.CANCEL_OPERATION)
     def post(self, request: Request, merchant_id: str, operation_id: str) -> HttpResponse:
         """Cancels an `accepted` operation. Returns 409 if it may already have been submitted."""
-        validated(NothingInput, self.optional_body)
+        validated(EmptyInput, self.optional_body)
         operation = access.operation(self.principal, operation_id)
         claim = claim_of(self, "cancel_operation", {})
         if response := replay(claim):
@@ -93,7 +93,7 @@ class EndAuthentication(Endpoint):
     @extend_schema(**schemas.END_AUTHENTICATION)
     def post(self, request: Request, merchant_id: str, operation_id: str) -> HttpResponse:
         """Asks the provider to cancel a charge that is waiting for the buyer to authenticate."""
-        validated(NothingInput, self.optional_body)
+        validated(EmptyInput, self.optional_body)
         operation = access.operation(self.principal, operation_id)
         claim = claim_of(self, "end_authentication", {})
         if response := replay(claim):
@@ -115,7 +115,7 @@ class LookUpOperation(Endpoint):
     @extend_schema(**schemas.LOOK_UP_OPERATION)
     def post(self, request: Request, merchant_id: str, operation_id: str) -> HttpResponse:
         """Checks the outcome with the provider and records it. Never resubmits the operation."""
-        validated(NothingInput, self.optional_body)
+        validated(EmptyInput, self.optional_body)
         operation = access.operation(self.principal, operation_id)
         claim = claim_of(self, "look_up_operation", {})
         if response := replay(claim):

@@ -21,7 +21,7 @@ from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import Endpoint
 from orders.api.validation.inputs import (
-    NothingInput,
+    EmptyInput,
     StrictSerializer,
     validated,
 )
@@ -64,7 +64,7 @@ class OrderActionEndpoint(Endpoint):
 
     roles = {"POST": frozenset({MERCHANT})}
     route: ClassVar[str]
-    serializer_class: ClassVar[type[StrictSerializer]] = NothingInput
+    serializer_class: ClassVar[type[StrictSerializer]] = EmptyInput
     may_be_async: ClassVar[bool] = False
     requires_body: ClassVar[bool] = False
 

@@ -17,7 +17,7 @@ from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.capacity import slow_request
 from orders.api.idempotent import claim_from, key_of, required_key, to_http_response
 from orders.api.openapi import request_schemas as schemas
-from orders.api.path_ids import M
+from orders.api.path_ids import MERCHANT_PATH
 from orders.api.rest.endpoints import Endpoint
 from orders.api.validation.inputs import validated
 from orders.api.validation.request_inputs import (
@@ -166,7 +166,7 @@ class DeclineRequest(Endpoint):
         return _decide(self, "decline_request", decline_request)
 
 
-REQUESTS = f"{M}/orders/<order:order_id>/requests"
+REQUESTS = f"{MERCHANT_PATH}/orders/<order:order_id>/requests"
 REQUEST = f"{REQUESTS}/<order_request:request_id>"
 
 urlpatterns = [

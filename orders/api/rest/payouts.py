@@ -23,7 +23,7 @@ from orders.api.idempotent import (
     to_http_response,
 )
 from orders.api.openapi import payout_schemas as schemas
-from orders.api.path_ids import M
+from orders.api.path_ids import MERCHANT_PATH
 from orders.api.problems import django_request
 from orders.api.rest.claims import request_claim
 from orders.api.rest.endpoints import Endpoint
@@ -195,13 +195,13 @@ def onboarding_return(request: HttpRequest) -> HttpResponse:
     return HttpResponse(render_to_string("buyer/onboarding_return.html"))
 
 
-BENEFICIARY = f"{M}/beneficiaries/<beneficiary:beneficiary_id>"
+BENEFICIARY = f"{MERCHANT_PATH}/beneficiaries/<beneficiary:beneficiary_id>"
 urlpatterns = [
-    path(f"{M}/beneficiaries", Beneficiaries.as_view()),
+    path(f"{MERCHANT_PATH}/beneficiaries", Beneficiaries.as_view()),
     path(BENEFICIARY, ReadBeneficiary.as_view()),
     path(f"{BENEFICIARY}/onboarding-link", CreateOnboardingLink.as_view()),
-    path(f"{M}/mandates/<mandate:mandate_id>/executions", ExecuteMandate.as_view()),
-    path(f"{M}/payouts", ListPayouts.as_view()),
-    path(f"{M}/payouts/<payout:payout_id>", ReadPayout.as_view()),
+    path(f"{MERCHANT_PATH}/mandates/<mandate:mandate_id>/executions", ExecuteMandate.as_view()),
+    path(f"{MERCHANT_PATH}/payouts", ListPayouts.as_view()),
+    path(f"{MERCHANT_PATH}/payouts/<payout:payout_id>", ReadPayout.as_view()),
     path(onboarding_links.RETURN_PATH, onboarding_return),
 ]

@@ -18,7 +18,7 @@ from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import claim_of, replay, store, write_once
 from orders.api.rest.orders import one_of, parse_timestamp
-from orders.api.validation.inputs import NothingInput, validated
+from orders.api.validation.inputs import EmptyInput, validated
 from orders.api.validation.webhook_inputs import RedeliverInput, WebhookEndpointInput
 from orders.base.json_documents import time_text
 from orders.core.responses import success_response
@@ -260,7 +260,7 @@ class ListEvents(Endpoint):
 
 
 def _claim_without_body(view: Endpoint, route: str) -> Claim:
-    validated(NothingInput, view.optional_body)
+    validated(EmptyInput, view.optional_body)
     return claim_of(view, route, {})
 
 

@@ -13,8 +13,8 @@ from orders.api.problems import first_errors, flat_errors
 from orders.api.validation.card_inputs import CardInput
 from orders.api.validation.inputs import (
     Choice,
+    EmptyInput,
     Messages,
-    NothingInput,
     StrictSerializer,
     Text,
     validated,
@@ -62,7 +62,7 @@ def check_body(request: Confirmation, *, merchant_id: str, now: datetime) -> Non
         elif request.action == Action.CREATE_ONBOARDING_LINK:
             validated(OnboardingLinkInput, request.body)
         else:
-            validated(NothingInput, request.body)
+            validated(EmptyInput, request.body)
     except serializers.ValidationError as error:
         raise _invalid(flat_errors(error.detail, "body")) from error
     except Invalid as error:

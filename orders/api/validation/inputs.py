@@ -246,7 +246,7 @@ class StrictSerializer(Messages, serializers.Serializer[Any]):
         }
 
 
-class NothingInput(StrictSerializer):
+class EmptyInput(StrictSerializer):
     """An empty object."""
 
 

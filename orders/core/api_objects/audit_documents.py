@@ -45,5 +45,5 @@ class MutationDocument(Document):
 
 @renamed(line="entry")
 def mutation_document(entry: MutationAttempt) -> dict[str, Any]:
-    preconditions = entry.preconditions or getattr(entry, "checked_when_asked", None) or []
+    preconditions = entry.preconditions or getattr(entry, "initial_preconditions", None) or []
     return MutationDocument.of(entry, preconditions=preconditions)

@@ -85,7 +85,7 @@ class Release(StrEnum):
 class PurchaseFacts:
     """The inputs to a purchase's status messages. Amounts are in minor units of `currency`.
 
-    `signs` holds every status flag that applies. `amount_unknown` is the amount that may have
+    `flags` holds every status flag that applies. `amount_unknown` is the amount that may have
     moved, or that moved without an order. `unknown_operation_type` is its operation type: charge,
     capture, refund or void.
     """

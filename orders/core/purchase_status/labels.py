@@ -35,7 +35,7 @@ EXCLUDED = "Do not ship this test order. It is not included in your totals or wo
 
 
 class StatusText(NamedTuple):
-    """A state's display text: a label for lists (`word`), a headline and the next action."""
+    """A state's display text: a label for lists, a headline and the next action."""
 
     label: str
     headline: str

@@ -31,7 +31,7 @@ UTC = ZoneInfo("UTC")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PurchaseState:
-    """A purchase's most significant state. `code` is for programs; `word` is its label in lists.
+    """A purchase's most significant state. `code` is for programs, and `label` for lists.
 
     `tone` is good, warn, bad, busy or idle. `mark` is the icon: check, half, ring, cross, back or
     dot. `headline` can be read out to the buyer. `advice` is the merchant's next action, or empty

@@ -10,14 +10,14 @@ from orders.core.revocation_log import Kind
 from orders.core.spending.mandate_usage import day_of
 from orders.handlers.modes import provider_mode
 from orders.models import LostSpend, Mandate, Operation, OrphanCharge, OrphanPayout, Revocation
-from orders.models.operations import mandate_digits
+from orders.models.operations import mandate_id_suffix
 
 Orphan = OrphanCharge | OrphanPayout
 
 
 def mandate_of(orphan: Orphan) -> Mandate | None:
     """Return the mandate that the lost operation's id names, or else its predecessor."""
-    if not (digits := mandate_digits(orphan.operation_name)):
+    if not (digits := mandate_id_suffix(orphan.operation_name)):
         return None
     mandates = orphan.merchant.mandates.filter(currency=orphan.currency)
     named = mandates.filter(id__endswith=digits).first()

@@ -54,8 +54,8 @@ class _Transport:
     user_agent = "Sarvex"
     response: requests.Response
 
-    def __init__(self, address: str) -> None:
-        self._address = address
+    def __init__(self, url: str) -> None:
+        self._address = url
 
     def request(
         self, method: str, url: str, *, json: Any, xapikey: str, headers: Mapping[str, str]
@@ -75,7 +75,7 @@ class _Transport:
 class Client:
     """One merchant account's access to the Checkout API."""
 
-    address: str
+    url: str
     secrets: Mapping[str, str]
 
     def call(
@@ -100,7 +100,7 @@ class Client:
         from Adyen import AdyenCheckoutApi, AdyenClient, AdyenError
 
         sdk = AdyenClient(xapikey=self.secrets["api_key"])
-        sdk.http_client, sdk.http_init = _Transport(self.address), True
+        sdk.http_client, sdk.http_init = _Transport(self.url), True
         api_name, method = CALLS[name]
         api = getattr(AdyenCheckoutApi(client=sdk), api_name)
         api.baseUrl = ""  # the SDK would rewrite a live prefix that contains "-test" or "-live"

@@ -37,7 +37,7 @@ from orders.handlers.base import (
     ProviderUnreadable,
     Result,
 )
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.declarations import Capabilities, Proof
 from orders.handlers.http_handler import HttpHandler
 from orders.handlers.look_up_request import LookUpRequest
@@ -109,7 +109,7 @@ class AdyenHandler(HttpHandler):
         if not self.secrets:
             return self.no_credentials
         result, reference = query.get("redirectResult", ""), self._charge_reference(request)
-        with begun_within(begin_within):
+        with send_deadline(begin_within):
             return redirect_results.submit(self._client, request, result, reference=reference)
 
     def look_up_charge(self, request: LookUpRequest) -> Outcome:

@@ -23,7 +23,7 @@ from orders.handlers.base import (
     Outcome,
     Result,
 )
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 
 CALLS = {references.CAPTURE: "capture", references.VOID: "void", references.REFUND: "refund"}
@@ -88,7 +88,7 @@ def charge(client: Client, request: ChargeRequest, merchant_id: str) -> Outcome:
         body["captureDelayHours"] = 0
     else:
         body["additionalData"] = {"manualCapture": "true"}
-    with begun_within(request.begin_within):
+    with send_deadline(request.begin_within):
         response = client.call("charge", body, key=request.handler_key)
     if isinstance(response, Outcome):
         return vault.explain(response, request)
@@ -148,7 +148,7 @@ def modify(client: Client, kind: str, request: ModificationRequest, merchant_id:
             return INEXACT
     if kind == references.REFUND and request.reason in REFUND_REASONS:
         body["merchantRefundReason"] = REFUND_REASONS[request.reason]
-    with begun_within(request.begin_within):
+    with send_deadline(request.begin_within):
         response = client.call(CALLS[kind], body, payment=request.payment, key=request.handler_key)
     if isinstance(response, Outcome):
         return response

@@ -23,7 +23,7 @@ from orders.handlers.braintree.errors import READ_ERRORS, Failure, declined
 from orders.handlers.braintree.outcomes import ANOTHER, absent, charge_outcome
 from orders.handlers.braintree.transactions import AMOUNTS, Transaction
 from orders.handlers.braintree.vault import is_legacy_id_of_saved_card
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 
 NONCE = re.compile(r"[A-Za-z0-9_-]{1,255}")
@@ -45,7 +45,7 @@ def prepare(client: Client, request: ChargeRequest, accounts: Mapping[str, str])
     elif request.token.startswith(VAULTED) or is_legacy_id_of_saved_card(request.token):
         return declined(PAYMENT_METHOD_UNUSABLE, "Send a nonce, not a vaulted payment method.")
     try:
-        with begun_within(request.begin_within):
+        with send_deadline(request.begin_within):
             return three_d_secure.decide(client, request, accounts[request.currency])
     except READ_ERRORS as error:
         return errors.before_sending(error)
@@ -76,7 +76,7 @@ def charge(client: Client, request: ChargeRequest, accounts: Mapping[str, str]) 
     if request.is_saved_method and (earlier := _earlier_attempt(client, request)):
         return earlier
     try:
-        with begun_within(request.begin_within - started.ago()):
+        with send_deadline(request.begin_within - started.ago()):
             node = _send(client, request, fields, decision)
     except Failure as failure:
         return _rejected(client, request, failure)

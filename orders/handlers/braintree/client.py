@@ -17,8 +17,8 @@ Node = dict[str, Any]
 class Client:
     """Serves one handler call. Methods raise `Failure`, or one of `MALFORMED`."""
 
-    def __init__(self, address: str, secrets: Mapping[str, str]) -> None:
-        self._address, self._secrets = address, secrets
+    def __init__(self, url: str, secrets: Mapping[str, str]) -> None:
+        self._address, self._secrets = url, secrets
         self.has_keys = secrets.get("api_request_key") == "true"
         self.requires_3ds = secrets.get("require_three_d_secure") == "true"
         # Braintree's time at the first response.

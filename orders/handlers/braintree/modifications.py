@@ -27,7 +27,7 @@ from orders.handlers.braintree.transactions import (
     Transaction,
     refund_of,
 )
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 
 NOT_CAPTURED = errors.declined("not_captured", "Braintree holds no captured money to refund.")
@@ -52,7 +52,7 @@ def void(client: Client, request: ModificationRequest) -> Outcome:
 def refund(client: Client, request: ModificationRequest) -> Outcome:
     """Refund a settled transaction, or void an unsettled one that is refunded in full."""
     metadata = order_ids.from_request(request.metadata)
-    with begun_within(request.begin_within):
+    with send_deadline(request.begin_within):
         try:
             amount = AMOUNTS.to_text(request.amount, request.currency)
             transaction = client.transaction(request.payment)
@@ -114,7 +114,7 @@ def _end_authorization(
     outcome_of: Callable[[Transaction], Outcome],
 ) -> Outcome:
     """Send a capture or void. It needs no key, since a transaction leaves `AUTHORIZED` once."""
-    with begun_within(request.begin_within):
+    with send_deadline(request.begin_within):
         try:
             transaction = client.transaction(request.payment)
             fields = {"transactionId": transaction.node["id"], **fields}

@@ -18,19 +18,19 @@ with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
 
 
 class _Configuration(Configuration):  # type: ignore[misc]
-    address: str
+    url: str
 
     def base_url(self) -> str:
-        return self.address
+        return self.url
 
     def graphql_base_url(self) -> str:
-        return f"{self.address}/graphql"
+        return f"{self.url}/graphql"
 
 
 class SessionClient(GraphQLClient):  # type: ignore[misc]
     """Sends each query once, and keeps the status and time of the last response."""
 
-    def __init__(self, session: ProviderSession, address: str, secrets: Mapping[str, str]) -> None:
+    def __init__(self, session: ProviderSession, url: str, secrets: Mapping[str, str]) -> None:
         config = _Configuration(
             secrets["environment"],
             merchant_id=secrets["merchant_id"],
@@ -38,7 +38,7 @@ class SessionClient(GraphQLClient):  # type: ignore[misc]
             private_key=secrets["private_key"],
             http_strategy=lambda *_: self,
         )
-        config.address = address
+        config.url = url
         super().__init__(config)
         self.session = session
         self.status = 0

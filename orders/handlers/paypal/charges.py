@@ -16,7 +16,7 @@ from orders.handlers.base import (
     Outcome,
     Result,
 )
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.paypal import (
     errors,
@@ -52,7 +52,7 @@ OTHER_APP = (
 def prepare(client: Client, request: ChargeRequest) -> str | Outcome:
     """Check the order and label it with the operation. Return its id, or the charge's outcome."""
     try:
-        with begun_within(request.begin_within):
+        with send_deadline(request.begin_within):
             order = read_order(client, request.token)
             outcome = _existing_outcome(order, request) or _check(client, order, request)
             return outcome or _update(client, order, request) or order.id
@@ -67,7 +67,7 @@ def prepare_saved(client: Client, request: ChargeRequest) -> str | Outcome:
     """Create and label the order for a saved wallet. Return its id, or the charge's outcome."""
     operation_id = request.metadata["sarvex_operation"]
     try:
-        with begun_within(request.begin_within):
+        with send_deadline(request.begin_within):
             order = saved_orders.order_for(client, request)
             if order.charge and order.charge.metadata.operation != operation_id:
                 # A restore lost its operation. Commit the id: the order cannot be charged again.
@@ -85,7 +85,7 @@ def charge(client: Client, request: ChargeRequest) -> Outcome:
     method = "orders.capture_order" if request.capture else "orders.authorize_order"
     body = saved_orders.charge_body(request) if request.is_saved_method else {}
     try:
-        with begun_within(request.begin_within):
+        with send_deadline(request.begin_within):
             response = client.move_money(
                 method, request.handler_key, id=request.prepared, body=body
             )

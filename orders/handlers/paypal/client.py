@@ -43,7 +43,7 @@ class Response:
 class Client:
     """One merchant's access to PayPal. Every failure raises `PayPalError`."""
 
-    address: str
+    url: str
     secrets: Mapping[str, str]
     digest: str
     no_credentials: Outcome
@@ -56,7 +56,7 @@ class Client:
 
     def now(self) -> datetime | None:
         """Return PayPal's time, if a recent response gave it."""
-        return transport.clock_at(self.address).now()
+        return transport.clock_at(self.url).now()
 
     def call(self, method: str, **options: Any) -> Response:
         """Call an SDK method that moves no money."""
@@ -66,8 +66,8 @@ class Client:
         """Read from an API that the SDK lacks."""
 
         def send(token: str) -> RawResponse:
-            response = transport.session_at(self.address).get(
-                self.address + path, params=query, headers={"Authorization": f"Bearer {token}"}
+            response = transport.session_at(self.url).get(
+                self.url + path, params=query, headers={"Authorization": f"Bearer {token}"}
             )
             return response.status_code, response.text, response.headers
 
@@ -85,8 +85,8 @@ class Client:
             headers = {"Authorization": f"Bearer {token}"}
             if key:
                 headers["PayPal-Request-Id"] = key
-            response = transport.session_at(self.address).post(
-                self.address + path, json=body, headers=headers
+            response = transport.session_at(self.url).post(
+                self.url + path, json=body, headers=headers
             )
             return response.status_code, response.text, response.headers
 
@@ -109,11 +109,11 @@ class Client:
         token, seconds = text(body, "access_token"), body.get("expires_in")
         if not token or not isinstance(seconds, int):
             raise PayPalError(errors.not_sent(errors.unreadable()))
-        _tokens[self.address, self.digest] = token, time.time() + seconds - TOKEN_MARGIN
+        _tokens[self.url, self.digest] = token, time.time() + seconds - TOKEN_MARGIN
         return token
 
     def _token(self) -> str:
-        token, expires_at = _tokens.get((self.address, self.digest), ("", 0))
+        token, expires_at = _tokens.get((self.url, self.digest), ("", 0))
         return token if time.time() < expires_at else self.authenticate()
 
     def _with_token(self, send: Callable[[str], RawResponse]) -> Response:
@@ -128,8 +128,8 @@ class Client:
     def _sdk(self, method: str, options: dict[str, Any], token: str) -> RawResponse:
         from orders.handlers.paypal import sdk  # slow to import
 
-        session = transport.session_at(self.address)
-        return sdk.call(method, options, session=session, address=self.address, token=token)
+        session = transport.session_at(self.url)
+        return sdk.call(method, options, session=session, url=self.url, token=token)
 
     def _send(self, send: Callable[[str], RawResponse], token: str) -> Response:
         try:
@@ -144,7 +144,7 @@ class Client:
         if status // 100 == 2 and isinstance(body, dict):
             return Response(status, body, transport.time_in(headers))
         if status == requests.codes.unauthorized:
-            _tokens.pop((self.address, self.digest), None)
+            _tokens.pop((self.url, self.digest), None)
         failure = errors.from_response(status, body)
         log.info("paypal_error", **failure.outcome.response)
         raise failure

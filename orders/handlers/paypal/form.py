@@ -37,7 +37,7 @@ class PayPalForm(RedirectForm):
             raise FormUnavailable(reason)
         order = self._create_order(visit, {"return_url": return_url, "cancel_url": cancel_url})
         url, order_id = link(order, "payer-action") or link(order, "approve"), text(order, "id")
-        if not (ID.fullmatch(order_id) and url.startswith(("https://", f"{self.client.address}/"))):
+        if not (ID.fullmatch(order_id) and url.startswith(("https://", f"{self.client.url}/"))):
             raise FormUnavailable("PayPal's response has no approval link.")
         return Redirect(url=url, token=order_id)
 

@@ -77,7 +77,7 @@ class PayPalHandler(HttpHandler):
     def client(self) -> Client:
         """The merchant's access to PayPal, which payouts share."""
         return Client(
-            address=self.address,
+            url=self.address,
             secrets=self.secrets,
             digest=self.credentials,
             no_credentials=self.no_credentials,
@@ -140,7 +140,7 @@ class PayPalHandler(HttpHandler):
             request = replace(request, token=request.prepared)  # the wallet names no payment
             if not (request.prepared or request.reference):
                 if self.clock.now() is None:
-                    self.ask_time()
+                    self.sync_clock()
                 return charges.look_up_unprepared(self.client, request)
         outcome = charges.look_up(self.client, request)
         if outcome.code in (NO_SUCH_ID, "absent") and outcome.absent_at is None:

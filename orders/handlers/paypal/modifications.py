@@ -14,7 +14,7 @@ from orders.handlers.base import (
     Outcome,
     Result,
 )
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.paypal import errors, old_orders, outcomes
 from orders.handlers.paypal.client import Client
@@ -47,7 +47,7 @@ def modify(
     send: Callable[[Order], Outcome],
 ) -> Outcome:
     """Read the order, send the request unless the order settles it, and check a rejection."""
-    with begun_within(request.begin_within):
+    with send_deadline(request.begin_within):
         try:
             order = old_orders.read(client, request.payment)
         except PayPalError as error:

@@ -15,7 +15,7 @@ from orders.handlers.base import (
     ProviderUnreadable,
     Result,
 )
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payouts import PayoutProvider, PayoutRequest, PayoutState, ProviderPayout
 from orders.handlers.paypal import (
@@ -70,7 +70,7 @@ class PayPalPayouts(PayoutProvider):
 
     def send_payout(self, request: PayoutRequest) -> Outcome:
         try:
-            with begun_within(request.begin_within):
+            with send_deadline(request.begin_within):
                 batch = self._client.post_money(
                     batches.PATH, request.handler_key, _body(request)
                 ).body

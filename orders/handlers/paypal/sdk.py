@@ -25,7 +25,7 @@ class _RawResponses:
 
 
 def call(
-    method: str, options: dict[str, Any], *, session: requests.Session, address: str, token: str
+    method: str, options: dict[str, Any], *, session: requests.Session, url: str, token: str
 ) -> tuple[int, str, Mapping[str, str]]:
     """Call an SDK method, such as `orders.get_order`, once. Return the status, body and headers.
 
@@ -43,7 +43,7 @@ def call(
             o_auth_token=OAuthToken(access_token=token, token_type="Bearer"),  # noqa: S106
         ),
     )
-    client.config.environments = {Environment.SANDBOX: {Server.DEFAULT: address}}
+    client.config.environments = {Environment.SANDBOX: {Server.DEFAULT: url}}
     controller, name = method.split(".")
     argument = options["id"] if name.endswith("_payment_token") else options
     try:

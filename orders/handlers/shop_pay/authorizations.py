@@ -15,7 +15,7 @@ from orders.handlers.base import (
     Outcome,
     Result,
 )
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.shop_pay import documents, receipts
 from orders.handlers.shop_pay.client import Client
@@ -71,7 +71,7 @@ def _modify(
     send: Callable[[Order, Transaction], Any],
     decide: Decide,
 ) -> Outcome:
-    with begun_within(request.begin_within):
+    with send_deadline(request.begin_within):
         try:
             receipt, order = receipts.read_paid(client, request.payment)
         except ShopifyError as error:

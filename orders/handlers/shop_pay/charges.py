@@ -25,7 +25,7 @@ from orders.handlers.base import (
     Outcome,
     Result,
 )
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.shop_pay import documents, labels, receipts, tokens
 from orders.handlers.shop_pay.client import Client
@@ -73,7 +73,7 @@ def charge(client: Client, request: ChargeRequest, *, capture_mode: str) -> Outc
         return _unusable(
             f"This merchant's Shop Pay account can only pay checkouts with {capture_mode} capture."
         )
-    with begun_within(request.begin_within):
+    with send_deadline(request.begin_within):
         try:
             # This also shows that the result will be readable, before any money moves.
             earlier = receipts.of_source(client, session.source_identifier)

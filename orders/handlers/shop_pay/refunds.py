@@ -15,7 +15,7 @@ from orders.handlers.base import (
     Outcome,
     Result,
 )
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.shop_pay import documents, labels, receipts
 from orders.handlers.shop_pay.client import Client
@@ -33,7 +33,7 @@ def refund(client: Client, request: ModificationRequest) -> Outcome:
     """Refund an amount to the original payment method, unless this refund already exists."""
     operation_id = request.metadata["sarvex_operation"]
     digits = request.metadata.get("sarvex_request", "")
-    with begun_within(request.begin_within):
+    with send_deadline(request.begin_within):
         try:
             _, order = receipts.read_paid(client, request.payment)
         except ShopifyError as error:

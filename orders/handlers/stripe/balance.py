@@ -11,7 +11,7 @@ import stripe
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.stripe.documents import id_of, metadata_value, nested
-from orders.handlers.stripe.lists import Listing, readable
+from orders.handlers.stripe.lists import Listing, wrap_read_errors
 
 # Keyed by Stripe's reporting category. Unlisted categories map to `other`.
 KINDS = {
@@ -37,7 +37,7 @@ def balance_transactions(
 
     Raises `ProviderUnreadable` if the list is incomplete.
     """
-    with readable():
+    with wrap_read_errors():
         for transaction in Listing(
             lambda params: client.v1.balance_transactions.list(params),
             created={"gte": int(begin.timestamp()), "lt": int(end.timestamp())},
@@ -54,7 +54,7 @@ def paid_out_with(client: stripe.StripeClient, payout: str) -> Iterator[str]:
     Raises:
         ProviderUnreadable: Stripe has not reconciled the payout yet, or the list is unreadable.
     """
-    with readable():
+    with wrap_read_errors():
         document = client.v1.payouts.retrieve(payout).to_dict()
         if not document.get("automatic"):
             return

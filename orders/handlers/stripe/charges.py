@@ -11,7 +11,7 @@ import stripe
 
 from orders.base.keywords import renamed
 from orders.handlers.base import KEY_SPENT, ChargeRequest, Outcome, Result
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.stripe.challenges import is_provisional
 from orders.handlers.stripe.charge_params import CARD_TOKEN, intent_params, token_id
@@ -40,7 +40,7 @@ def create_payment(client: stripe.StripeClient, request: ChargeRequest) -> Outco
     operation = request.metadata.get("sarvex_operation", "")
     read = hand_off_outcome if request.return_url else charge_outcome
     classify = saved_charge_rejection if request.is_saved_method else charge_rejection
-    with begun_within(request.begin_within):
+    with send_deadline(request.begin_within):
         if token.startswith(CARD_TOKEN):
             exchange = _create_payment_method(client, request, token)
             if exchange.result is not Result.SUCCEEDED:

@@ -16,7 +16,7 @@ from orders.handlers.connections import deadline_pools, response_deadline
 from orders.handlers.exchanges import begin_exchange
 from orders.handlers.transport import CONNECT_TIMEOUT, clock_at, is_not_connected, time_in
 
-TIME_TIMEOUT = timedelta(seconds=2)  # short, because the `ask_time` request is trivial
+TIME_TIMEOUT = timedelta(seconds=2)  # short, because the `sync_clock` request is trivial
 
 
 class _HttpClient(stripe.HTTPClient):
@@ -24,9 +24,9 @@ class _HttpClient(stripe.HTTPClient):
 
     name = "urllib3"
 
-    def __init__(self, address: str, timeout: timedelta) -> None:
+    def __init__(self, url: str, timeout: timedelta) -> None:
         super().__init__()
-        self._address, self._clock = address, clock_at(address)
+        self._address, self._clock = url, clock_at(url)
         self._timeout = timeout.total_seconds()
 
     def request(
@@ -59,37 +59,37 @@ class _HttpClient(stripe.HTTPClient):
         responded_at = time_in(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
         if responded_at is not None and "json" in response.headers.get("Content-Type", ""):
-            self._clock.hear(responded_at, asked_at=sent_at)
+            self._clock.observe(responded_at, asked_at=sent_at)
         return response.data, response.status, response.headers
 
 
 def client_for(
-    secret_key: str, address: str = "", timeout: timedelta | None = None
+    secret_key: str, url: str = "", timeout: timedelta | None = None
 ) -> stripe.StripeClient:
     """Return the client for a key. The URL and the timeout default to the settings."""
-    address = address or settings.STRIPE_API_BASE or stripe.DEFAULT_API_BASE
-    return cached_client(secret_key, address, timeout or settings.SARVEX_PROVIDER_TIMEOUT)
+    url = url or settings.STRIPE_API_BASE or stripe.DEFAULT_API_BASE
+    return cached_client(secret_key, url, timeout or settings.SARVEX_PROVIDER_TIMEOUT)
 
 
 @lru_cache(maxsize=1024)
-def cached_client(secret_key: str, address: str, timeout: timedelta) -> stripe.StripeClient:
-    base_urls: dict[str, str] = {"api": address}
+def cached_client(secret_key: str, url: str, timeout: timedelta) -> stripe.StripeClient:
+    base_urls: dict[str, str] = {"api": url}
     return stripe.StripeClient(
         secret_key,
-        http_client=_HttpClient(address, timeout),
+        http_client=_HttpClient(url, timeout),
         max_network_retries=0,
         base_addresses=base_urls,  # type: ignore[arg-type]
     )
 
 
-def ask_time(address: str) -> None:
+def sync_clock(url: str) -> None:
     """Update the provider clock with an unauthenticated request.
 
     Stripe rejects the request, but the error response still has a `Date` header.
     """
-    clock = clock_at(address)
+    clock = clock_at(url)
     try:
-        _HttpClient(address, TIME_TIMEOUT).request("GET", f"{address}/v1/account", None)
+        _HttpClient(url, TIME_TIMEOUT).request("GET", f"{url}/v1/account", None)
     except stripe.APIConnectionError as error:
         clock.miss(is_reachable=not is_not_connected(error))
     else:

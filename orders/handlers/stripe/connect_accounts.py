@@ -8,7 +8,7 @@ from typing import Any
 import stripe
 
 from orders.handlers.base import Outcome, ProviderUnreadable, Result
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payouts import OnboardingLink, Recipient, RecipientRequest, UnknownRecipient
 from orders.handlers.stripe.connect_transfers import rejection
@@ -21,7 +21,7 @@ from orders.handlers.stripe.documents import (
     wrong_object,
 )
 from orders.handlers.stripe.errors import body_of, outcome_of_error, query, sending
-from orders.handlers.stripe.lists import Listing, readable
+from orders.handlers.stripe.lists import Listing, wrap_read_errors
 
 # The equivalent of the deprecated `type=express`.
 CONTROLLER: Any = {
@@ -46,7 +46,7 @@ def create(client: stripe.StripeClient, request: RecipientRequest) -> Outcome:
         params["email"] = request.email
     if request.country:
         params["country"] = request.country
-    with begun_within(request.begin_within), sending(rejection) as attempt:
+    with send_deadline(request.begin_within), sending(rejection) as attempt:
         options: stripe.RequestOptions = {"idempotency_key": request.handler_key}
         account = client.v1.accounts.create(params=params, options=options).to_dict()
         is_own = is_made_by(account, request.metadata["sarvex_operation"])
@@ -79,7 +79,7 @@ def look_up(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
 
 def read(client: stripe.StripeClient, account_id: str) -> Recipient:
     """Return whether an account can receive transfers."""
-    with readable():
+    with wrap_read_errors():
         try:
             account = client.v1.accounts.retrieve(account_id).to_dict()
         except stripe.StripeError as error:
@@ -99,7 +99,7 @@ def read(client: stripe.StripeClient, account_id: str) -> Recipient:
 
 def link(client: stripe.StripeClient, account_id: str, return_url: str) -> OnboardingLink:
     """Create a single-use link to Stripe's hosted onboarding."""
-    with readable():
+    with wrap_read_errors():
         try:
             account_link = client.v1.account_links.create(
                 params={

@@ -12,7 +12,7 @@ import structlog
 
 from orders.base.id_formats import OPERATION_ID
 from orders.handlers.base import AMOUNT_NOT_ALLOWED, NO_SUCH_ID, Outcome, ProviderUnreadable, Result
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payouts import PayoutRequest, PayoutState, ProviderPayout
 from orders.handlers.stripe.documents import (
@@ -27,7 +27,7 @@ from orders.handlers.stripe.documents import (
     wrong_object,
 )
 from orders.handlers.stripe.errors import query, sending
-from orders.handlers.stripe.lists import Listing, readable
+from orders.handlers.stripe.lists import Listing, wrap_read_errors
 from orders.handlers.stripe.rejections import AMOUNT_CODES, misconfigured
 
 log = structlog.get_logger(__name__)
@@ -42,7 +42,7 @@ OTHER_TRANSFER = "Stripe's response is about a different transfer."
 
 def send(client: stripe.StripeClient, request: PayoutRequest) -> Outcome:
     """Create a transfer in a transfer group of its own, by which `look_up` finds it."""
-    with begun_within(request.begin_within), sending(rejection) as attempt:
+    with send_deadline(request.begin_within), sending(rejection) as attempt:
         transfer = client.v1.transfers.create(
             params={
                 "amount": request.amount,
@@ -94,7 +94,7 @@ def look_up(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
 def read(client: stripe.StripeClient, reference: str) -> ProviderPayout | None:
     """Return a transfer's current state, or None if it is unreadable."""
     try:
-        with readable():
+        with wrap_read_errors():
             return _payout(_retrieve(client, reference))
     except ProviderUnreadable:
         return None
@@ -104,7 +104,7 @@ def created(
     client: stripe.StripeClient, begin: datetime, end: datetime
 ) -> Iterator[ProviderPayout]:
     """Yield the transfers created in a period, newest first."""
-    with readable():
+    with wrap_read_errors():
         yield from map(_payout, Listing(client.v1.transfers.list, created=_period(begin, end)))
 
 
@@ -113,7 +113,7 @@ def reversed_in(client: stripe.StripeClient, begin: datetime, end: datetime) -> 
     events = Listing(
         client.v1.events.list, types=["transfer.reversed"], created=_period(begin, end)
     )
-    with readable():
+    with wrap_read_errors():
         try:
             for event in events:
                 yield id_of(nested(event.get("data"), "object"))

@@ -100,7 +100,7 @@ def metadata_value(document: dict[str, Any], name: str) -> str:
     return value if SARVEX_ID.fullmatch(value) else ""
 
 
-def request_digits_of(document: dict[str, Any]) -> str:
+def request_digest_of(document: dict[str, Any]) -> str:
     """Return the request digits in an object's metadata.
 
     Older charges lack `sarvex_request`, but their order id ends with the same digits.
@@ -115,7 +115,7 @@ def is_made_by(document: dict[str, Any], operation_id: str) -> bool:
 def is_made_for(document: dict[str, Any], request_digits: str) -> bool:
     """Whether any Sarvex operation created the object for this request."""
     is_known = bool(request_digits and operation_of(document))
-    return is_known and request_digits_of(document) == request_digits
+    return is_known and request_digest_of(document) == request_digits
 
 
 def wrong_object(message: str) -> Outcome:

@@ -28,7 +28,7 @@ Classifier = Callable[[dict[str, Any], dict[str, Any]], Outcome]
 
 @dataclass(slots=True)
 class Attempt:
-    """The outcome of a request that moves money. `refusal` is Stripe's error for a decline."""
+    """The outcome of a request that moves money. `error` is Stripe's error for a decline."""
 
     outcome: Outcome
     error: stripe.StripeError | None = None

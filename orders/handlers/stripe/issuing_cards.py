@@ -10,7 +10,7 @@ from typing import Any
 import stripe
 
 from orders.handlers.base import NO_SUCH_ID, Outcome, Result
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.issuing import (
     CARD_CANCELED,
     CARD_REJECTED,
@@ -32,7 +32,7 @@ from orders.handlers.stripe.documents import (
 )
 from orders.handlers.stripe.errors import body_of, is_rejection, query, sending
 from orders.handlers.stripe.issuing_documents import card_of
-from orders.handlers.stripe.lists import Listing, readable
+from orders.handlers.stripe.lists import Listing, wrap_read_errors
 from orders.handlers.stripe.rejections import SETUP_CODES, SETUP_MESSAGE, misconfigured
 from orders.handlers.transport import time_in
 
@@ -52,7 +52,7 @@ def create(client: stripe.StripeClient, request: CardRequest) -> Outcome:
     }
     if limits := issuing_limits.spending_limits(request.limits):
         params["spending_controls"] = {"spending_limits": limits}
-    with begun_within(request.begin_within), sending(_rejection) as attempt:
+    with send_deadline(request.begin_within), sending(_rejection) as attempt:
         options: stripe.RequestOptions = {"idempotency_key": request.handler_key}
         card = card_of(client.v1.issuing.cards.create(params, options).to_dict())
         is_ours = card.operation_id == request.metadata["sarvex_operation"]
@@ -63,7 +63,7 @@ def create(client: stripe.StripeClient, request: CardRequest) -> Outcome:
 def update(client: stripe.StripeClient, request: CardUpdate) -> Outcome:
     """Set a card's status."""
     params: Any = {"status": request.state.value, "metadata": request.metadata}
-    with begun_within(request.begin_within), sending(_rejection) as attempt:
+    with send_deadline(request.begin_within), sending(_rejection) as attempt:
         options: stripe.RequestOptions = {"idempotency_key": request.handler_key}
         response: Any = client.v1.issuing.cards.update(request.reference, params, options)
         card = card_of(response.to_dict())
@@ -122,13 +122,13 @@ def check(
 
 def read(client: stripe.StripeClient, reference: str) -> ProviderCard:
     """Retrieve a card. Raises `ProviderUnreadable`."""
-    with readable():
+    with wrap_read_errors():
         return _retrieve(client, reference)[0]
 
 
 def ephemeral_key(client: stripe.StripeClient, reference: str, nonce: str) -> EphemeralKey:
     """Exchange a nonce from Stripe.js. Raises `EphemeralKeyRejected` or `ProviderUnreadable`."""
-    with readable():
+    with wrap_read_errors():
         try:
             key = client.v1.ephemeral_keys.create({"issuing_card": reference, "nonce": nonce})
         except stripe.StripeError as error:

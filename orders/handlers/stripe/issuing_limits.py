@@ -15,7 +15,7 @@ import stripe
 
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.stripe.documents import nested
-from orders.handlers.stripe.lists import readable
+from orders.handlers.stripe.lists import wrap_read_errors
 
 INTERVALS = {
     "purchase": "per_authorization",
@@ -50,7 +50,7 @@ def set_limits(
     `previous` replaces the metadata until the first update. Raises `ProviderUnreadable`.
     """
     cards = client.v1.issuing.cards
-    with readable():
+    with wrap_read_errors():
         card = cards.retrieve(reference).to_dict()
         controls, current = card["spending_controls"], _limits_of(card)
         own = _limits_in_metadata(card, OWN_KEY) or (

@@ -11,14 +11,14 @@ from orders.handlers.base import ProviderUnreadable
 from orders.handlers.issuing import ProviderAuthorization, ProviderTransaction
 from orders.handlers.stripe.documents import id_of
 from orders.handlers.stripe.issuing_documents import authorization_of, transaction_of
-from orders.handlers.stripe.lists import Listing, readable
+from orders.handlers.stripe.lists import Listing, wrap_read_errors
 
 API_VERSION: str = stripe.api_version
 
 
 def authorization(client: stripe.StripeClient, reference: str) -> ProviderAuthorization:
     """Retrieve an authorisation."""
-    with readable():
+    with wrap_read_errors():
         document = client.v1.issuing.authorizations.retrieve(reference).to_dict()
         if id_of(document) != reference:
             raise ProviderUnreadable("Stripe returned a different authorisation.")
@@ -27,7 +27,7 @@ def authorization(client: stripe.StripeClient, reference: str) -> ProviderAuthor
 
 def transaction(client: stripe.StripeClient, reference: str) -> ProviderTransaction | None:
     """Retrieve a transaction."""
-    with readable():
+    with wrap_read_errors():
         document = client.v1.issuing.transactions.retrieve(reference).to_dict()
         if id_of(document) != reference:
             raise ProviderUnreadable("Stripe returned a different transaction.")
@@ -39,7 +39,7 @@ def authorizations(
 ) -> Iterator[tuple[str, str]]:
     """List the card and authorisation ids of a period."""
     service, created = client.v1.issuing.authorizations, _period(begin, end)
-    with readable():
+    with wrap_read_errors():
         for document in Listing(service.list, created=created):
             yield id_of(document["card"]), document["id"]
 
@@ -49,7 +49,7 @@ def transactions(
 ) -> Iterator[ProviderTransaction]:
     """List the captures and refunds of a period."""
     listing = Listing(client.v1.issuing.transactions.list, created=_period(begin, end))
-    with readable():
+    with wrap_read_errors():
         yield from filter(None, map(transaction_of, listing))
 
 

@@ -20,7 +20,7 @@ PAGE = 100  # Stripe's maximum page size
 
 
 @contextmanager
-def readable() -> Iterator[None]:
+def wrap_read_errors() -> Iterator[None]:
     """Convert any exception in the block to `ProviderUnreadable`."""
     try:
         yield

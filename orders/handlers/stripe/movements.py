@@ -15,7 +15,7 @@ import stripe
 
 from orders.base.keywords import renamed
 from orders.handlers.base import ModificationRequest, Outcome, Result
-from orders.handlers.connections import begun_within
+from orders.handlers.connections import send_deadline
 from orders.handlers.stripe.charges import charge  # noqa: F401 (a released import path)
 from orders.handlers.stripe.documents import (
     WRONG_PAYMENT,
@@ -55,7 +55,7 @@ def capture(client: stripe.StripeClient, request: ModificationRequest) -> Outcom
     No metadata is sent, because it would overwrite the metadata that charge look-ups rely on.
     """
     to_outcome = partial(capture_outcome, amount=request.amount)
-    with begun_within(request.begin_within), sending() as attempt:
+    with send_deadline(request.begin_within), sending() as attempt:
         response = client.v1.payment_intents.capture(
             request.payment,
             params={"amount_to_capture": request.amount},
@@ -68,7 +68,7 @@ def capture(client: stripe.StripeClient, request: ModificationRequest) -> Outcom
 @renamed(order="request")
 def void(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     """Cancel a PaymentIntent, releasing its authorisation."""
-    with begun_within(request.begin_within), sending() as attempt:
+    with send_deadline(request.begin_within), sending() as attempt:
         response = client.v1.payment_intents.cancel(
             request.payment, options={"idempotency_key": request.handler_key}
         )
@@ -86,7 +86,7 @@ def refund(client: stripe.StripeClient, request: ModificationRequest) -> Outcome
     }
     if request.reason:
         params["reason"] = request.reason
-    with begun_within(request.begin_within), sending() as attempt:
+    with send_deadline(request.begin_within), sending() as attempt:
         options: stripe.RequestOptions = {"idempotency_key": request.handler_key}
         response = client.v1.refunds.create(params=params, options=options).to_dict()
         is_same_payment = id_of(response.get("payment_intent")) == request.payment

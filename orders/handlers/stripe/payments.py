@@ -19,11 +19,11 @@ from orders.handlers.stripe.documents import (
     operation_of,
     optional_text,
     optional_timestamp,
-    request_digits_of,
+    request_digest_of,
     trace_reference_of,
 )
 from orders.handlers.stripe.events import DISPUTE_STATUSES, REFUND_STATUSES, payment_of
-from orders.handlers.stripe.lists import Listing, readable
+from orders.handlers.stripe.lists import Listing, wrap_read_errors
 from orders.handlers.stripe.look_ups import read_intent
 from orders.handlers.stripe.partial_captures import real_refunds, released_amount, split_refunds
 from orders.handlers.stripe.radar import fraud_warning
@@ -81,7 +81,7 @@ def payments_made(
 
     Raises `ProviderUnreadable` if the list is incomplete.
     """
-    with readable():
+    with wrap_read_errors():
         created = {"gte": int(begin.timestamp()), "lt": int(end.timestamp())}
         for intent in Listing(
             lambda params: client.v1.payment_intents.list(params),
@@ -99,7 +99,7 @@ def payments_reversed(client: stripe.StripeClient, begin: datetime, end: datetim
     Raises `ProviderUnreadable` if a list is incomplete.
     """
     created = {"gte": int(begin.timestamp()), "lt": int(end.timestamp())}
-    with readable():
+    with wrap_read_errors():
         for refund in Listing(lambda params: client.v1.refunds.list(params), created=created):
             yield id_of(refund.get("payment_intent"))
         for dispute in Listing(lambda params: client.v1.disputes.list(params), created=created):
@@ -115,7 +115,7 @@ def reservations_ended(
     Raises `ProviderUnreadable` if the list is incomplete.
     """
     created = {"gte": int(begin.timestamp()), "lt": int(end.timestamp())}
-    with readable():
+    with wrap_read_errors():
         yield from _payments_in_events(client, RESERVATION_ENDED, created)
 
 
@@ -155,7 +155,7 @@ def _payment(intent: dict[str, Any], refunds: list[Reversal]) -> ProviderPayment
         merchant_id=str(nested(intent, "metadata").get("sarvex_merchant") or ""),
         checkout_id=metadata_value(intent, "checkout"),
         order_id=metadata_value(intent, "order"),
-        request_digits=request_digits_of(intent),
+        request_digits=request_digest_of(intent),
         shop_order_digits=metadata_value(intent, "shop_order"),
         is_undecided=intent.get("status") in UNDECIDED or is_provisional(intent),
         refunded_amount=_refunded_amount(intent, refunds),

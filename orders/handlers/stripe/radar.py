@@ -9,7 +9,7 @@ import structlog
 
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.stripe.documents import id_of
-from orders.handlers.stripe.lists import Listing, readable
+from orders.handlers.stripe.lists import Listing, wrap_read_errors
 
 log = structlog.get_logger(__name__)
 
@@ -22,7 +22,7 @@ def fraud_warning(client: stripe.StripeClient, intent: dict[str, Any]) -> str | 
     )
     review = id_of(intent.get("review"))
     try:
-        with readable():
+        with wrap_read_errors():
             if any(warnings):
                 return "early_fraud_warning"
             return "review" if review and client.v1.reviews.retrieve(review).open else ""

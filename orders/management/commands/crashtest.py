@@ -47,7 +47,7 @@ class Command(BaseCommand):
         self.stdout.write(HEADER + f"({total} test cases)")
         failures = 0
         for run in run_scenarios(stack):
-            failures += not run.held
+            failures += not run.passed
             self.stdout.write(_row(run))
         if failures:
             raise CommandError(f"{failures} of {total} test cases failed")
@@ -78,8 +78,8 @@ def _row(run: Run) -> str:
     return ROW.format(
         step=run.step,
         follow_up=run.follow_up,
-        answer=run.answer,
+        answer=run.outcome,
         charges=run.charges,
         orders=run.orders,
-        verdict="passed" if run.held else f"FAILED: {run.why}",
+        verdict="passed" if run.passed else f"FAILED: {run.failure_reason}",
     )

@@ -7,7 +7,7 @@ from django.db.models import F, Q
 from django.db.models.functions import Lower, Now
 
 from orders.base.emails import validate_email
-from orders.models.merchants import known_time_zone
+from orders.models.merchants import validate_time_zone
 
 MODELS = [
     migrations.CreateModel(
@@ -50,7 +50,7 @@ MODELS = [
             ("created_at", models.DateTimeField(db_default=Now())),
             (
                 "time_zone",
-                models.CharField(default="UTC", max_length=64, validators=[known_time_zone]),
+                models.CharField(default="UTC", max_length=64, validators=[validate_time_zone]),
             ),
             ("support_refund_limit", models.BigIntegerField(db_default=0, default=0)),
             (

@@ -30,7 +30,7 @@ from orders.platforms.payment_settings import FIELDS
 from orders.platforms.registration import remove_platform, set_platform
 from orders.platforms.shop_profile import profile_of
 from orders.ui.forms.actions import Action, serve
-from orders.ui.forms.claims import earlier_request, is_intent
+from orders.ui.forms.claims import earlier_request, is_form_token
 from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import Viewer
 
@@ -225,11 +225,14 @@ def delete_platform(request: HttpRequest, viewer: Viewer, platform_id: int) -> H
         platform = _find(viewer, platform_id)
     except NotFound:
         # A double click or the Back button returns to the form of a platform that is gone.
-        intent = request.POST.get("intent") or request.GET.get("intent", "")
-        if not (is_intent(intent) and earlier_request(viewer, own_merchant(viewer).id, intent)):
+        form_token = request.POST.get("intent") or request.GET.get("intent", "")
+        if not (
+            is_form_token(form_token)
+            and earlier_request(viewer, own_merchant(viewer).id, form_token)
+        ):
             raise
         messages.info(request, "The platform is removed.")
-        return redirect(viewer.address("agents"))
+        return redirect(viewer.url("agents"))
     return serve(request, RemovePlatform(viewer, platform))
 
 

@@ -37,7 +37,7 @@ from orders.payments.retries.keys import RequestInProgress
 from orders.platforms.page_keys import page_key_problem
 from orders.platforms.payment_settings import payment_forms_of
 from orders.stores.catalogue.tax_warnings import tax_warnings
-from orders.ui.forms.claims import claim_of, is_intent, new_intent
+from orders.ui.forms.claims import claim_of, is_form_token, new_form_token
 
 SECTION = "setup"
 TONES = {Safety.SAFE: "good", Safety.NOT_PROVEN: "warn", Safety.UNSAFE: "bad"}
@@ -55,9 +55,9 @@ def checklist(request: HttpRequest, member: Member) -> HttpResponse:
         "progress": progress,
         "modes": modes,
         "connected": [provider for provider in progress.providers if provider.is_configured],
-        "testable": [(name, label_of(name), new_intent()) for name in testable_handlers(modes)],
+        "testable": [(name, label_of(name), new_form_token()) for name in testable_handlers(modes)],
         "testable_on_page": [
-            (name, label_of(name), new_intent()) for name in modes.test if name in forms
+            (name, label_of(name), new_form_token()) for name in modes.test if name in forms
         ],
         "providers": [(row, key_problems.get(row.handler)) for row in progress.providers],
         "needs_token": bool(offered) and forms.keys().isdisjoint(offered),
@@ -74,8 +74,8 @@ def checklist(request: HttpRequest, member: Member) -> HttpResponse:
 @for_managers
 def purchase(request: HttpRequest, member: Member) -> HttpResponse:
     """Make a test purchase, or open the buyer's page for one. Resubmitting is safe."""
-    handler, intent = request.POST.get("handler", ""), request.POST.get("intent", "")
-    if not (is_intent(intent) and handler.isprintable()):
+    handler, form_token = request.POST.get("handler", ""), request.POST.get("intent", "")
+    if not (is_form_token(form_token) and handler.isprintable()):
         raise BadRequest("not a form of the checklist")
     claim = claim_of(
         request,
@@ -83,7 +83,7 @@ def purchase(request: HttpRequest, member: Member) -> HttpResponse:
         merchant_id=member.merchant_id,
         route="test_purchase",
         subject=handler,
-        intent=intent,
+        form_token=form_token,
     )
     try:
         if "on_page" in request.POST:

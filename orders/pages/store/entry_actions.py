@@ -29,7 +29,7 @@ from orders.stores.catalogue.entries import (
 )
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Action, Button, serve
-from orders.ui.forms.claims import earlier_request, is_intent
+from orders.ui.forms.claims import earlier_request, is_form_token
 from orders.ui.spending.actions import own_merchant
 from orders.ui.spending.lists import PAGE_SIZE, find
 from orders.ui.viewer import Viewer
@@ -59,11 +59,14 @@ class EntryPages:
             entry = self._find(viewer, entry_id)
         except NotFound:
             # A double click or the Back button returns to the form of an entry that is gone.
-            intent = request.POST.get("intent") or request.GET.get("intent", "")
-            if not (is_intent(intent) and earlier_request(viewer, own_merchant(viewer).id, intent)):
+            form_token = request.POST.get("intent") or request.GET.get("intent", "")
+            if not (
+                is_form_token(form_token)
+                and earlier_request(viewer, own_merchant(viewer).id, form_token)
+            ):
                 raise
             messages.info(request, f"The {self.noun} is deleted.")
-            return redirect(viewer.address(self.tab))
+            return redirect(viewer.url(self.tab))
         return serve(request, DeleteEntry(viewer, self, entry))
 
     def _find(self, viewer: Viewer, entry_id: str) -> Entry:
@@ -91,7 +94,7 @@ class EntryAction(Action[Merchant]):
 
     @property
     def back(self) -> str:
-        return self.viewer.address(self.pages.tab)
+        return self.viewer.url(self.pages.tab)
 
     @property
     def subject_label(self) -> str:
@@ -129,7 +132,7 @@ class SaveEntry(EntryAction):
     @property
     def delete_url(self) -> str:
         name = f"delete-{self.pages.tab}"
-        return self.viewer.address(name, entry_id=str(self.entry.pk)) if self.entry else ""
+        return self.viewer.url(name, entry_id=str(self.entry.pk)) if self.entry else ""
 
     @property
     def picture(self) -> str:

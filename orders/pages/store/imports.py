@@ -154,7 +154,7 @@ def _save(
         actor=viewer.actor,
         now=timezone.now(),
     )
-    return redirect(viewer.address("product-import", import_id=str(saved.id)))
+    return redirect(viewer.url("product-import", import_id=str(saved.id)))
 
 
 def _show(request: HttpRequest, viewer: Viewer, saved: ProductImport) -> HttpResponse:

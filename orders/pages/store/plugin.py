@@ -18,7 +18,7 @@ from orders.pages.api_keys import REPLAY_WINDOW
 from orders.pages.store.tabs import SECTION
 from orders.stores.plugin_keys import has_plugin, plugin_keys, replace_plugin_key
 from orders.stores.woocommerce.plugin_archive import plugin_archive
-from orders.ui.forms.claims import IS_INTENT, new_intent
+from orders.ui.forms.claims import new_form_token, validate_form_token
 from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import Viewer
@@ -28,7 +28,9 @@ PERMISSIONS = ("orders.change_apikey", "orders.refund_order_without_limit")
 
 
 class DownloadForm(forms.Form):
-    intent = forms.CharField(validators=[IS_INTENT], widget=forms.HiddenInput, initial=new_intent)
+    intent = forms.CharField(
+        validators=[validate_form_token], widget=forms.HiddenInput, initial=new_form_token
+    )
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -53,11 +55,11 @@ def plugin(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     return viewer.page(request, "pages/store/plugin.html", context, section=SECTION, status=status)
 
 
-def _download(request: HttpRequest, viewer: Viewer, intent: str) -> HttpResponse:
+def _download(request: HttpRequest, viewer: Viewer, form_token: str) -> HttpResponse:
     merchant_id, now = own_merchant(viewer).id, timezone.now()
     url = (settings.SARVEX_URL or request.build_absolute_uri("/")).rstrip("/")
     full_key, key = replace_plugin_key(
-        merchant_id=merchant_id, intent=intent, actor=viewer.actor, now=now
+        merchant_id=merchant_id, form_token=form_token, actor=viewer.actor, now=now
     )
     if key.revoked_at or now - key.created_at > REPLAY_WINDOW:
         raise Invalid("This form was already used. Download again to get a new key.")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.handlers.base import Outcome, Result
 from orders.models import ExternalMovement, Operation, OrphanCharge
-from orders.payments.restore.lost_requests import digits_of
+from orders.payments.restore.lost_requests import operation_digest
 
 PAID_FOR = Outcome(
     result=Result.NOT_SENT,
@@ -33,7 +33,7 @@ def duplicate_outcome(operation: Operation) -> Outcome | None:
         return None
     if operation.type == Operation.Type.CHARGE:
         orphans = OrphanCharge.held_for(operation.purchase)
-        is_paid_for = orphans.exclude(request_digits=digits_of(operation)).exists()
+        is_paid_for = orphans.exclude(request_digits=operation_digest(operation)).exists()
         return PAID_FOR if is_paid_for else None
     if operation.type == Operation.Type.REFUND:
         return REFUNDED if ExternalMovement.made_instead_of(operation).exists() else None

@@ -10,7 +10,7 @@ from django.db.models import F
 
 from idempotency.responses import Claim
 from orders.models import ExternalMovement, Operation, Order
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from orders.payments.plans import AttemptContext
 
 
@@ -38,7 +38,7 @@ def lost_refund(context: AttemptContext, order: Order) -> Operation | None:
     order must be locked.
     """
     claim = context.claim
-    request_digest = request_digits(
+    request_digest = key_digest(
         merchant=claim.merchant, key=claim.key, generation=context.key.generation
     )
     movement = ExternalMovement.lost_refunds(order).filter(request_digits=request_digest).first()

@@ -2,7 +2,7 @@
 
 If the provider reports a key conflict on an operation's first attempt, the key was used before:
 either by this installation, whose database has since lost its last commits, or by another one. The
-payment is recognised by `request_digits`, a digest that depends only on the merchant, the key and
+payment is recognised by `key_digest`, a digest that depends only on the merchant, the key and
 its generation. This module never moves money.
 """
 
@@ -33,7 +33,7 @@ from orders.handlers.base import (
 )
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation, Order, OrphanCharge
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from orders.payments.restore.hold_orphan import hold_orphan
 
 log = structlog.get_logger(__name__)
@@ -116,7 +116,7 @@ def held_for_another(operation: Operation, outcome: Outcome) -> Outcome:
 
 def _orphan(operation: Operation) -> LostRequest | None:
     """Return the lost charge if reconciliation has recorded it as an orphan, however old it is."""
-    orphan = _orphans(operation).filter(request_digits=digits_of(operation)).first()
+    orphan = _orphans(operation).filter(request_digits=operation_digest(operation)).first()
     if orphan is None or not _matches_checkout(
         operation, orphan.checkout_session_id, orphan.shop_order_digits
     ):
@@ -128,10 +128,10 @@ def _orphan(operation: Operation) -> LostRequest | None:
     )
 
 
-def _matches_checkout(operation: Operation, checkout_id: str, shop_order_digits: str) -> bool:
+def _matches_checkout(operation: Operation, checkout_id: str, digest: str) -> bool:
     """Whether a payment with this metadata can belong to the operation's checkout and cart."""
     is_same_checkout = checkout_id in ("", operation.checkout_id)
-    return is_same_checkout and not operation.purchase.has_other_cart_than(shop_order_digits)
+    return is_same_checkout and not operation.purchase.has_other_cart_than(digest)
 
 
 def _orphans(operation: Operation) -> QuerySet[OrphanCharge]:
@@ -140,7 +140,7 @@ def _orphans(operation: Operation) -> QuerySet[OrphanCharge]:
 
 
 def _lost_charge(operation: Operation, handler: Handler, *, now: datetime) -> LostRequest | None:
-    request_digest = digits_of(operation)
+    request_digest = operation_digest(operation)
     for number, payment in enumerate(_candidates(operation, handler, now=now)):
         if number == MAX_READ:
             raise ProviderUnreadable("The provider has too many payments to search in one look-up.")
@@ -193,7 +193,7 @@ def _lost_refund(operation: Operation, handler: Handler) -> LostRequest | None:
     payment = handler.read_payment(operation.handler_request["payment"])
     if payment is None:
         raise ProviderUnreadable("The payment's status is currently unavailable from the provider.")
-    request_digest = digits_of(operation)
+    request_digest = operation_digest(operation)
     lost_refunds = [
         reversal
         for reversal in payment.reversals
@@ -211,9 +211,9 @@ def _lost_refund(operation: Operation, handler: Handler) -> LostRequest | None:
     )
 
 
-def digits_of(operation: Operation) -> str:
+def operation_digest(operation: Operation) -> str:
     """Return the digest that identifies an operation's request in the provider's metadata."""
-    return request_digits(
+    return key_digest(
         merchant=operation.merchant_id,
         key=operation.idempotency_key,
         generation=operation.generation,

@@ -51,13 +51,13 @@ def respond_to_duplicate(
     claim: Claim,
     key: ClaimedKey,
     *,
-    patient: bool = True,
+    wait: bool = True,
     waited: timedelta = timedelta(0),
     now: datetime,
 ) -> ActionResponse | None:
     """Return the response to a duplicate, or None if the caller should claim the key again.
 
-    With `patient=False`, return the current state without waiting. `waited` is the time already
+    With `wait=False`, return the current state without waiting. `waited` is the time already
     spent waiting, and counts towards the timeout.
     """
     replay = replay_response(key, actor=claim.actor, now=now)
@@ -68,7 +68,7 @@ def respond_to_duplicate(
         return None
     operation = Operation.objects.select_related("record").get(id=key.operation_id)
     try:
-        timeout = settings.SARVEX_DUPLICATE_WAIT - waited if patient else None
+        timeout = settings.SARVEX_DUPLICATE_WAIT - waited if wait else None
         return _wait_or_look_up(claim, key, operation, timeout=timeout, now=now)
     except (OperationalError, InterfaceError, Operation.DoesNotExist) as error:
         # An operation exists for this key even if it cannot be read now. After a failover, the new

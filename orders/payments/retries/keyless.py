@@ -17,7 +17,7 @@ from idempotency.responses import ActionResponse, Claim
 from orders.clock import database_now
 from orders.core.responses import current_response
 from orders.models import Operation, OrphanCharge
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from orders.payments import look_up
 from orders.payments.retries import keys
 from orders.payments.retries.replays import MIN_ERROR_STATUS
@@ -164,4 +164,4 @@ def _next_key(attempts: list[IdempotencyRecord], claim: Claim) -> str:
 
 
 def _request_digest(key: str, claim: Claim) -> str:
-    return request_digits(merchant=claim.merchant, key=key, generation=0)
+    return key_digest(merchant=claim.merchant, key=key, generation=0)

@@ -6,10 +6,10 @@ from email.utils import formatdate
 
 from aiohttp import web
 
-from ..arrivals import LoggedRequest
 from ..faults import Fault, fault_from
 from ..identifiers import new_id
 from ..pipeline import Dropped
+from ..request_log import LoggedRequest
 from ..world import World
 from .accounts import API_VERSION, Account, Accounts
 from .authentication import check_permission, identify
@@ -28,7 +28,7 @@ async def serve(world: World, accounts: Accounts, request: web.BaseRequest) -> w
     path = request.path.rstrip("/")
     request_id = new_id("req")
     logged = LoggedRequest(world.clock.time(), request.method, path, request_id)
-    world.arrivals.newest.append(logged)
+    world.request_log.newest.append(logged)
     try:
         exchange = await _exchange(world, accounts, request, logged)
         reply = await exchange.answer()

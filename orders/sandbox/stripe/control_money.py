@@ -132,7 +132,7 @@ async def end_refund(command: Command) -> Any:
 
 
 def _status(command: Command, allowed: tuple[str, ...]) -> str:
-    """Return the body's `status`. Raises `Refused` (400) if it is not allowed."""
+    """Return the body's `status`. Raises `ApiError` (400) if it is not allowed."""
     status = str(command.body.get("status"))
     if status not in allowed:
         raise invalid(f"status must be one of {', '.join(allowed)}")

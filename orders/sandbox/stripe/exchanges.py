@@ -6,11 +6,11 @@ import logging
 from dataclasses import dataclass, field
 from typing import Any
 
-from ..arrivals import LoggedRequest
 from ..encoding import encoded
 from ..faults import Fault
 from ..messages import Response
 from ..pipeline import Pipeline
+from ..request_log import LoggedRequest
 from ..world import World
 from .accounts import Account
 from .calls import Call
@@ -25,7 +25,7 @@ log = logging.getLogger(__name__)
 @dataclass(slots=True)
 class Reply(Response):
     original: str | None = None  # the id of the first request with this key
-    began: bool = True  # see `Refused`
+    began: bool = True  # see `ApiError`
 
 
 @dataclass(slots=True)
@@ -34,7 +34,7 @@ class Exchange(Pipeline):
 
     world: World
     account: Account
-    arrival: LoggedRequest
+    logged_request: LoggedRequest
     endpoint: Endpoint
     object_id: str
     pairs: tuple[tuple[str, str], ...]
@@ -61,7 +61,7 @@ class Exchange(Pipeline):
         )
 
     def reserve_key(self) -> Reply | None:
-        logged, account = self.arrival, self.account
+        logged, account = self.logged_request, self.account
         key = logged.idempotency_key
         if key is None:
             return None
@@ -75,31 +75,36 @@ class Exchange(Pipeline):
         return Reply(result.status, result.body, replayed=True)
 
     def release_key(self) -> None:
-        if self.arrival.idempotency_key is not None:
-            self.account.keys.release(self.arrival.idempotency_key)
+        if self.logged_request.idempotency_key is not None:
+            self.account.keys.release(self.logged_request.idempotency_key)
 
     def commit(self, response: Response, stored_error: Response | None) -> None:
-        key, executed = self.arrival.idempotency_key, response is not stored_error
+        key, executed = self.logged_request.idempotency_key, response is not stored_error
         if not executed and self.has_fault("error_then_complete"):
             self._defer()
         if key is not None and (not executed or (isinstance(response, Reply) and response.began)):
             result, now = stored_error or response, self.account.clock.now()
             self.account.keys.keep(
                 StoredResponse(
-                    key, now, self._digest, self.arrival.request_id, result.status, result.body
+                    key,
+                    now,
+                    self._digest,
+                    self.logged_request.request_id,
+                    result.status,
+                    result.body,
                 )
             )
         self.world.commit(self.account)
 
     def error(self, status: int, fault: Fault) -> Reply:
         if fault.action == "in_use":
-            raise key_in_use(self.arrival.idempotency_key)
+            raise key_in_use(self.logged_request.idempotency_key)
         if fault.action == "rate_limited":
             raise rate_limited()
         return fault_reply(fault)
 
     def _defer(self) -> None:
-        logged = self.arrival
+        logged = self.logged_request
         request = DeferredRequest(
             id=logged.request_id,
             created=self.account.clock.now(),
@@ -112,7 +117,7 @@ class Exchange(Pipeline):
         self.account.save(request)
 
     async def prepare(self) -> None:
-        logged = self.arrival
+        logged = self.logged_request
         self._call = Call(
             self.account,
             self.object_id,
@@ -129,7 +134,7 @@ class Exchange(Pipeline):
             self._prepare_error = api_error
 
     def execute(self) -> Reply:
-        logged = self.arrival
+        logged = self.logged_request
         if self._prepare_error is not None:
             return error_reply(self._prepare_error)
         try:

@@ -37,7 +37,7 @@ class Report:
         self, viewer: Viewer, merchant: Merchant, period: Period, *, now: datetime
     ) -> None:
         self.merchant, self.period, self.is_staff = merchant, period, viewer.is_staff
-        self._orders_url, self._totals_url = viewer.address("purchases"), viewer.address("totals")
+        self._orders_url, self._totals_url = viewer.url("purchases"), viewer.url("totals")
         with page_query_plan():
             self._ledger = read_period(merchant, first=period.first, last=period.last)
         self._late_syncs = late_syncs(self._ledger, now=now)

@@ -1,4 +1,4 @@
-"""Base classes for action forms. Repeated submissions of a form share one intent."""
+"""Base classes for action forms. Repeated submissions of a form share one form token."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from django.core.exceptions import ValidationError
 
 from orders.errors import Invalid
 from orders.handlers.registry import amounts_of
-from orders.ui.forms.claims import IS_INTENT
+from orders.ui.forms.claims import validate_form_token
 from orders.ui.forms.fields import AmountField
 
 
 class ActionForm(forms.Form):
     """An action's input. `step` provides the target row and the viewer."""
 
-    intent = forms.CharField(widget=forms.HiddenInput, validators=[IS_INTENT])
+    intent = forms.CharField(widget=forms.HiddenInput, validators=[validate_form_token])
 
     def __init__(self, *args: Any, action: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -39,7 +39,7 @@ class ActionForm(forms.Form):
         return ""
 
     def body(self) -> dict[str, Any]:
-        """Return the values to fingerprint. Reusing an intent with other values is rejected."""
+        """Return the values to fingerprint. Reusing a form token with other values is rejected."""
         return {name: value for name, value in self.cleaned_data.items() if name != "intent"}
 
     def typed(self) -> dict[str, Any]:

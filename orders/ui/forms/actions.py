@@ -1,6 +1,6 @@
 """Idempotent action forms. GET shows the form, and POST performs the action once.
 
-The page's URL carries an intent, which becomes the action's idempotency key. A double click, the
+The page's URL carries a form token, which becomes the action's idempotency key. A double click, the
 Back button, a reload and a second window therefore count as one request.
 """
 
@@ -30,7 +30,7 @@ from orders.ui.forms.action_results import (
     result_of,
     was_not_sent,
 )
-from orders.ui.forms.claims import claim_of, earlier_request, is_intent, new_intent
+from orders.ui.forms.claims import claim_of, earlier_request, is_form_token, new_form_token
 from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.viewer import Viewer
 
@@ -69,14 +69,14 @@ class Action(Generic[Row]):
     """An action that a user can perform on a row.
 
     `route` identifies it in fingerprints and the request log. Subclasses implement the action in
-    `do`.
+    `perform`.
     """
 
     route: ClassVar[str]
     permission: ClassVar[str]
     form_class: ClassVar[type[ActionForm]] = ActionForm
     section: ClassVar[str] = ""  # the active menu item
-    effects: ClassVar[Sequence[str]] = ()  # override `sentences` if they vary
+    effects: ClassVar[Sequence[str]] = ()  # override `get_effects` if they vary
     success_message: ClassVar[str]  # override `done` if it varies
     back_name: ClassVar[str]  # the URL name of `back`, unless that depends on the row
     template: ClassVar[str] = "people/step.html"
@@ -111,7 +111,7 @@ class Action(Generic[Row]):
     @property
     def back(self) -> str:
         """The URL of the page to return to."""
-        return self.viewer.address(self.back_name)
+        return self.viewer.url(self.back_name)
 
     @property
     def subject_label(self) -> str:
@@ -189,8 +189,8 @@ class ActionView(Generic[Row]):
 def serve(request: HttpRequest, action: Action[Any]) -> HttpResponse:
     """Show the form on GET, and perform the action on POST.
 
-    The intent is in the URL, so the Back button returns to the same intent and cannot repeat the
-    action.
+    The form token is in the URL, so the Back button returns to the same form token and cannot
+    repeat the action.
     """
     if request.method not in {"GET", "HEAD", "POST"}:
         return HttpResponseNotAllowed(["GET", "HEAD", "POST"])
@@ -200,15 +200,15 @@ def serve(request: HttpRequest, action: Action[Any]) -> HttpResponse:
     is_post = request.method == "POST"
     if is_post and "intent" in request.POST:
         return _submit(request, action)
-    intent = request.GET.get("intent", "")
-    if not is_intent(intent):
+    form_token = request.GET.get("intent", "")
+    if not is_form_token(form_token):
         return HttpResponseRedirect(
-            f"{request.path}?intent={new_intent()}", preserve_request=is_post
+            f"{request.path}?intent={new_form_token()}", preserve_request=is_post
         )
-    earlier = earlier_request(action.viewer, action.merchant_id, intent)
-    # As in version 0.1.0, a post without an intent only fills in the form.
+    earlier = earlier_request(action.viewer, action.merchant_id, form_token)
+    # As in version 0.1.0, a post without a form token only fills in the form.
     typed = action.form_class(request.POST, action=action).typed() if is_post else {}
-    return _render_form(request, action, initial={**typed, "intent": intent}, earlier=earlier)
+    return _render_form(request, action, initial={**typed, "intent": form_token}, earlier=earlier)
 
 
 def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
@@ -216,10 +216,10 @@ def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
     form = action.form_class(request.POST, action=action)
     if not form.is_valid():
         return _render_form(request, action, form=form, status=UNPROCESSABLE)
-    intent = form.cleaned_data["intent"]
+    form_token = form.cleaned_data["intent"]
     button = action.button(form)
     is_label_stale = not button.is_described_by(request.POST.get("says", ""))
-    if is_label_stale and earlier_request(action.viewer, action.merchant_id, intent) is None:
+    if is_label_stale and earlier_request(action.viewer, action.merchant_id, form_token) is None:
         return _render_form(request, action, form=form, is_changed=True)
     needs_password = action.needs_password and not action.only_restricts(form.cleaned_data)
     if needs_password and not is_confirmed(request, form):
@@ -230,7 +230,7 @@ def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
         merchant_id=action.merchant_id,
         route=action.route,
         subject=str(action.row.pk),
-        intent=intent,
+        form_token=form_token,
         body=form.body(),
     )
     try:
@@ -264,8 +264,8 @@ def _render_error(
 ) -> HttpResponse:
     """Show the error with the row's current state.
 
-    A final error gets a new intent and keeps the input. A retryable error keeps the intent, so that
-    a retry finds any operation already started instead of creating another.
+    A final error gets a new form token and keeps the input. A retryable error keeps the form token,
+    so that a retry finds any operation already started instead of creating another.
     """
     action.row.refresh_from_db()
     status = error.kind.status
@@ -296,7 +296,7 @@ def _render_form(
     Without a `form`, build a new one from `initial`.
     """
     if form is None:
-        defaults = {"intent": new_intent(), **action.initial(), **(initial or {})}
+        defaults = {"intent": new_form_token(), **action.initial(), **(initial or {})}
         form = action.form_class(action=action, initial=defaults)
     if first_empty := form.first_empty_field():
         form.fields[first_empty].widget.attrs["autofocus"] = True
@@ -304,7 +304,7 @@ def _render_form(
         "step": action,
         "title": action.title,
         "facts": action.summary_rows(),
-        "anew": request.path,
+        "fresh_url": request.path,
         "obstacles": [] if is_open else action.get_violations(),
         "sentences": action.get_effects(),
         "form": form,

@@ -44,7 +44,7 @@ class ActionLink:
     """
 
     label: str
-    address: str = ""
+    url: str = ""
     is_main: bool = False
     is_destructive: bool = False
 
@@ -56,10 +56,10 @@ def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     allowed = [action for action in possible if action.has_permission()]
     fulfilling = [action for action in allowed if action.slug in FULFILMENT_ACTIONS]
     main = next((action for action in fulfilling if not action.warning()), None)
-    offers = [
+    links = [
         ActionLink(
             label=action.title,
-            address=viewer.address(action.slug, order_id=order.id),
+            url=viewer.url(action.slug, order_id=order.id),
             is_main=action is main,
             is_destructive=action.is_destructive,
         )
@@ -69,7 +69,7 @@ def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     for action in possible:
         if not action.has_permission():
             others.setdefault(action.who, []).append(action.phrase or action.slug)
-    return offers + [
+    return links + [
         ActionLink(label=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
         for role, verbs in others.items()
     ]
@@ -79,4 +79,4 @@ def edit_shipping_url(viewer: Viewer, order: Order | None) -> str:
     """Return the URL of the Edit shipping form, or "" if the viewer cannot use it."""
     if order is None or not EditShipping(viewer, order).is_offered():
         return ""
-    return viewer.address(EditShipping.slug, order_id=order.id)
+    return viewer.url(EditShipping.slug, order_id=order.id)

@@ -14,27 +14,32 @@ from idempotency.fingerprints import fingerprint
 from idempotency.responses import Claim
 from orders.ui.viewer import Viewer
 
-INTENT = r"[0-9a-f]{32}"
-IS_INTENT = RegexValidator(rf"^{INTENT}\Z", "This form is invalid. Reload the page and try again.")
+FORM_TOKEN_REGEX = r"[0-9a-f]{32}"  # noqa: S105 - a format, not a secret
+validate_form_token = RegexValidator(
+    rf"^{FORM_TOKEN_REGEX}\Z", "This form is invalid. Reload the page and try again."
+)
 
 
-def new_intent() -> str:
-    """Return a random token that identifies a form across repeated submissions."""
+def new_form_token() -> str:
+    """Return a random token that identifies a form across repeated submissions.
+
+    Its form field and query parameter are named `intent`.
+    """
     return secrets.token_hex(16)
 
 
-def is_intent(text: str) -> bool:
-    return re.fullmatch(INTENT, text) is not None
+def is_form_token(text: str) -> bool:
+    return re.fullmatch(FORM_TOKEN_REGEX, text) is not None
 
 
-def key_of(viewer: Viewer, intent: str) -> str:
-    """Return the idempotency key of an intent. Clients of the API cannot use such keys."""
-    return f"sarvex:{'staff' if viewer.is_staff else 'member'}:{intent}"
+def key_of(viewer: Viewer, form_token: str) -> str:
+    """Return the idempotency key of a form token. Clients of the API cannot use such keys."""
+    return f"sarvex:{'staff' if viewer.is_staff else 'member'}:{form_token}"
 
 
-def earlier_request(viewer: Viewer, merchant_id: str, intent: str) -> ClaimedKey | None:
-    """Return the intent's claimed key, or None if it is unused or was released."""
-    key = read_key(merchant=merchant_id, key=key_of(viewer, intent))
+def earlier_request(viewer: Viewer, merchant_id: str, form_token: str) -> ClaimedKey | None:
+    """Return the form token's claimed key, or None if it is unused or was released."""
+    key = read_key(merchant=merchant_id, key=key_of(viewer, form_token))
     return None if key is None or key.state == State.RELEASED else key
 
 
@@ -45,13 +50,13 @@ def claim_of(
     merchant_id: str,
     route: str,
     subject: str,
-    intent: str = "",
+    form_token: str = "",
     body: dict[str, Any] | None = None,
 ) -> Claim:
-    """Return the claim for a submitted form. Without an intent, it has no key."""
+    """Return the claim for a submitted form. Without a form token, it has no key."""
     return Claim(
         merchant=merchant_id,
-        key=key_of(viewer, intent) if intent else "",
+        key=key_of(viewer, form_token) if form_token else "",
         actor=viewer.actor,
         fingerprint=fingerprint(
             method="POST",

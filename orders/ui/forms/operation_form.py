@@ -19,7 +19,7 @@ class OperationForm(Action[Operation]):
 
     @property
     def back(self) -> str:
-        return self.viewer.address("purchase", purchase_id=self.row.subject_id)
+        return self.viewer.url("purchase", purchase_id=self.row.subject_id)
 
     @property
     def subject_label(self) -> str:

@@ -47,7 +47,7 @@ class OrderAction(Action[Order]):
 
     @property
     def back(self) -> str:
-        return self.viewer.address("purchase", purchase_id=self.row.id)
+        return self.viewer.url("purchase", purchase_id=self.row.id)
 
     @property
     def subject_label(self) -> str:

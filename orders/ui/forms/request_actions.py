@@ -66,7 +66,7 @@ class RequestAction(OrderAction):
 
     @property
     def url(self) -> str:
-        return self.viewer.address(self.slug, order_id=self.row.id, request_id=self.request.id)
+        return self.viewer.url(self.slug, order_id=self.row.id, request_id=self.request.id)
 
     def has_permission(self) -> bool:
         """An address change needs the same permission as editing the address."""

@@ -73,7 +73,7 @@ class CheckStatus(OperationForm):
         return f"Status checked: the outcome is still unknown. {self.row.error_message}".strip()
 
 
-class SettleForm(ActionForm):
+class ResolveForm(ActionForm):
     """The outcome that the user found, their evidence and the provider's reference."""
 
     verdict = forms.ChoiceField(label="Outcome", choices=[("", "–"), *VERDICTS.items()])
@@ -127,7 +127,7 @@ class Resolve(OperationForm):
     route, permission = "resolve_operation", "orders.resolve_operation"
     title, submit_label, is_destructive = "Resolve manually", "Resolve", True
     allowed_statuses = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
-    form_class = SettleForm
+    form_class = ResolveForm
 
     @cached_property
     def outcome(self) -> Outcome:

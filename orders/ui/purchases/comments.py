@@ -65,7 +65,7 @@ def comments_context(
     zone = viewer.clock.zone
     return {
         "comment_form": form,
-        "comments_address": viewer.address("comments", checkout_id=checkout.id),
+        "comments_address": viewer.url("comments", checkout_id=checkout.id),
         "comments": [
             {
                 "text": row.text,
@@ -73,9 +73,7 @@ def comments_context(
                 "at": viewer.clock.brief(row.created_at),
                 "follow_up_on": row.follow_up_at and row.follow_up_at.astimezone(zone).date(),
                 "followed_up_by": username_of(row.followed_up_by),
-                "done_address": viewer.address(
-                    "follow-up", checkout_id=checkout.id, comment_id=row.id
-                )
+                "done_address": viewer.url("follow-up", checkout_id=checkout.id, comment_id=row.id)
                 if row.needs_follow_up and viewer.has_permission(COMMENT)
                 else "",
             }
@@ -108,7 +106,7 @@ def comments(request: HttpRequest, viewer: Viewer, checkout_id: str) -> HttpResp
         actor=viewer.actor,
         now=timezone.now(),
     )
-    return redirect(f"{viewer.address('purchase', purchase_id=checkout.id)}#comments")
+    return redirect(f"{viewer.url('purchase', purchase_id=checkout.id)}#comments")
 
 
 @require_POST
@@ -125,7 +123,7 @@ def followed_up(
         actor=viewer.actor,
         now=timezone.now(),
     )
-    return redirect(f"{viewer.address('purchase', purchase_id=checkout.id)}#comments")
+    return redirect(f"{viewer.url('purchase', purchase_id=checkout.id)}#comments")
 
 
 def _checkout(viewer: Viewer, checkout_id: str) -> CheckoutSession:
@@ -140,7 +138,7 @@ def _page(
     form: CommentForm | None = None,
 ) -> HttpResponse:
     context = {
-        "purchase_address": viewer.address("purchase", purchase_id=checkout.id),
+        "purchase_address": viewer.url("purchase", purchase_id=checkout.id),
         **comments_context(viewer, checkout, form=form),
     }
     status = 422 if form else 200

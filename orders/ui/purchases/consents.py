@@ -64,7 +64,7 @@ def _facts(consent: Consent, viewer: Viewer, *, on_page_of: str = "") -> Facts:
     email = consent.connection.buyer.email
     given: str = viewer.clock.exact(consent.given_at)
     if consent.checkout_id != on_page_of:
-        url = viewer.address("purchase", purchase_id=consent.checkout_id)
+        url = viewer.url("purchase", purchase_id=consent.checkout_id)
         given = format_html('{} · <a href="{}">First payment</a>', given, url)
     return [
         ("Buyer", f"{email} (verified)" if email else "Erased"),

@@ -52,7 +52,7 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "is_nothing_taken": all(each.state.is_nothing_taken for each in counted),
         "doubts": [each.state for each in counted if each.state.code in IN_DOUBT],
         "refused": sum(each.state.label == DECLINED for each in counted),
-        "purchase_address": viewer.address("purchase", purchase_id=purchase.id),
+        "purchase_address": viewer.url("purchase", purchase_id=purchase.id),
         "are_all": len(purchases) < MAX_MATCHES,
         "most": MAX_MATCHES,
         "assistants": assistants_of(email, purchase.checkout.merchant_id, viewer),
@@ -63,7 +63,7 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
 
 
 def customer_purchases(
-    viewer: Viewer, purchase: Purchase, *, first: Collection[str] = (), at_most: int = MAX_MATCHES
+    viewer: Viewer, purchase: Purchase, *, first: Collection[str] = (), limit: int = MAX_MATCHES
 ) -> list[Purchase]:
     """Return the buyer's other purchases at the same merchant, newest first.
 
@@ -79,7 +79,7 @@ def customer_purchases(
         if checkout.id != purchase.checkout.id
     ]
     others.sort(key=lambda checkout: checkout.id not in first)
-    return purchases_of(others[:at_most], zone=viewer.clock.zone)
+    return purchases_of(others[:limit], zone=viewer.clock.zone)
 
 
 def rows_of(purchases: Iterable[Purchase], viewer: Viewer) -> list[dict[str, Any]]:
@@ -87,7 +87,7 @@ def rows_of(purchases: Iterable[Purchase], viewer: Viewer) -> list[dict[str, Any
     return [
         {
             "purchase": purchase,
-            "address": viewer.address("purchase", purchase_id=purchase.id),
+            "url": viewer.url("purchase", purchase_id=purchase.id),
             "at": viewer.clock.brief(purchase.checkout.created_at),
             "goods": ", ".join(map(line_name, purchase.checkout.line_items)),
             "money": format_amount(purchase.checkout.amount_total, purchase.checkout.currency),

@@ -23,7 +23,7 @@ def packing_slip(request: HttpRequest, viewer: Viewer, order_id: str) -> HttpRes
     order = viewer.order(order_id)
     with buyer_language(order):
         context = packing_slip_context(order, parcel=request.GET.get("parcel", ""))
-    context["back"] = viewer.address("purchase", purchase_id=order.id)
+    context["back"] = viewer.url("purchase", purchase_id=order.id)
     context["state"] = states_of_orders([order], zone=viewer.clock.zone)[order.id]
     return viewer.page(request, "documents/packing_slip.html", context)
 
@@ -35,7 +35,7 @@ def packing_slips(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         id__in=list(filter(ORDER_ID.fullmatch, request.GET.getlist("order")))
     )
     orders = list(selected.select_related("merchant", "checkout").order_by("created_at", "id"))
-    back = f"{viewer.address('purchases')}?queue=to_ship"
+    back = f"{viewer.url('purchases')}?queue=to_ship"
     if not orders:
         messages.warning(request, "Select the orders whose packing slips you want to print.")
         return redirect(back)
@@ -55,7 +55,7 @@ def print_receipt(request: HttpRequest, viewer: Viewer, order_id: str) -> HttpRe
     order = viewer.order(order_id)
     with buyer_language(order):
         context = receipt_context(order)
-    context["back"] = viewer.address("purchase", purchase_id=order.id)
+    context["back"] = viewer.url("purchase", purchase_id=order.id)
     return viewer.page(request, "documents/receipt.html", context)
 
 

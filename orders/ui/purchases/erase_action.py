@@ -71,7 +71,7 @@ class EraseCustomer(Action[CheckoutSession]):
 
     @property
     def back(self) -> str:
-        return self.viewer.address("purchase", purchase_id=self.row.id)
+        return self.viewer.url("purchase", purchase_id=self.row.id)
 
     @cached_property
     def email(self) -> str:

@@ -19,26 +19,26 @@ def find_operation(viewer: Viewer, operation_id: str) -> Operation:
     return first_or_404(rows.select_related("merchant", "checkout"), "No such payment.")
 
 
-def resolve_offers(viewer: Viewer, checkout: CheckoutSession) -> list[ActionLink]:
+def resolve_links(viewer: Viewer, checkout: CheckoutSession) -> list[ActionLink]:
     operations = list(checkout.operations.filter(IS_UNKNOWN | WAITS_FOR_BUYER).order_by("id"))
-    offers = []
+    links = []
     for operation in operations:
         if operation.is_waiting:
             if EndAuthentication(viewer, operation).is_offered():
-                url = viewer.address("cancel-payment", operation_id=operation.id)
-                offers.append(ActionLink(label="Cancel payment", address=url))
+                url = viewer.url("cancel-payment", operation_id=operation.id)
+                links.append(ActionLink(label="Cancel payment", url=url))
             continue
         check, resolve = CheckStatus(viewer, operation), Resolve(viewer, operation)
         needs_review = operation.error_code in NEEDS_REVIEW
         money = format_amount(operation.amount, operation.currency)
         name = f"{resolve.noun} of {money}" if len(operations) > 1 else resolve.noun
         if resolve.is_offered():
-            url = viewer.address("resolve-payment", operation_id=operation.id)
-            offers.append(ActionLink(label=f"Resolve {name}", address=url, is_main=needs_review))
+            url = viewer.url("resolve-payment", operation_id=operation.id)
+            links.append(ActionLink(label=f"Resolve {name}", url=url, is_main=needs_review))
         elif needs_review:
             role = "Finance" if viewer.is_staff else "A manager"
-            offers.append(ActionLink(label=f"{role} can resolve this {name}."))
+            links.append(ActionLink(label=f"{role} can resolve this {name}."))
         if check.is_offered():
-            url = viewer.address("check-payment", operation_id=operation.id)
-            offers.append(ActionLink(label=f"Check {name}", address=url))
-    return offers
+            url = viewer.url("check-payment", operation_id=operation.id)
+            links.append(ActionLink(label=f"Check {name}", url=url))
+    return links

@@ -31,7 +31,7 @@ class Entry:
     title: str
     detail: str
     current: str
-    who: str
+    actor_label: str
     reference: str
     sent_key: str = ""
     platform: str = ""
@@ -89,7 +89,7 @@ def _entry(entry: HistoryEntry, viewer: Viewer) -> Entry:
         title=entry.title,
         detail=entry.detail,
         current=entry.current,
-        who=actor_name(entry.actor),
+        actor_label=actor_name(entry.actor),
         reference=entry.reference,
         sent_key=entry.sent_key,
         platform=entry.platform,

@@ -29,7 +29,7 @@ from orders.ui.purchases.comments import comments_context
 from orders.ui.purchases.consents import consent_of_purchase
 from orders.ui.purchases.customer_page import customer_purchases, rows_of
 from orders.ui.purchases.goods import goods_context
-from orders.ui.purchases.held_payments import resolve_offers
+from orders.ui.purchases.held_payments import resolve_links
 from orders.ui.purchases.movements import lost_payment, movement_rows, movements_of
 from orders.ui.purchases.purchase_history import Entry, history_of
 from orders.ui.purchases.purchase_named import get_purchase, title_of
@@ -64,8 +64,8 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
     charge_check = was_charged_twice(found)
     history = history_of(found.checkout, viewer)
     request_entry = _platform_request(found, history["messages_between"])
-    offers = (
-        _offers(viewer, found.order, found.state)
+    links = (
+        _action_links(viewer, found.order, found.state)
         if found.order
         else _orphan_actions(viewer, found.checkout)
     )
@@ -74,7 +74,7 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "title": title_of(found),
         "total": format_amount(found.checkout.amount_total, found.checkout.currency),
         "created": viewer.clock.exact((found.order or found.checkout).created_at),
-        "offers": [*resolve_offers(viewer, found.checkout), *offers],
+        "action_links": [*resolve_links(viewer, found.checkout), *links],
         "is_nothing_taken": found.state.is_nothing_taken or not found.checkout.amount_total,
         "money": _money(money_position(found.order), found.order.amount_refunded_offline)
         if found.order and not found.order.is_free
@@ -97,38 +97,40 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "consents": consent_of_purchase(found.checkout, viewer),
         "request_cards": request_cards(viewer, found.order),
         **sync_context(viewer, found.order),
-        "list_address": viewer.address("purchases"),
-        "customer_address": viewer.address("customer", purchase_id=found.id),
+        "list_address": viewer.url("purchases"),
+        "customer_address": viewer.url("customer", purchase_id=found.id),
         **_evidence(found, viewer),
         **comments_context(viewer, found.checkout),
         **history,
     }
     if any(card.needs_action for card in context["request_cards"]):
-        context["offers"] = [replace(offer, is_main=False) for offer in context["offers"]]
+        context["action_links"] = [
+            replace(offer, is_main=False) for offer in context["action_links"]
+        ]
     return viewer.page(request, "people/purchase.html", context, section="orders")
 
 
-def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[ActionLink]:
+def _action_links(viewer: Viewer, order: Order, state: PurchaseState) -> list[ActionLink]:
     """Return the available actions. For staff, a pending refund request comes first.
 
     No action is highlighted if the order has a problem that must be resolved first.
     """
-    offers = actions_for(viewer, order)
+    links = actions_for(viewer, order)
     if state.code not in FULFILMENT_FLAGS or state.is_likely_duplicate or state.holds:
         is_unassigned = bool(state.holds) and state.holds[0].code == Code.AMOUNT_UNASSIGNED
-        main = viewer.address("assign", order_id=order.id) if is_unassigned else None
-        offers = [replace(offer, is_main=offer.address == main) for offer in offers]
+        main = viewer.url("assign", order_id=order.id) if is_unassigned else None
+        links = [replace(offer, is_main=offer.url == main) for offer in links]
     if (
         state.code == StatusFlag.REFUND_FAILED
         and (closing := RecordOfflineRefund(viewer, order)).is_offered()
     ):
-        url = viewer.address(closing.slug, order_id=order.id)
-        offers.insert(0, ActionLink(label=closing.title, address=url))
+        url = viewer.url(closing.slug, order_id=order.id)
+        links.insert(0, ActionLink(label=closing.title, url=url))
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting and waiting.is_from_store:
-        return [*_store_request_offers(viewer, order), *(replace(o, is_main=False) for o in offers)]
+        return [*_store_request_links(viewer, order), *(replace(o, is_main=False) for o in links)]
     if waiting is None or not viewer.is_staff:
-        return offers
+        return links
     may_approve = (
         viewer.has_permission("orders.decide_refundrequest") and waiting.asked_by != viewer.actor
     )
@@ -136,16 +138,16 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[ActionLi
         ("Approve refund", "approve") if may_approve else ("View refund request", "change")
     )
     url = reverse(f"admin:orders_refundrequest_{action}", args=[waiting.id])
-    decide = ActionLink(label=label, address=url, is_main=True)
-    return [decide, *(replace(offer, is_main=False) for offer in offers)]
+    decide = ActionLink(label=label, url=url, is_main=True)
+    return [decide, *(replace(offer, is_main=False) for offer in links)]
 
 
-def _store_request_offers(viewer: Viewer, order: Order) -> list[ActionLink]:
+def _store_request_links(viewer: Viewer, order: Order) -> list[ActionLink]:
     actions = [action_class(viewer, order) for action_class in STORE_REQUEST_ACTIONS]
     return [
         ActionLink(
             label=action.title,
-            address=viewer.address(action.slug, order_id=order.id),
+            url=viewer.url(action.slug, order_id=order.id),
             is_main=action is actions[0],
         )
         for action in actions
@@ -161,7 +163,7 @@ def _orphan_actions(viewer: Viewer, checkout: CheckoutSession) -> list[ActionLin
     return [
         ActionLink(
             label="Create order or release payment" if may_settle else "View payment",
-            address=reverse("admin:orders_orphancharge_change", args=[charge.id]),
+            url=reverse("admin:orders_orphancharge_change", args=[charge.id]),
             is_main=True,
         )
         for charge in OrphanCharge.held().filter(checkout_session_id=checkout.id)[:1]
@@ -248,7 +250,7 @@ def _other_purchases(
     others = purchases_of(nearest, zone=viewer.clock.zone) if nearest else []
     if len(others) < MAX_OTHER_PURCHASES:
         of_email = customer_purchases(
-            viewer, purchase, first=similar_ids, at_most=MAX_OTHER_PURCHASES
+            viewer, purchase, first=similar_ids, limit=MAX_OTHER_PURCHASES
         )
         others += [other for other in of_email if other.checkout.id not in similar_ids]
     rows = rows_of(others[: max(MAX_OTHER_PURCHASES, len(nearest))], viewer)

@@ -25,7 +25,7 @@ class PurchaseRow:
     """A purchase's row. `order_id` is empty if there is nothing to ship."""
 
     name: str
-    address: str
+    url: str
     at: SafeString
     merchant: str
     buyer: str
@@ -72,7 +72,7 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
     is_partial = 0 < refunded < facts.amount_captured
     return PurchaseRow(
         name=name_of(order, checkout),
-        address=purchase_url(purchase, viewer),
+        url=purchase_url(purchase, viewer),
         at=viewer.clock.brief(purchase.at),
         merchant=source.merchant_id,
         buyer=source.buyer.get("name") or source.buyer.get("email") or "",
@@ -93,7 +93,7 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
 def purchase_url(purchase: ListedPurchase, viewer: Viewer) -> str:
     """Return the URL of the purchase page."""
     purchase_id = purchase.order.id if purchase.order else purchase.checkout.id
-    return viewer.address("purchase", purchase_id=purchase_id)
+    return viewer.url("purchase", purchase_id=purchase_id)
 
 
 def _other_holds(state: PurchaseState) -> list[Hold]:

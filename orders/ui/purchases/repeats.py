@@ -46,7 +46,7 @@ def repeat_of(
 
 def confirm_address(viewer: Viewer, checkout_id: str, other_id: str) -> str:
     """Return the URL of the form that marks two purchases as not duplicates."""
-    return viewer.address("confirm-repeat", checkout_id=checkout_id, other_id=other_id)
+    return viewer.url("confirm-repeat", checkout_id=checkout_id, other_id=other_id)
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -63,14 +63,14 @@ def confirm(request: HttpRequest, viewer: Viewer, checkout_id: str, other_id: st
             now=timezone.now(),
         )
         messages.success(request, "Marked as not a duplicate.")
-        return redirect(viewer.address("purchase", purchase_id=purchases[0].id))
+        return redirect(viewer.url("purchase", purchase_id=purchases[0].id))
     context = {
         "form": form,
-        "back": viewer.address("purchase", purchase_id=purchases[0].id),
+        "back": viewer.url("purchase", purchase_id=purchases[0].id),
         "purchases": [
             {
                 "name": name_of(order),
-                "address": viewer.address("purchase", purchase_id=order.id),
+                "url": viewer.url("purchase", purchase_id=order.id),
                 "at": viewer.clock.brief(order.created_at),
                 "buyer": order.buyer.get("email") or order.buyer.get("name", ""),
                 "money": format_amount(order.amount_total, order.currency),

@@ -33,7 +33,7 @@ class RequestCard:
     title: str
     note: str
     needs_action: bool = False
-    offers: tuple[ActionLink, ...] = ()
+    action_links: tuple[ActionLink, ...] = ()
 
 
 def request_cards(viewer: Viewer, order: Order | None) -> list[RequestCard]:
@@ -63,7 +63,7 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
         title=title,
         note=" ".join([result.payment_message, *(obstacles if is_owed else ())]),
         needs_action=bool(is_owed or not obstacles),
-        offers=(ActionLink(label="Try again", address=accept.url, is_main=True),)
+        action_links=(ActionLink(label="Try again", url=accept.url, is_main=True),)
         if accept.has_permission() and not obstacles
         else (),
     )
@@ -83,20 +83,20 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     request = result.request
     accept = AcceptRequest.of(viewer, request.order, request.id)
     decline = DeclineRequest(viewer, request.order, request.id)
-    notes, offers = accept.get_violations(), []
+    notes, links = accept.get_violations(), []
     if accept.has_permission() and not notes:
         label = "Items arrived" if request.approved_at else "Accept"
-        offers.append(ActionLink(label=label, address=accept.url, is_main=True))
+        links.append(ActionLink(label=label, url=accept.url, is_main=True))
     elif not accept.has_permission():
         notes.append(f"{'Finance' if viewer.is_staff else 'A manager'} can accept it.")
     if (approve := ApproveReturn(viewer, request.order, request.id)).is_offered():
-        offers.append(ActionLink(label="Approve, refund on arrival", address=approve.url))
+        links.append(ActionLink(label="Approve, refund on arrival", url=approve.url))
     if decline.has_permission():
-        offers.append(ActionLink(label="Decline", address=decline.url))
+        links.append(ActionLink(label="Decline", url=decline.url))
     return RequestCard(
         result=result,
         title=_pending_title(result),
         note=" ".join(notes),
         needs_action=True,
-        offers=tuple(offers),
+        action_links=tuple(links),
     )

@@ -39,7 +39,7 @@ def views(request: HttpRequest, viewer: Viewer) -> HttpResponse:
                 defaults={"query": form.cleaned_data["query"]},
             )
             messages.success(request, f"View saved as {form.cleaned_data['name']}.")
-            return redirect(f"{viewer.address('purchases')}?{form.cleaned_data['query']}")
+            return redirect(f"{viewer.url('purchases')}?{form.cleaned_data['query']}")
     return viewer.page(request, "people/views.html", {"views": own}, section="orders")
 
 
@@ -58,4 +58,4 @@ def change_view(request: HttpRequest, viewer: Viewer, view_id: int) -> HttpRespo
         view.name = form.cleaned_data["name"]
         view.save(update_fields=["name"])
         messages.success(request, f"View renamed to {view.name}.")
-    return redirect(viewer.address("purchase-views"))
+    return redirect(viewer.url("purchase-views"))

@@ -46,7 +46,7 @@ class Row:
     """One purchase in a result."""
 
     number: str
-    address: str
+    url: str
     at: SafeString
     merchant: str
     buyer: str
@@ -67,9 +67,9 @@ def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     spending = spending_rows(viewer, result.spending)
     others = _others(result) if viewer.is_staff else {}
     if result.is_exact and not (result.merchants or spending):
-        return HttpResponseRedirect(rows[0].address)
+        return HttpResponseRedirect(rows[0].url)
     if not rows and len(spending) == 1 and (spending[0].id == result.text or not others):
-        return HttpResponseRedirect(spending[0].address)
+        return HttpResponseRedirect(spending[0].url)
     if not (rows or spending) and len(others) == 1:
         return HttpResponseRedirect(next(iter(others.values())))
     context = {
@@ -109,7 +109,7 @@ def _row(viewer: Viewer, purchase: Purchase) -> Row:
     recipient = (source.shipping_address or {}).get("name", "")
     return Row(
         number=name_of(purchase.order, purchase.checkout),
-        address=viewer.address("purchase", purchase_id=purchase.id),
+        url=viewer.url("purchase", purchase_id=purchase.id),
         at=viewer.clock.brief(source.created_at),
         merchant=source.merchant_id,
         buyer=purchase.buyer_name,

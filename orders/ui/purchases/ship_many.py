@@ -71,7 +71,7 @@ def ship_many(request: HttpRequest, viewer: Viewer) -> HttpResponse:
             choice = ColumnsForm(table=table, known=error.known)
             return _columns_page(request, viewer, choice, text=text, reason=str(error))
     batch = save_preview(lines, viewer, source=text)
-    return redirect(viewer.address("shipment", intent=str(batch.id)))
+    return redirect(viewer.url("shipment", intent=str(batch.id)))
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -146,7 +146,7 @@ def _columns_page(
 
 
 def _claim_of(line: ShipmentLine, viewer: Viewer, request: HttpRequest) -> Claim:
-    """Return a row's claim. Its intent is derived from the batch, so retries share it."""
+    """Return a row's claim. Its form token is derived from the batch, so retries share it."""
     order = line.order
     assert order is not None, "lines without an order are left out"
     return claim_of(
@@ -155,6 +155,6 @@ def _claim_of(line: ShipmentLine, viewer: Viewer, request: HttpRequest) -> Claim
         merchant_id=order.merchant_id,
         route="ship_order",
         subject=order.id,
-        intent=sha256(f"{line.batch_id.hex}:{order.id}".encode()).hexdigest()[:32],
+        form_token=sha256(f"{line.batch_id.hex}:{order.id}".encode()).hexdigest()[:32],
         body={"carrier": line.carrier, "tracking_number": line.tracking_number},
     )

@@ -96,7 +96,8 @@ def remove_devices(user: User) -> None:
 class Enrolment(View):
     """The signed-in user's two-factor settings page. GET changes nothing.
 
-    Subclasses set `template_name` and their URL name in `itself`, and supply the layout's context.
+    Subclasses set `template_name` and their URL name in `url_name`, and supply the layout's
+    context.
     """
 
     template_name = ""

@@ -29,7 +29,7 @@ class SpendingAction(Action[Row]):
     @property
     def url(self) -> str:
         _, parameter = PAGES[self.row.pk.partition("_")[0]]
-        return self.viewer.address(self.name, **{parameter: self.row.pk})
+        return self.viewer.url(self.name, **{parameter: self.row.pk})
 
     @property
     def back(self) -> str:
@@ -53,11 +53,11 @@ class CreateAction(SpendingAction[Merchant]):
 
     @property
     def url(self) -> str:
-        return self.viewer.address(self.name)
+        return self.viewer.url(self.name)
 
     @property
     def back(self) -> str:
-        return self.viewer.address(self.list_name)
+        return self.viewer.url(self.list_name)
 
     @property
     def subject_label(self) -> str:
@@ -83,13 +83,13 @@ def own_merchant(viewer: Viewer) -> Merchant:
     return viewer.merchant
 
 
-def offers(
+def action_links(
     viewer: Viewer, row: Model | None, kinds: Iterable[type[SpendingAction[Any]]]
 ) -> list[ActionLink]:
     """Return the actions that the viewer can take on the row now."""
     actions = [kind(viewer, row) for kind in kinds] if row else []
     return [
-        ActionLink(label=action.title, address=action.url, is_main=isinstance(action, CreateAction))
+        ActionLink(label=action.title, url=action.url, is_main=isinstance(action, CreateAction))
         for action in actions
         if action.is_offered()
     ]

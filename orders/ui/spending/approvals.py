@@ -15,7 +15,7 @@ from orders.core.spending.payment_approvals import why_not_payable
 from orders.mandates.confirmations import approve_confirmation, reject_confirmation
 from orders.models import ConfirmationIntent, Operation
 from orders.purchases.history_texts import actor_name
-from orders.ui.spending.actions import WIDEN, SpendingAction, offers
+from orders.ui.spending.actions import WIDEN, SpendingAction, action_links
 from orders.ui.spending.lists import find, list_page, render, render_list
 from orders.ui.spending.requested import request_facts, title_of
 from orders.ui.viewer import Viewer
@@ -120,7 +120,7 @@ def approval_page(request: HttpRequest, viewer: Viewer, intent_id: str) -> HttpR
         result_id=_result_id(intent),
         facts=request_facts(intent, viewer),
         body=json.dumps(intent.body, indent=2, ensure_ascii=False),
-        offers=offers(viewer, intent, DECISIONS),
+        action_links=action_links(viewer, intent, DECISIONS),
     )
 
 

@@ -83,8 +83,8 @@ class DisconnectAssistant(Action[Connection]):
         email = self.row.buyer.email
         checkouts = checkouts_of_buyer(email, merchants=[self.merchant_id]) if email else []
         if not checkouts:
-            return self.viewer.address("purchases")
-        return self.viewer.address("customer", purchase_id=checkouts[0].id)
+            return self.viewer.url("purchases")
+        return self.viewer.url("customer", purchase_id=checkouts[0].id)
 
     def get_violations(self) -> list[str]:
         return ["The assistant is already disconnected."] if self.row.revoked_at else []

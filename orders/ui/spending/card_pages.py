@@ -14,7 +14,7 @@ from orders.cards.backstop_limits import FIELDS
 from orders.currencies import format_amount
 from orders.models import Card, CardAuthorization
 from orders.models.operations import CARD_WRITES
-from orders.ui.spending.actions import offers
+from orders.ui.spending.actions import action_links
 from orders.ui.spending.card_actions import CARD_ACTIONS, CreateCard
 from orders.ui.spending.labels import LIMIT_NAMES, card_name, reason_text
 from orders.ui.spending.lists import find, list_page, paginate, render, render_list
@@ -47,7 +47,7 @@ def find_card(viewer: Viewer, card_id: str) -> Card:
 @require_safe
 def card_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     page = list_page(request, viewer, Card.objects.select_related("mandate"))
-    create = offers(viewer, viewer.merchant, [CreateCard])
+    create = action_links(viewer, viewer.merchant, [CreateCard])
     return render_list(request, viewer, "cards", create, page=page)
 
 
@@ -68,7 +68,7 @@ def card_page(request: HttpRequest, viewer: Viewer, card_id: str) -> HttpRespons
         and has_backstop(card)
         and card.are_limits_due(timezone.now()),
         stricter_limits=_stricter_limits(card),
-        offers=offers(viewer, card, CARD_ACTIONS),
+        action_links=action_links(viewer, card, CARD_ACTIONS),
         page=page,
         rows=[_row(authorization, card.currency) for authorization in page.rows],
         refunds=card.transactions.filter(is_refund=True).order_by("-id")[:MAX_ROWS],

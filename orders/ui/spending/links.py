@@ -26,7 +26,7 @@ def url_of(viewer: Viewer, object_id: str) -> str:
     if prefix not in PAGES:
         return ""
     name, parameter = PAGES[prefix]
-    return viewer.address(name, **{parameter: object_id})
+    return viewer.url(name, **{parameter: object_id})
 
 
 def link_with_id(viewer: Viewer, object_id: str, name: str) -> str:

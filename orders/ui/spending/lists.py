@@ -100,7 +100,7 @@ def render_list(
         "title": TABS[name],
         "only_merchant": merchant_id,
     }
-    return render(request, viewer, name, offers=links, **context)
+    return render(request, viewer, name, action_links=links, **context)
 
 
 def render(request: HttpRequest, viewer: Viewer, template: str, **context: Any) -> HttpResponse:

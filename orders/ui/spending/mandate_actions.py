@@ -194,7 +194,7 @@ class ReportedAction(MandateAction):
         entry = stops.filter(idempotency_key=claim.key).first() or stops.first()
         if entry is None:
             return self.back
-        return self.viewer.address(
+        return self.viewer.url(
             "mandate-report", mandate_id=self.row.id, mutation_id=entry.mutation_id
         )
 

@@ -14,7 +14,7 @@ from orders.errors import NotFound
 from orders.models import Mandate
 from orders.ui.purchases.consents import consents_of_mandate
 from orders.ui.spending import mandate_history, mandate_terms
-from orders.ui.spending.actions import WIDEN, offers
+from orders.ui.spending.actions import WIDEN, action_links
 from orders.ui.spending.bars import bars_of, main_bar
 from orders.ui.spending.card_actions import allows_cards
 from orders.ui.spending.labels import mandate_name
@@ -37,7 +37,7 @@ def mandate_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         (mandate, status_of(mandate, usages[mandate.id]), main_bar(mandate, usages[mandate.id]))
         for mandate in page.rows
     ]
-    create = offers(viewer, viewer.merchant, [CreateMandate])
+    create = action_links(viewer, viewer.merchant, [CreateMandate])
     return render_list(request, viewer, "mandates", create, page=page, rows=rows)
 
 
@@ -61,7 +61,7 @@ def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpR
         usage=usage,
         why_paused=explain_pauses(mandate, for_merchant=True),
         bars=bars_of(mandate, usage),
-        offers=offers(viewer, mandate, MANDATE_ACTIONS),
+        action_links=action_links(viewer, mandate, MANDATE_ACTIONS),
         limits=mandate_terms.limit_facts(mandate),
         scope=mandate_terms.scope_facts(mandate, viewer),
         lacks_key=not has_agent and not mandate.has_ended(usage.at),

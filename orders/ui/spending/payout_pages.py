@@ -13,7 +13,7 @@ from orders.core.mode_filters import IS_TEST
 from orders.currencies import format_amount
 from orders.handlers.payouts import provider_class
 from orders.models import Beneficiary, Operation, Payout
-from orders.ui.spending.actions import offers
+from orders.ui.spending.actions import action_links
 from orders.ui.spending.beneficiary_action import CreateBeneficiary
 from orders.ui.spending.lists import find, list_page, paginate, render, render_list
 from orders.ui.spending.operation_rows import operation_row
@@ -33,7 +33,7 @@ def _payouts() -> QuerySet[Payout]:
 @require_safe
 def beneficiary_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     page = list_page(request, viewer, Beneficiary.objects.all())
-    create = offers(viewer, viewer.merchant, [CreateBeneficiary])
+    create = action_links(viewer, viewer.merchant, [CreateBeneficiary])
     return render_list(request, viewer, "beneficiaries", create, page=page)
 
 

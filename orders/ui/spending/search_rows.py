@@ -22,7 +22,7 @@ class SpendingRow:
     id: str
     kind: str
     name: str
-    address: str
+    url: str
     at: SafeString
     merchant: str
     state: State
@@ -54,7 +54,7 @@ def spending_rows(viewer: Viewer, matches: list[Spending]) -> list[SpendingRow]:
                 id=match.id,
                 kind=kind,
                 name=name,
-                address=url_of(viewer, match.id),
+                url=url_of(viewer, match.id),
                 at=viewer.clock.brief(match.created_at),
                 merchant=match.merchant_id,
                 state=state_of(status),

@@ -35,7 +35,7 @@ class RetryStoreOrder(Action[StoreOrder]):
 
     @property
     def back(self) -> str:
-        return self.viewer.address("purchase", purchase_id=self.row.order_id)
+        return self.viewer.url("purchase", purchase_id=self.row.order_id)
 
     @property
     def subject_label(self) -> str:

@@ -84,7 +84,7 @@ def _prepare(stack: Stack) -> list[list[str]]:
 
 def _check(web: Server, credential: str) -> None:
     """MCP also reports errors with a 200, so read one response."""
-    text = Api(web.url, credential).ask("POST", PATH, BODY, JSON | MCP_VERSION).body.decode()
+    text = Api(web.url, credential).request("POST", PATH, BODY, JSON | MCP_VERSION).body.decode()
     if "Black cap" not in text:
         raise DevError(f"find_products did not return the product: {text[:200]}")
 

@@ -60,7 +60,7 @@ class Stack:
     def python(self, *arguments: str) -> str:
         """Run Python with the stack's settings and return what it printed."""
         supervisor = self._supervisor("setup", self.environment)
-        return supervisor.ask([sys.executable, *arguments], purpose=arguments[1])
+        return supervisor.check_output([sys.executable, *arguments], purpose=arguments[1])
 
     @contextmanager
     def running(

@@ -12,8 +12,8 @@ from typing import Any
 import urllib3
 import uuid6
 
-from orders.sandbox.arrivals import MAX_LOGGED_REQUESTS
 from orders.sandbox.client import SandboxControl
+from orders.sandbox.request_log import MAX_LOGGED_REQUESTS
 from orders.sandbox.woocommerce_client import ShopControl
 from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, PAYMENT, Workloads
 from sarvex.dev.bench.load import quantile

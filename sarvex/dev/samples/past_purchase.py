@@ -21,7 +21,7 @@ from orders.core.rules.mandate_rules import Spend
 from orders.handlers.base import Outcome
 from orders.models import CheckoutSession, Mandate, Merchant, Operation, Order, OrderRequest
 from orders.models.order_requests import new_order_request_id
-from orders.models.orders import derive_order_id, request_digits
+from orders.models.orders import derive_order_id, key_digest
 from orders.order_requests.records import recorded
 from orders.payments.effects import balance, reservations
 from orders.payments.settle import settle_locked
@@ -148,7 +148,7 @@ class PastPurchase:
         self, record: IdempotencyRecord, request: dict[str, Any], **fields: Any
     ) -> Operation:
         at = record.first_seen_at
-        digits = request_digits(merchant=record.merchant, key=record.key, generation=0)
+        digits = key_digest(merchant=record.merchant, key=record.key, generation=0)
         return Operation(
             id=record.operation_id,
             root_id=record.operation_id,

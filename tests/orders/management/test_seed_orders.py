@@ -283,7 +283,7 @@ def add_purchases(
 
     @page_query_plan()
     def count() -> None:
-        count_purchases(filters, at_most=200)
+        count_purchases(filters, limit=200)
 
     queries |= {name: page, f"{name}, counted": count}
 

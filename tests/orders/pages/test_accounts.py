@@ -105,7 +105,7 @@ def anonymous():
 
 class TestANewMerchant:
     def test_staffs_invitation_ends_when_a_command_creates_a_manager(self, acme):
-        invitee = invitations.Invitee(email=an_email(), role="manager", intent=intent())
+        invitee = invitations.Invitee(email=an_email(), role="manager", form_token=intent())
         issued = invitations.invite(
             merchant_id=acme.id, invitee=invitee, actor="staff:fin", now=timezone.now()
         )
@@ -119,7 +119,7 @@ class TestANewMerchant:
         mistyped, right = (
             invitations.invite(
                 merchant_id=acme.id,
-                invitee=invitations.Invitee(email=an_email(), role="manager", intent=intent()),
+                invitee=invitations.Invitee(email=an_email(), role="manager", form_token=intent()),
                 actor="staff:fin",
                 now=timezone.now(),
             )

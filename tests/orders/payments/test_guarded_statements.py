@@ -26,7 +26,7 @@ from orders.models import (
     StockHold,
 )
 from orders.payments import accept, settle, submit
-from orders.payments.plans import Intent
+from orders.payments.plans import Submission
 from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.database.threads import Threads, at_once
 from tests.support.runner.timeouts import eventually
@@ -411,12 +411,12 @@ def test_a_queued_operation_whose_commit_was_not_acknowledged_is_left_to_the_wor
     requests_before = len(stripe.requests(account=acme.account))
 
     def lose_response_while_a_worker_begins(**fields):
-        monkeypatch.setattr(accept, "Intent", Intent)
+        monkeypatch.setattr(accept, "Submission", Submission)
         at_once(partial(submit._begin, Operation.objects.get(id=fields["operation"].id)))
         raise OperationalError
 
-    # `Intent` is built right after the commit.
-    monkeypatch.setattr(accept, "Intent", lose_response_while_a_worker_begins)
+    # `Submission` is built right after the commit.
+    monkeypatch.setattr(accept, "Submission", lose_response_while_a_worker_begins)
     response = request()
 
     assert response.status == 202

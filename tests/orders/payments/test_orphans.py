@@ -6,7 +6,7 @@ from orders.clock import database_now
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import ProviderPayment
 from orders.models import Merchant, OrphanCharge
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from orders.payments.orphans import PaymentNotReturned, release_orphan
 from orders.reconciliation.reconcile_payment import reconcile_payment
 from tests.orders.api.intents import charge_at
@@ -21,7 +21,7 @@ def find(shop, checkout_id, *, key="lost", reference="", **state):
         currency="usd",
         operation_id="op_lost",
         checkout_id=checkout_id,
-        request_digits=request_digits(merchant=shop.id, key=key, generation=0),
+        request_digits=key_digest(merchant=shop.id, key=key, generation=0),
         **{"status": "captured", "captured_amount": 3500, **state},
     )
     reconcile_payment(Merchant.objects.get(id=shop.id), "stripe", payment, actor="system:tests")

@@ -15,7 +15,7 @@ from orders.handlers.base import Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation
 from orders.payments import accept, look_up, submit
-from orders.payments.plans import Intent
+from orders.payments.plans import Submission
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import problem
 from tests.support.shops.shop import Shop, new_key
@@ -30,11 +30,11 @@ class TestReplacedSecretKey:
     ) -> None:
         former, checkout, key = acme.account, acme.checkout(), new_key()
 
-        def submit_with_new_key(intent: Intent, *, actor: str) -> ActionResponse | None:
+        def submit_with_new_key(submission: Submission, *, actor: str) -> ActionResponse | None:
             """Submit as after an unacknowledged COMMIT, which reloads the merchant."""
             acme.set_stripe_key(f"{former}_new")
             handler = handler_for("stripe", Merchant.objects.get(id=acme.id))
-            return submit.submit(replace(intent, handler=handler), actor=actor)
+            return submit.submit(replace(submission, handler=handler), actor=actor)
 
         with monkeypatch.context() as replacing:
             replacing.setattr(accept, "submit", submit_with_new_key)

@@ -92,7 +92,7 @@ def test_each_order_is_read_a_few_times(acme: Shop, carts: int) -> None:
     pairs = [(first.id, second.id) for second, first in zip(orders, orders[carts:], strict=False)]
 
     weekly, read_weekly = with_rows_read(
-        lambda: anomalies(acme.id, now=now, kinds=(LIKELY_DUPLICATE,), limit=ORDERS, anew=True)
+        lambda: anomalies(acme.id, now=now, kinds=(LIKELY_DUPLICATE,), limit=ORDERS, rescan=True)
     )
     recent, read_recent = with_rows_read(
         lambda: list(recent_repeats(since=now - timedelta(hours=1), merchant_id=acme.id))

@@ -229,12 +229,15 @@ class TestAttention:
             unknown.submitted_at,
         )
         assert (attention.accepted.count, attention.accepted.oldest_at) == (1, waiting.created_at)
-        assert (attention.parked.count, attention.parked.oldest_at) == (1, now - 2 * hour)
+        assert (attention.dead_lettered.count, attention.dead_lettered.oldest_at) == (
+            1,
+            now - 2 * hour,
+        )
         assert (attention.overdue.count, attention.outbox_lag_seconds) == (1, 3 * 3600.0)
         assert needs_attention(rival.id, now=now).is_clear
         overall = needs_attention(now=now)
         assert overall.indeterminate.count >= 1
-        assert overall.parked.count >= 1
+        assert overall.dead_lettered.count >= 1
 
     def test_counts_anomalies_by_kind(self, acme: Shop, stripe: SandboxControl) -> None:
         for _ in range(3):

@@ -12,7 +12,7 @@ from django.utils import timezone
 
 from orders.clock import database_now
 from orders.models import Merchant
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from orders.payments import look_up
 from orders.payments.restore import lost_requests
 from orders.reconciliation.after_restore import close_merchants, reconcile_merchant
@@ -223,7 +223,7 @@ class TestLostPurchaseRetriedBeforeReconciliation:
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
         checkout, key = acme.checkout(), new_key()
-        digits = request_digits(merchant=acme.id, key=key, generation=0)
+        digits = key_digest(merchant=acme.id, key=key, generation=0)
         metadata = {
             "operation": "op_lost",
             "merchant": acme.id,

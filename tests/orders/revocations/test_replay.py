@@ -267,7 +267,7 @@ class TestWithTheLog:
 
 def invite(shop):
     users.create_member(merchant_id=shop.id, username="boss", password="", role="manager")
-    invitee = invitations.Invitee(email="new@example.com", role="viewer", intent="one")
+    invitee = invitations.Invitee(email="new@example.com", role="viewer", form_token="one")
     invitations.invite(merchant_id=shop.id, invitee=invitee, **by("merchant:boss@pages"))
 
 

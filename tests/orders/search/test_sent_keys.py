@@ -64,7 +64,7 @@ class TestSentKey:
         evidence = purchase_evidence(Order.objects.get(id=order_id), now=timezone.now())
         for request in (attempt, evidence["requests"][0]):
             assert (request["sent_key"], request["platform"]) == (key, "ACP")
-        assert anomalies(acme.id, now=timezone.now(), anew=True) == []
+        assert anomalies(acme.id, now=timezone.now(), rescan=True) == []
 
     def test_reports_the_payment_among_newer_requests_that_moved_nothing(self, acme, ada):
         key, bob = new_key(), Acp(acme, acme.another_key("agent", "bob"))
@@ -102,7 +102,7 @@ class TestSentKey:
             assert (document["order_id"], document["platform"]) == (order_id, "MCP test-client")
             assert found(key) == [checkout]
             assert [order["order_id"] for order in acme.orders(idempotency_key=key)] == [order_id]
-        assert anomalies(acme.id, now=timezone.now(), anew=True) == []
+        assert anomalies(acme.id, now=timezone.now(), rescan=True) == []
 
     def test_does_not_deny_a_payment_that_a_restore_lost(self, acme, ada):
         key, other_key = new_key(), new_key()

@@ -45,7 +45,7 @@ class TestAMerchantWithManyEndpoints:
         publish_events()
 
         claimed: Counter[str] = Counter()
-        while batch := claim_due(failing=False, at_most=MAX_ACTIVE - claimed.total()):
+        while batch := claim_due(failing=False, limit=MAX_ACTIVE - claimed.total()):
             claimed.update(delivery.merchant_id for delivery in batch)
 
         assert claimed == {large.id: 16, small.id: 8}
@@ -58,7 +58,7 @@ class TestADelivery:
             emit_events(endpoint.merchant)
             publish_events()
             for _ in range(len(RETRY_DELAYS) + 1):
-                assert len(claim_due(failing=False, at_most=1)) == 1
+                assert len(claim_due(failing=False, limit=1)) == 1
                 let_time_pass(endpoint, 61)
 
             assert send_due() == 1
@@ -89,7 +89,7 @@ class TestAnEndpoint:
             endpoint = an_endpoint(url=shop.url)
             emit_events(endpoint.merchant, 2)
             publish_events()
-            early, late = claim_due(failing=False, at_most=2)
+            early, late = claim_due(failing=False, limit=2)
             send(early)
             endpoint.refresh_from_db()
             assert endpoint.disabled_reason == "gone"
@@ -126,7 +126,7 @@ class TestAnEndpoint:
 
         with transaction.atomic():
             before = rows_read("orders_webhookdelivery")
-            claimed = claim_due(failing=False, at_most=1)
+            claimed = claim_due(failing=False, limit=1)
             count = rows_read("orders_webhookdelivery") - before
 
         assert claimed == [newest]

@@ -118,7 +118,7 @@ class TestAnEndpoint:
             endpoint = an_endpoint(url=shop.url)
             emit_events(endpoint.merchant)
             publish_events()
-            [claimed] = claim_due(failing=False, at_most=10)
+            [claimed] = claim_due(failing=False, limit=10)
             assert send_due() == 0
             let_time_pass(endpoint, 61)
 
@@ -355,7 +355,7 @@ class TestSenderShutdown:
             sender.terminate()
 
             assert sender.wait(TEST_TIMEOUT) == 0
-            assert claim_due(failing=False, at_most=1) == [only_delivery(endpoint)]
+            assert claim_due(failing=False, limit=1) == [only_delivery(endpoint)]
             assert not WebhookAttempt.objects.filter(delivery__endpoint=endpoint).exists()
 
 

@@ -12,7 +12,7 @@ from orders.handlers.paypal import custom_ids
 from orders.merchants.credentials import save_credentials
 from orders.models import Operation
 from orders.models.operations import new_operation_id
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from tests.orders.handlers.paypal.calls import (
     UNIT,
     approved_order,
@@ -84,7 +84,7 @@ class TestOrderCheck:
             "sarvex_operation": new_operation_id(),
             "sarvex_merchant": shop.id,
             "sarvex_checkout": checkout,
-            "sarvex_request": request_digits(merchant=shop.id, key=key, generation=0),
+            "sarvex_request": key_digest(merchant=shop.id, key=key, generation=0),
         }
         label = custom_ids.encode(custom_ids.CHARGE, metadata)
         unit = {**UNIT, "custom_id": label, "payee": {"merchant_id": "STRANGER23456"}}

@@ -12,7 +12,7 @@ import pytest
 from orders.handlers.base import KEY_TAKEN, OTHER_PAYMENT, ChargeRequest, Result
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.shop_pay import charges
-from orders.models.orders import request_digits
+from orders.models.orders import key_digest
 from tests.orders.handlers.shop_pay.shops import (
     capture_manually,
     confirm_again,
@@ -285,7 +285,7 @@ class TestAUsedKey:
     @pytest.mark.fast
     def test_of_an_operation_lost_in_a_restore_recovers_its_payment(self, shop):
         checkout, key, token = shop.checkout(), new_key(), shop.token()
-        digits = request_digits(merchant=shop.id, key=key, generation=0)
+        digits = key_digest(merchant=shop.id, key=key, generation=0)
         lost = charge_request(token, f"op_{'1' * 32}", sarvex_request=digits)
         paid = handler_of(shop).charge(replace(lost, handler_key=f"{shop.id}:{key}"))
 
