@@ -46,14 +46,17 @@ _FOR_BUYERS = TEMPLATES | {
 
 def problem_text(message: Message, checkout: CheckoutSession | None = None) -> str:
     """Return one of a checkout's messages. Given the checkout, it names products and not SKUs."""
-    if message.code in _BY_CODE and not isinstance(message.message, CodedText):
-        return _(_BY_CODE[message.code])
     items = checkout.line_items if checkout else ()
     names = {item.get("sku", ""): line_name(item) for item in items}
-    sku, _separator, reason = message.message.partition(": ")
-    if reason and sku in names and not isinstance(message.message, CodedText):
-        return f"{names[sku]}: {reason}"  # a store's own message about a line
-    return buyer_sentence(message.message, names)
+    text = message.message
+    if isinstance(text, CodedText):
+        return buyer_sentence(text, names)
+    if message.code in _BY_CODE:
+        return _(_BY_CODE[message.code])
+    for sku, name in names.items():
+        if text.startswith(f"{sku}: "):  # a store's own message about a line
+            return name + buyer_sentence(text.removeprefix(sku))
+    return buyer_sentence(text)
 
 
 def buyer_sentence(text: object, names: Mapping[str, str] | None = None) -> str:

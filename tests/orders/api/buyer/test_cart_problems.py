@@ -149,5 +149,9 @@ def test_a_message_of_an_earlier_release_is_shown_without_its_code():
     assert shown(quotes.load_messages({"messages": [stored]})) == "Add street address."
 
 
-def test_a_stores_message_about_a_line_names_the_product():
-    assert shown([quotes.item_unavailable("MUG: Sold in pairs.")]) == "Tasse: Sold in pairs."
+@pytest.mark.parametrize("sku", ["MUG", "MUG: BLUE"])
+def test_a_stores_message_about_a_line_names_the_product(sku):
+    checkout = CheckoutSession(line_items=[{"sku": sku, "name": "Tasse"}])
+    message = quotes.item_unavailable(f"{sku}: Not sold to this `postal_code`.")
+
+    assert problem_text(message, checkout) == "Tasse: Not sold to this postal code."
