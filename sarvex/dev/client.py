@@ -1,4 +1,4 @@
-"""The demo's HTTP client. It follows the retry rules in docs/agents/api.md."""
+"""The demo's HTTP client. It follows the retry rules in docs/agents/retries.md."""
 
 from __future__ import annotations
 
