@@ -46,14 +46,18 @@ _CJK_GAP = re.compile(rf"(?<=[{_CJK}])[\s\u30fb]+(?=[{_CJK}])")
 
 
 def vector(
-    *, merchant: str, texts: Iterable[str | None], ids: Iterable[str | None], marks: Iterable[str]
+    *,
+    merchant: str,
+    texts: Iterable[str | None],
+    ids: Iterable[str | None],
+    raw_terms: Iterable[str],
 ) -> str:
     """Return a text search vector of the words in `texts` and the suffixes of `ids`.
 
-    `merchant` lets a query filter by merchant. `marks` are indexed without normalisation. Vectors
+    `merchant` lets a query filter by merchant. `raw_terms` are not normalised. Vectors
     can be concatenated with a space.
     """
-    words = {f"={merchant}", *(mark[:MAX_WORD_LENGTH] for mark in marks)}
+    words = {f"={merchant}", *(term[:MAX_WORD_LENGTH] for term in raw_terms)}
     for text in texts:
         if text and len(words) < MAX_INDEXED_WORDS:
             words.update(_index_terms(text))

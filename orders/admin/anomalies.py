@@ -43,7 +43,7 @@ _DESCRIPTIONS = {
     kinds.PROVIDER_DIFFERS: ("The provider reports a different outcome", Runbook.DISCREPANCY),
     kinds.CAPTURED_MORE: ("More was captured than agreed", Runbook.DISCREPANCY),
     kinds.ORDER_DIFFERED: ("The provider's payment differs from the order", Runbook.DISCREPANCY),
-    kinds.NOT_COMPARED: ("A payment that could not be reconciled", Runbook.DISCREPANCY),
+    kinds.NOT_RECONCILED: ("A payment that could not be reconciled", Runbook.DISCREPANCY),
     kinds.NOT_AT_THE_PROVIDER: ("A payment that is not at the provider", Runbook.DISCREPANCY),
     kinds.MANDATE_OVER_LIMIT: ("A mandate over its limit", Runbook.OVER_LIMIT),
     kinds.UNAPPROVED_CARD_SPENDING: (

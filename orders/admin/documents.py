@@ -37,7 +37,7 @@ class Runbook(StrEnum):
     OUTCOME_UNKNOWN = "outcome-unknown-for-an-hour"
     OUTBOX_STUCK = "outbox-stuck"
     WEBHOOK_ENDPOINT_DEAD = "webhook-endpoint-dead"
-    NOT_COMPARED = "comparison-failed"
+    RECONCILIATION_FAILED = "comparison-failed"
     DISCREPANCY = "comparison-found-a-difference"
     STUCK_SUBMITTING = "operation-stuck-in-submitting"
     WAITING_TOO_LONG = "operation-pending-for-too-long"

@@ -158,7 +158,7 @@ def attention_items(merchant_id: str = "", *, now: datetime) -> list[AttentionIt
             attention.unreconciled,
             merchants,
             _furthest_behind(merchant_id, now=now) if attention.unreconciled.count else "",
-            Runbook.NOT_COMPARED,
+            Runbook.RECONCILIATION_FAILED,
         ),
     ]
     candidates += [

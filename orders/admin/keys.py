@@ -80,7 +80,7 @@ class IdempotencyRecordAdmin(ReadOnlyModelAdmin):
         "request",
         "fingerprint_code",
         "first_seen",
-        "answered",
+        "responded",
         "expires",
         "response_status",
     )
@@ -99,7 +99,7 @@ class IdempotencyRecordAdmin(ReadOnlyModelAdmin):
     operation = column("Operation", lambda row: link_by_id("orders_operation", row.operation_id))
     request = column("Request", lambda row: code(row.request_id))
     fingerprint_code = column("Fingerprint", lambda row: code(row.fingerprint))
-    answered = column("Responded", lambda row: utc_time(row.answered_at))
+    responded = column("Responded", lambda row: utc_time(row.answered_at))
     expires = column("Expires", lambda row: utc_time(row.expires_at))
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[IdempotencyRecord]:
@@ -126,20 +126,20 @@ class IdempotencyRecordAdmin(ReadOnlyModelAdmin):
         }
 
 
-class ArrivalFilters(RequestFilters):
+class RequestLogFilters(RequestFilters):
     subject = forms.CharField(label="Subject", required=False, max_length=64)
     request_id = forms.CharField(label="Request", required=False, max_length=128)
     outcome = forms.CharField(label="Outcome", required=False, max_length=40)
 
 
-class ArrivalAdmin(ReadOnlyModelAdmin):
+class RequestLogAdmin(ReadOnlyModelAdmin):
     """Logged retries, and requests that were rejected because of their key."""
 
-    columns = ("id", "arrived", "merchant_page", "key_link", "actor_name", "outcome_label")
-    filters = ArrivalFilters
+    columns = ("id", "received", "merchant_page", "key_link", "actor_name", "outcome_label")
+    filters = RequestLogFilters
     verbose_names = ("retried request", "retried requests")
     detail_fields = (
-        "arrived",
+        "received",
         "merchant_page",
         "key_link",
         "subject_link",
@@ -151,7 +151,7 @@ class ArrivalAdmin(ReadOnlyModelAdmin):
 
     column = Column[Arrival]
     actor_name = column("Actor", lambda row: actor_of(row.actor))
-    arrived = column("Received", lambda row: utc_time(row.arrived_at))
+    received = column("Received", lambda row: utc_time(row.arrived_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
     key_link = column("Key", lambda row: link_to_key(row.sent_key or row.key))
     subject_link = column("Subject", lambda row: link_to_subject(row.subject))

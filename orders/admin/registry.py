@@ -15,7 +15,7 @@ from orders.admin.events import OutboxEventAdmin
 from orders.admin.exports import Rows, export_view
 from orders.admin.findings import FindingAdmin
 from orders.admin.home import home_page
-from orders.admin.keys import ArrivalAdmin, IdempotencyRecordAdmin
+from orders.admin.keys import IdempotencyRecordAdmin, RequestLogAdmin
 from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.merchants import ApiKeyAdmin, MemberAdmin, MerchantAdmin
 from orders.admin.operations import OperationAdmin
@@ -53,7 +53,7 @@ MODEL_ADMINS = [
     (MutationAttempt, MutationAttemptAdmin),
     (CheckoutSession, CheckoutSessionAdmin),
     (IdempotencyRecord, IdempotencyRecordAdmin),
-    (Arrival, ArrivalAdmin),
+    (Arrival, RequestLogAdmin),
     (OutboxEvent, OutboxEventAdmin),
     (WebhookEndpoint, WebhookEndpointAdmin),
     (WebhookDelivery, WebhookDeliveryAdmin),

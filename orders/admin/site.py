@@ -164,7 +164,7 @@ class BackOffice(AdminSite):
             "site_header": self.site_header,
             "has_permission": self.has_permission(request),
             "menu": self.menu(request),
-            "search_address": reverse("admin:search"),
+            "search_url": reverse("admin:search"),
             "is_popup": False,
         }
 

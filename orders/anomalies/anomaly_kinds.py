@@ -54,14 +54,14 @@ STORE_ORDER_UNKNOWN = "store_order_unknown"
 EXTRA_COPIES = (STORE_ORDER_DOUBLED, STORE_ORDER_UNKNOWN)
 # Only reconciliation with a provider or store detects these, so they are read from findings.
 ORDER_DIFFERED = "order_differed"
-NOT_COMPARED = "not_compared"
+NOT_RECONCILED = "not_compared"
 NOT_AT_THE_PROVIDER = "not_at_the_provider"
 SPENDING_DIFFERS = "spending_differs"
 MANDATE_SUMS_DIFFER = "mandate_sums_differ"
 WRONG_MODE = "wrong_mode"
 RECONCILIATION_KINDS = (
     ORDER_DIFFERED,
-    NOT_COMPARED,
+    NOT_RECONCILED,
     NOT_AT_THE_PROVIDER,
     SPENDING_DIFFERS,
     MANDATE_SUMS_DIFFER,

@@ -125,7 +125,7 @@ class RateCounter:
                     self._read(subject, state)
         return state.wait()
 
-    def forget(self) -> None:
+    def clear_cache(self) -> None:
         """Clear this process's cached state, as a restart would. Redis keeps its counts."""
         with self._lock:
             self._subjects.clear()

@@ -15,7 +15,7 @@ from orders.erasure.search_terms import delete_unused_names
 from orders.models import CheckoutSession, OrphanCharge, UnreadPeriod
 
 # Long enough for reconciliation to find a payment whose attempt was lost in a failover.
-KEPT_AFTER_EXPIRY = timedelta(days=30)
+RETENTION = timedelta(days=30)
 BATCH_SIZE = 1000  # checkouts that one statement reads
 
 Status = CheckoutSession.Status
@@ -25,7 +25,7 @@ def prune_guest_carts(*, include_legacy: bool, now: datetime) -> int:
     """Return how many were deleted. Earlier releases promised to keep their (legacy) carts."""
     carts = CheckoutSession.objects.filter(
         status__in=[Status.OPEN, Status.CANCELED, Status.EXPIRED],
-        expires_at__lt=now - KEPT_AFTER_EXPIRY,
+        expires_at__lt=now - RETENTION,
         pricing__agent__endswith=GUESTS,
         merchant__restored_since=None,  # or its payments are not all known yet
     )
@@ -41,7 +41,7 @@ def prune_guest_carts(*, include_legacy: bool, now: datetime) -> int:
 def may_be_pruned(checkout_id: str, *, now: datetime) -> bool:
     """Whether a missing checkout is old enough. Its UUIDv7 begins with its time in milliseconds."""
     match = re.fullmatch(r"cs_([0-9a-f]{12})7[0-9a-f]{19}", checkout_id)
-    return match is not None and int(match[1], 16) / 1000 < (now - KEPT_AFTER_EXPIRY).timestamp()
+    return match is not None and int(match[1], 16) / 1000 < (now - RETENTION).timestamp()
 
 
 def _is_unused(now: datetime) -> Iterator[Expression]:

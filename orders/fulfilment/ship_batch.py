@@ -51,7 +51,7 @@ def _ship(line: ShipmentLine, claim: Claim, *, now: datetime) -> None:
             carrier=line.carrier or None,
             tracking_number=line.tracking_number or None,
             parcels=line.parcels or (),
-            is_as_seen=partial(_is_as_previewed, line.batch),
+            is_unchanged=partial(_is_as_previewed, line.batch),
             expected_amount_disputed=0,
             despite_holds=line.holds or (),
             is_by_user=True,

@@ -46,7 +46,7 @@ def ship_order(
     quantities: Mapping[int, int] | None = None,
     replaces: str | None = None,
     parcels: Sequence[PlannedParcel] = (),
-    is_as_seen: Callable[[Order], bool] | None = None,
+    is_unchanged: Callable[[Order], bool] | None = None,
     expected_amount_disputed: int | None = None,
     despite_refund: bool = False,
     despite_dispute: bool = False,
@@ -59,7 +59,7 @@ def ship_order(
     """Add a parcel to the claim's confirmed order; 200 with the order.
 
     `quantities` maps a line's index to its units, and None ships all that are left. The order is
-    `shipped` once nothing is left. `is_as_seen` checks the locked order against what a user saw.
+    `shipped` once nothing is left. `is_unchanged` checks the locked order against what a user saw.
     `replaces` is the id of a parcel whose units are sent again. A batch's `parcels` ship together,
     in place of the single one. A shipped order still takes replacements and additional boxes.
 
@@ -70,7 +70,7 @@ def ship_order(
 
     Raises:
         InvalidTransition: the order is not `confirmed` or has a shipping hold,
-            or the units are shipped or refunded, or `is_as_seen` fails.
+            or the units are shipped or refunded, or `is_unchanged` fails.
         AmountDisputedChanged: the disputed amount differs from the expected amount.
         BeingRefunded: the order or the units are being refunded; not with `despite_refund`.
         ClosedAfterRestore: the order may have been refunded before the database was restored.
@@ -98,7 +98,7 @@ def ship_order(
         )
         holds = replacement_holds(order, resent) if resent else _holds(order, quantities)
         reject_if_held(order, holds, despite=despite, is_by_user=is_by_user)
-        if is_as_seen and not is_as_seen(order):
+        if is_unchanged and not is_unchanged(order):
             raise shipping_error(order, CHANGED)
         origin = keys.origin(claim, key, now=now)
         rows = override_entries(order, holds, despite=despite, origin=origin)

@@ -39,10 +39,10 @@ class HttpHandler(Handler):
         self.credentials = digest.hexdigest() if self.secrets else ""
         # The simulator's URL, if one replaces all of the provider's hosts.
         self.api_base = transport.api_base(self.name)
-        self.address = self.api_base or (self.provider_address() if self.secrets else "")
+        self.address = self.api_base or (self.default_api_base() if self.secrets else "")
         self.clock = transport.clock_at(self.address)
 
-    def provider_address(self) -> str:
+    def default_api_base(self) -> str:
         """Return the provider's own base URL for these `secrets`."""
         raise NotImplementedError
 

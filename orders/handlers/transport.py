@@ -85,7 +85,7 @@ class ProviderSession(requests.Session):
             )
         if exchange:
             exchange.complete(response.status_code, response.headers, response.content)
-        responded_at = time_in(response.headers)
+        responded_at = response_date(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
         if responded_at is not None and "json" in response.headers.get("Content-Type", ""):
             self._clock.observe(responded_at, asked_at=sent_at)
@@ -104,7 +104,7 @@ def clock_at(url: str) -> RemoteClock:
     return RemoteClock()
 
 
-def time_in(headers: Mapping[str, str]) -> datetime | None:
+def response_date(headers: Mapping[str, str]) -> datetime | None:
     """Return a response's `Date`."""
     try:
         responded_at = parsedate_to_datetime(headers["Date"])
@@ -113,7 +113,7 @@ def time_in(headers: Mapping[str, str]) -> datetime | None:
     return responded_at if responded_at.tzinfo else responded_at.replace(tzinfo=UTC)
 
 
-def outcome_of_silence(error: BaseException, provider: str) -> Outcome:
+def no_response_outcome(error: BaseException, provider: str) -> Outcome:
     """Classify a request without a response: not sent only if no connection was established."""
     response = {"failure": type([*_causes(error)][-1]).__name__}
     if is_not_connected(error):

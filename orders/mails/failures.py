@@ -21,7 +21,7 @@ def retrying() -> QuerySet[Mail]:
     return _failed().filter(ended_at=None)
 
 
-def given_up() -> QuerySet[Mail]:
+def abandoned_mails() -> QuerySet[Mail]:
     return _ended(Status.REFUSED).filter(error__startswith=GAVE_UP)
 
 

@@ -11,7 +11,7 @@ from idempotency.rows import track_changes
 from orders.base.actor_names import USER_SUFFIX
 from orders.core import audit_entries
 from orders.core.responses import created, success_response
-from orders.core.spending.confirmations import Confirmation, audit_facts, new_intent
+from orders.core.spending.confirmations import Confirmation, audit_details, new_intent
 from orders.core.spending.payment_approvals import deadline_of, why_not_payable
 from orders.errors import Invalid, NotFound, ServiceError
 from orders.mails.security_notices import notify_managers
@@ -66,7 +66,7 @@ def create_confirmation(
             claim,
             "create_confirmation",
             to_status=intent.status,
-            facts=audit_facts(intent),
+            facts=audit_details(intent),
             now=now,
         )
         response = created(
@@ -164,7 +164,7 @@ def _decided(
         mutation_type,
         from_status=from_status,
         to_status=intent.status,
-        facts=audit_facts(intent),
+        facts=audit_details(intent),
         now=now,
     )
     response = success_response(confirmation_document(intent, now=now))

@@ -29,7 +29,7 @@ def new_discount_code_id() -> str:
 def product_words(merchant_id: str, sku: str, name: str) -> str:
     """Return the terms that release 0.3.0 wrote to `Product.search`. It still includes them."""
     texts = (sku, *name.split()) if name.isascii() else (sku, name)
-    return search_words.vector(merchant=merchant_id, texts=texts, ids=(), marks=())
+    return search_words.vector(merchant=merchant_id, texts=texts, ids=(), raw_terms=())
 
 
 class Product(models.Model):

@@ -241,7 +241,7 @@ class CheckoutSession(QuickTransitions, QuickInit):
         """Each line item's SKU; empty for an item without one."""
         return [item.get("sku", "") for item in self.line_items]
 
-    def provider_metadata(self, request_digits: str) -> dict[str, str]:
+    def provider_metadata(self, request_digest: str) -> dict[str, str]:
         """Return the metadata that the provider stores with each of the checkout's operations.
 
         It is sent along with the operation's own identifiers, and lets Sarvex recognise the
@@ -250,7 +250,7 @@ class CheckoutSession(QuickTransitions, QuickInit):
         shop_order = self.merchant_order_digest
         return {
             "sarvex_checkout": self.id,
-            "sarvex_request": request_digits,
+            "sarvex_request": request_digest,
             **({"sarvex_shop_order": shop_order} if shop_order else {}),
         }
 

@@ -64,7 +64,7 @@ def layout_context(member: Member) -> dict[str, Any]:
         "merchant": member.merchant,
         "menu": _menu(approvals),
         "pending_approvals": approvals,
-        "search_address": reverse("pages:search"),
+        "search_url": reverse("pages:search"),
         "person": member.user.get_username(),
         "role": member.role,
         "manages": member.role == Member.Role.MANAGER,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from orders.models import Member
-from orders.ui.spending.actions import WIDEN
+from orders.ui.spending.actions import INCREASE_PERMISSION
 
 EVERY_MEMBER = frozenset({"orders.view_order", "orders.export_lists"})
 SHIPPERS = EVERY_MEMBER | {
@@ -32,7 +32,7 @@ MANAGERS = SHIPPERS | {
     "orders.change_store",
     "orders.set_provider",
     "orders.delete_buyer",
-    WIDEN,
+    INCREASE_PERMISSION,
 }
 PERMISSIONS: dict[str, frozenset[str]] = {
     Member.Role.VIEWER: EVERY_MEMBER,

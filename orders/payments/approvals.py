@@ -17,7 +17,7 @@ from idempotency.rows import Rows, track_changes, write
 from orders.base.json_documents import time_text
 from orders.core import audit_entries, locks, mail_events
 from orders.core.rules.mandate_rules import ApprovalRejected, ApprovalRequired, Spend
-from orders.core.spending.confirmations import Confirmation, audit_facts, new_intent, record_use
+from orders.core.spending.confirmations import Confirmation, audit_details, new_intent, record_use
 from orders.core.spending.payment_approvals import deadline_of
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, ConfirmationIntent, Mandate, Operation
@@ -96,7 +96,7 @@ class ApprovalNotRequested(NeedsPrerequisite):
                 claim,
                 "create_confirmation",
                 to_status=intent.status,
-                facts=audit_facts(intent),
+                facts=audit_details(intent),
                 now=now,
             )
             write(

@@ -12,7 +12,7 @@ from orders.base.id_formats import OPERATION_ID
 from orders.clock import database_now
 from orders.core import audit_entries, locks
 from orders.core.api_objects.payout_documents import payout_changed
-from orders.core.spending.lost_spends import count_lost, hand_over, release_lost
+from orders.core.spending.lost_spends import count_lost, release_adopted_spend, release_lost
 from orders.handlers.base import (
     CHECK_PREFIX,
     KEY_TAKEN_CODES,
@@ -199,7 +199,7 @@ def _rename_retry(merchant: Merchant, handler: str, current: ProviderPayout) -> 
                 return False
             operation.root_id, operation.reference = current.operation_id, current.reference
             write([operation])
-            hand_over(operation)
+            release_adopted_spend(operation)
             retry.payout.orphans().filter(provider_reference=current.reference).update(
                 payout=retry.payout
             )

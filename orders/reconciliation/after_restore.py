@@ -19,7 +19,7 @@ from django.db.models.functions import Least, Now
 from audit.record import record
 from idempotency.models import OutboxEvent
 from idempotency.rows import write
-from orders.anomalies.anomaly_kinds import NOT_COMPARED
+from orders.anomalies.anomaly_kinds import NOT_RECONCILED
 from orders.clock import database_now
 from orders.core import audit_entries, locks
 from orders.core.events import ORDER_INTENT
@@ -296,7 +296,9 @@ def reconcile_slice(
             )  # fmt: skip
         except ProviderUnreadable as error:
             raise ReconciliationIncomplete(str(error)) from error
-    if unreconciled := [finding.reference for finding in findings if finding.kind == NOT_COMPARED]:
+    if unreconciled := [
+        finding.reference for finding in findings if finding.kind == NOT_RECONCILED
+    ]:
         raise ReconciliationIncomplete(
             f"These payments could not be reconciled: {', '.join(unreconciled)}."
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from orders.anomalies.anomaly_kinds import NOT_COMPARED
+from orders.anomalies.anomaly_kinds import NOT_RECONCILED
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,4 +42,4 @@ class ReconciliationCounts:
     def count(self, difference: Discrepancy) -> None:
         self.repaired += difference.repaired
         self.for_a_person += not difference.repaired
-        self.not_compared += difference.kind == NOT_COMPARED
+        self.not_compared += difference.kind == NOT_RECONCILED

@@ -13,7 +13,7 @@ from functools import partial
 import structlog
 from django.db.models import F
 
-from orders.anomalies.anomaly_kinds import NOT_AT_THE_PROVIDER, NOT_COMPARED, ORDER_DIFFERED
+from orders.anomalies.anomaly_kinds import NOT_AT_THE_PROVIDER, NOT_RECONCILED, ORDER_DIFFERED
 from orders.base.keywords import renamed
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
@@ -97,7 +97,7 @@ def try_reconcile(
     except Exception:
         log.exception("payment_not_compared", merchant=merchant.id, reference=reference)
         discrepancy = Discrepancy(
-            kind=NOT_COMPARED,
+            kind=NOT_RECONCILED,
             reference=reference,
             detail="The payment could not be reconciled. See the log for details.",
         )

@@ -7,7 +7,7 @@ from datetime import datetime
 
 from django.conf import settings
 
-from orders.anomalies.anomaly_kinds import NOT_COMPARED, SPENDING_DIFFERS
+from orders.anomalies.anomaly_kinds import NOT_RECONCILED, SPENDING_DIFFERS
 from orders.cards.reconcile import reconcile_cards
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import provider_for
@@ -19,7 +19,7 @@ from orders.reconciliation.discrepancies import Discrepancy
 
 PAYOUT, CARD = "payout", "card"
 CARD_SYNCED = "card_synced"
-PAYOUT_KINDS = {payouts.MISMATCH: SPENDING_DIFFERS, payouts.UNREADABLE: NOT_COMPARED}
+PAYOUT_KINDS = {payouts.MISMATCH: SPENDING_DIFFERS, payouts.UNREADABLE: NOT_RECONCILED}
 
 
 def reconcile_spending(

@@ -67,7 +67,7 @@ class HostedSimulator(Provider[Account]):
         for account in self._accounts.values():
             self._schedule(account, account["_jobs"].records)
 
-    def forget(self, name: str | None) -> None:
+    def clear(self, name: str | None) -> None:
         self._accounts = {
             other: account for other, account in self._accounts.items() if name not in (None, other)
         }

@@ -57,7 +57,7 @@ class Provider(ABC, Generic[A]):
     def all_accounts(self) -> list[A]: ...
 
     @abstractmethod
-    def forget(self, name: str | None) -> None:
+    def clear(self, name: str | None) -> None:
         """Delete one account, or all."""
 
     @abstractmethod

@@ -49,7 +49,7 @@ class RequestLog:
             found = [entry for entry in found if _text(getattr(entry, name, None)) == value]
         return found
 
-    def forget(self, account: str | None, handler: str | None = None) -> None:
+    def clear(self, account: str | None, handler: str | None = None) -> None:
         """Delete the entries of an account and handler. None matches all."""
         others = [
             entry

@@ -75,7 +75,7 @@ class World:
     def reset(self, key: str | None, handler: str | None = None) -> None:
         """Delete accounts by name and handler; with neither, also faults, endpoints, settings."""
         self.journal.note({"reset": key, "handler": handler})
-        self.request_log.forget(key, handler)
+        self.request_log.clear(key, handler)
         self._delete_accounts(key, handler)
         if key is not None or handler is not None:
             return
@@ -92,7 +92,7 @@ class World:
     def _delete_accounts(self, account: str | None, handler: str | None) -> None:
         for provider in self.providers.values():
             if handler in (None, provider.name):
-                provider.forget(account)
+                provider.clear(account)
 
     def set_clock(self, offset: float) -> None:
         """Set the clock's offset from the system time."""

@@ -83,7 +83,7 @@ def without_titles(text: str) -> str:
     return text if "@" in text else _SUFFIX.sub("", _TITLES.sub("", text))
 
 
-def spoken_amounts(text: str) -> dict[int, list[str]]:
+def amounts_with_currency_names(text: str) -> dict[int, list[str]]:
     """Like `amounts_in`, but the currency may also be spelt out, as in `44.55 euros`."""
     match = _NAMED_AMOUNT.fullmatch(text)
     name = (match["before"] + match["after"]).lower() if match else ""

@@ -8,7 +8,7 @@ from datetime import date
 
 from orders.search.days import Span, spans
 from orders.search.labels import (
-    spoken_amounts,
+    amounts_with_currency_names,
     without_amount_label,
     without_id_label,
     without_titles,
@@ -54,7 +54,7 @@ def parse_query(text: str, *, today: date) -> Iterator[ParsedQuery]:
 
 def _literal_queries(text: str, today: date) -> Iterator[ParsedQuery]:
     parts = text.split()
-    if amounts := spoken_amounts(text):
+    if amounts := amounts_with_currency_names(text):
         yield ParsedQuery(amounts=amounts)
         if "".join(parts).isdigit():
             yield ParsedQuery(words=text, is_number=True)
@@ -68,7 +68,7 @@ def _literal_queries(text: str, today: date) -> Iterator[ParsedQuery]:
     if 1 < len(parts) <= MAX_WORDS:
         remaining, days = _without_days(parts, today)
         if days:
-            amounts = spoken_amounts(" ".join(remaining))
+            amounts = amounts_with_currency_names(" ".join(remaining))
             yield ParsedQuery(
                 words="" if amounts else " ".join(remaining), amounts=amounts, days=days
             )
@@ -83,7 +83,7 @@ def _without_days(parts: list[str], today: date) -> tuple[list[str], list[Span]]
         for start in range(len(parts) - length + 1):
             remaining = parts[:start] + parts[start + length :]
             words = " ".join(parts[start : start + length])
-            has_amount = bool(spoken_amounts(" ".join(remaining)))
+            has_amount = bool(amounts_with_currency_names(" ".join(remaining)))
             if days := spans(words, today=today, has_amount=has_amount):
                 return remaining, days
     return parts, []
@@ -93,6 +93,6 @@ def _without_amount(parts: list[str]) -> tuple[list[str], dict[int, list[str]]]:
     """Extract an amount from the parts. Return the remaining parts and the amount."""
     for length in (3, 2, 1):
         for start in range(len(parts) - length + 1):
-            if amounts := spoken_amounts(" ".join(parts[start : start + length])):
+            if amounts := amounts_with_currency_names(" ".join(parts[start : start + length])):
                 return parts[:start] + parts[start + length :], amounts
     return parts, {}

@@ -27,7 +27,7 @@ def _falls_back_to_id(build: Callable[..., str]) -> Callable[..., str]:
         except Exception:
             row = args[0] if args else kwargs.get("order") or kwargs["checkout"]
             log.exception("search_terms_failed", subject=row.id)
-            return vector(merchant=row.merchant_id, texts=[], ids=[row.id], marks=[])
+            return vector(merchant=row.merchant_id, texts=[], ids=[row.id], raw_terms=[])
 
     return guarded
 
@@ -54,7 +54,7 @@ def order_search(order: Order, charge: Operation | None) -> str:
             *(parcel["tracking_number"] for parcel in parcels),
             *_phones(order.buyer, order.shipping_address),
         ],
-        marks=_last_digits(charge),
+        raw_terms=_last_digits(charge),
     )
 
 
@@ -77,7 +77,7 @@ def checkout_search(checkout: CheckoutSession, charge: Operation | None = None) 
             *_attempt_ids(charge),
             *_phones(paid_by or checkout.buyer, checkout.shipping_address),
         ],
-        marks=[total_term(checkout.amount_total), *_last_digits(charge)],
+        raw_terms=[total_term(checkout.amount_total), *_last_digits(charge)],
     )
 
 
@@ -99,7 +99,7 @@ def shipping_search(order: Order) -> str | None:
         merchant=order.merchant_id,
         texts=[parcel["carrier"] for parcel in parcels],
         ids=[parcel["tracking_number"] for parcel in parcels],
-        marks=[],
+        raw_terms=[],
     )
     return f"{order.search} {terms}"
 
@@ -109,9 +109,8 @@ def order_number_search(order: Order) -> str | None:
     if order.search is None:
         return None
     number = [order.merchant_order_id]
-    return (
-        f"{order.search} {vector(merchant=order.merchant_id, texts=number, ids=number, marks=[])}"
-    )
+    terms = vector(merchant=order.merchant_id, texts=number, ids=number, raw_terms=[])
+    return f"{order.search} {terms}"
 
 
 def total_term(amount: int) -> str:

@@ -50,7 +50,7 @@ class StoreCache:
         return sha256(json.dumps([self._connection, name]).encode()).hexdigest()[:32]
 
 
-def forget(merchant_id: str) -> None:
+def invalidate(merchant_id: str) -> None:
     redis_backoff.attempt(lambda: redis_client().delete(_key(merchant_id)))
 
 

@@ -84,7 +84,7 @@ def set_store(
             source = store.public_url if store else "the built-in catalogue"
             change = f"set the store connection to {source}"
             notify_managers(merchant_id, change, actor=actor, now=now)
-    cache.forget(merchant_id)
+    cache.invalidate(merchant_id)
     # After the commit: this locks the rows of running syncs, which also update their store.
     if store:
         StoreOrder.wake(_unsynced(store))

@@ -21,7 +21,7 @@ from orders.ui.forms.request_actions import ApproveReturn, DeclineRequest, Reque
 from orders.ui.forms.resend_action import Resend
 from orders.ui.forms.resolve_actions import CheckStatus, Resolve
 from orders.ui.month_end import month_end
-from orders.ui.purchases import purchase_export, purchase_list, saved_views, ship_many
+from orders.ui.purchases import download_view, purchase_list, saved_views, ship_many
 from orders.ui.purchases.comments import comments, followed_up
 from orders.ui.purchases.customer_page import customer
 from orders.ui.purchases.documents import packing_slip, packing_slips, print_receipt
@@ -122,7 +122,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (f"{ORDER}/packing-slip", "packing-slip", packing_slip),
     (f"{ORDER}/print-receipt", "print-receipt", print_receipt),
     ("", "purchases", purchase_list.purchases),
-    ("export", "export", writes_on_get(purchase_export.export)),
+    ("export", "export", writes_on_get(download_view.export)),
     ("views", "purchase-views", saved_views.views),
     ("views/<int:view_id>", "purchase-view", saved_views.change_view),
     ("packing-slips", "packing-slips", packing_slips),

@@ -17,9 +17,9 @@ from psycopg import sql
 
 from sarvex.dev import liveness, spawning
 from sarvex.dev.errors import DevError
-from sarvex.dev.places import ServerPaths
 from sarvex.dev.ports import port_for
 from sarvex.dev.programs import postgres_programs
+from sarvex.dev.server_paths import ServerPaths
 
 START_TIMEOUT = 300.0  # seconds; crash recovery can be slow
 OWNER = "postgres"  # the superuser, used only to create the role and database below

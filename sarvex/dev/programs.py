@@ -13,7 +13,7 @@ from pathlib import Path
 
 from sarvex.dev.account import Account
 from sarvex.dev.errors import DevError
-from sarvex.dev.places import ServerPaths
+from sarvex.dev.server_paths import ServerPaths
 from sarvex.installation import extra_hint
 
 

@@ -23,9 +23,9 @@ from sarvex.config.variables import variables
 from sarvex.dev import burst, demo, endpoints, liveness, logs, ports, servers
 from sarvex.dev.console import print_status, progress, show
 from sarvex.dev.errors import DevError
-from sarvex.dev.places import server_paths
 from sarvex.dev.private import write_private
 from sarvex.dev.procfile import DEVELOPMENT, commands_of
+from sarvex.dev.server_paths import server_paths
 from sarvex.dev.supervisor import MARK, Supervisor, terminate_marked
 from sarvex.dev.tether import follow_parent
 from sarvex.installation import IMPORT_ROOT, run_command, working_folder

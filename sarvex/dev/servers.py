@@ -16,7 +16,7 @@ from sarvex.config.variables import variables
 from sarvex.dev import endpoints, postgres, spawning, valkey
 from sarvex.dev.endpoints import Endpoints
 from sarvex.dev.errors import DevError
-from sarvex.dev.places import ServerPaths, server_paths
+from sarvex.dev.server_paths import ServerPaths, server_paths
 from sarvex.installation import IMPORT_ROOT
 
 CHECKOUT = IMPORT_ROOT

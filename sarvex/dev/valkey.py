@@ -12,9 +12,9 @@ from pathlib import Path
 
 from sarvex.dev import liveness, spawning
 from sarvex.dev.errors import DevError
-from sarvex.dev.places import ServerPaths
 from sarvex.dev.ports import port_for
 from sarvex.dev.programs import valkey_program
+from sarvex.dev.server_paths import ServerPaths
 
 START_TIMEOUT = 300.0
 

@@ -38,7 +38,7 @@ def check_failed_mails() -> list[Finding]:
     findings = []
     for report, rows, label in (
         (problem, failures.retrying(), "emails failed and will be retried"),
-        (warning, failures.given_up(), "emails were given up in the last day"),
+        (warning, failures.abandoned_mails(), "emails were given up in the last day"),
         (warning, failures.unconfirmed(), "emails of the last day may not have been sent"),
         (warning, failures.rejected_in_a_row(), "the last emails were all rejected"),
     ):

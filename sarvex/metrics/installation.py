@@ -93,7 +93,7 @@ QUEUES: dict[str, tuple[QuerySet[Any], str]] = {
     "parked_webhooks": (_webhooks(WebhookDelivery.Status.PARKED), "due_at"),
     "disabled_webhook_endpoints": (WebhookEndpoint.disabled_by_failures(), "disabled_at"),
     "retrying_mails": (failures.retrying(), "created_at"),
-    "given_up_mails": (failures.given_up(), "ended_at"),
+    "given_up_mails": (failures.abandoned_mails(), "ended_at"),
     "unconfirmed_mails": (failures.unconfirmed(), "ended_at"),
     "rejected_mails": (failures.rejected(), "ended_at"),
     # For stores that respond: if these are overdue, the sender is not running.

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev import servers
-from sarvex.dev.places import server_paths
+from sarvex.dev.server_paths import server_paths
 from tests.support.database.databases import own_database
 from tests.support.database.own_postgres import own_postgres
 

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev import postgres, servers
-from sarvex.dev.places import server_paths
 from sarvex.dev.procfile import DEVELOPMENT
+from sarvex.dev.server_paths import server_paths
 from tests.dev.conftest import clean_up_home, copy_home, short_folder
 from tests.dev.stacks import RunningStack, environment_for, stub_procfile
 from tests.support.runner.timeouts import TEST_TIMEOUT

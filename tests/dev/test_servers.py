@@ -16,7 +16,7 @@ import redis
 
 from sarvex.dev import endpoints, liveness, postgres, servers
 from sarvex.dev.endpoints import Endpoints
-from sarvex.dev.places import SOCKET_PATH_LIMIT, server_paths
+from sarvex.dev.server_paths import SOCKET_PATH_LIMIT, server_paths
 from tests.dev.conftest import clean_up_home
 from tests.support.runner.timeouts import TEST_TIMEOUT
 

@@ -17,8 +17,8 @@ import psutil
 
 from sarvex.dev import liveness, spawning
 from sarvex.dev.errors import DevError
-from sarvex.dev.places import server_paths
 from sarvex.dev.ports import port_for
+from sarvex.dev.server_paths import server_paths
 from sarvex.dev.servers import CHECKOUT
 from sarvex.dev.tether import tethered
 

@@ -9,8 +9,8 @@ import sys
 import pytest
 from django.conf import settings
 
-from sarvex.dev.places import server_paths
 from sarvex.dev.programs import postgres_programs
+from sarvex.dev.server_paths import server_paths
 from sarvex.dev.servers import CHECKOUT
 from tests.support.database.databases import own_database
 

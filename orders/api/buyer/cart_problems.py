@@ -50,16 +50,16 @@ def problem_text(message: Message, checkout: CheckoutSession | None = None) -> s
     names = {item.get("sku", ""): line_name(item) for item in items}
     text = message.message
     if isinstance(text, CodedText):
-        return buyer_sentence(text, names)
+        return translate_message(text, names)
     if message.code in _BY_CODE:
         return _(_BY_CODE[message.code])
     for sku, name in names.items():
         if text.startswith(f"{sku}: "):  # a store's own message about a line
-            return name + buyer_sentence(text.removeprefix(sku))
-    return buyer_sentence(text)
+            return name + translate_message(text.removeprefix(sku))
+    return translate_message(text)
 
 
-def buyer_sentence(text: object, names: Mapping[str, str] | None = None) -> str:
+def translate_message(text: object, names: Mapping[str, str] | None = None) -> str:
     """Translate a message or one of its parameters. `names` are the products' by SKU."""
     locale = active_formats() or "en_GB"
     match text:
@@ -73,7 +73,7 @@ def buyer_sentence(text: object, names: Mapping[str, str] | None = None) -> str:
                 fields, "or" if params["conjunction"] == "or" else "standard", locale
             )
         case CodedText(code=code, params=params) if code in _FOR_BUYERS:
-            values = {name: buyer_sentence(param) for name, param in params.items()}
+            values = {name: translate_message(param) for name, param in params.items()}
             if names and params.get("product") in names:
                 values["product"] = names[params["product"]]
             return _(_FOR_BUYERS[code]) % values

@@ -9,8 +9,8 @@ from rest_framework.exceptions import ValidationError
 
 from orders.api.buyer.budgets.budget_box import BudgetInvalid
 from orders.api.buyer.cart_problems import FIELD_NAMES as FIELD_NAMES
-from orders.api.buyer.cart_problems import buyer_sentence
 from orders.api.buyer.cart_problems import problem_text as problem_text
+from orders.api.buyer.cart_problems import translate_message
 from orders.checkouts.guest_holds import GuestHoldExceeded
 from orders.errors import ServiceError
 from orders.handlers.payment_forms import FormUnavailable, TokenRejected
@@ -77,7 +77,7 @@ def message_for(error: Exception) -> str:
     if isinstance(error, TokenRejected | BudgetInvalid):
         return _(str(error))
     if isinstance(error, GuestHoldExceeded):
-        return buyer_sentence(error.detail)
+        return translate_message(error.detail)
     if isinstance(error, FormUnavailable):
         log.warning("payment_form_unavailable", error=str(error))
         return _(UNAVAILABLE)

@@ -62,7 +62,7 @@ _LINK = (
     " ask for a card number."
 )
 GIVE_LINK = f"Give {_LINK}"
-HAND_OVER = f"If you have no payment token, give {_LINK}"
+NO_TOKEN_ADVICE = f"If you have no payment token, give {_LINK}"
 # For a caller that is not offered complete_checkout.
 PENDING_ON_PAGE = (
     "The payment's outcome is not known yet, and it may have succeeded. Wait a few seconds, then"

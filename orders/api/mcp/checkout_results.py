@@ -85,13 +85,13 @@ def payment_advice(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
     page_can_fix = all(error["field"].startswith(("shipping_", "buyer.")) for error in errors)
     has_page = page_can_fix and checkout["buyer_url"] and (is_free or shop.takes_buyer_payments)
     if errors:
-        steps = [advice.NOT_READY, advice.HAND_OVER if has_page else ""]
+        steps = [advice.NOT_READY, advice.NO_TOKEN_ADVICE if has_page else ""]
     elif not completes:
         steps = [advice.GIVE_LINK if has_page else advice.CANNOT_PAY]
     elif is_free:
         steps = [advice.FREE]
     else:
-        steps = [advice.READY, advice.HAND_OVER if has_page else ""]
+        steps = [advice.READY, advice.NO_TOKEN_ADVICE if has_page else ""]
     purchaser = AGENT
     if connection_id_of(actor) and completes and not is_free:
         budget = budget_for(caller, checkout)

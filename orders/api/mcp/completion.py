@@ -214,7 +214,7 @@ def _advised_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) ->
         result |= payment_advice(caller, checkout | {"buyer_url": page.url})
     elif cause == NO_TOKEN:
         result["error"]["message"] += f" {page.message}"
-        result["next_step"] = advice.HAND_OVER if page.can_pay else advice.NEEDS_PAYMENT
+        result["next_step"] = advice.NO_TOKEN_ADVICE if page.can_pay else advice.NEEDS_PAYMENT
     else:
         result["next_step"] += f" {page.message}"
     return result | {"buyer_url": page.url}

@@ -44,7 +44,7 @@ def instructions_for(request: HttpRequest, shop: Shop, *, actor: str) -> str:
     if connection_id_of(actor) and has_page:
         paying = f"{WITH_BUDGET} {advice.GIVE_LINK}"
     else:
-        paying = f"{WITH_TOKEN} {advice.HAND_OVER if has_page else advice.NEEDS_PAYMENT}"
+        paying = f"{WITH_TOKEN} {advice.NO_TOKEN_ADVICE if has_page else advice.NEEDS_PAYMENT}"
     names = [f"{row['handler']} ({', '.join(row['methods'])})" for row in payment_handlers(shop)]
     handlers = f"The merchant's payment handlers: {'; '.join(names) or 'none yet'}."
     return "\n\n".join([start, paying, f"{RETRIES} {END}", handlers])

@@ -6,7 +6,7 @@ import re
 from typing import Any
 
 from orders.api.mcp.arguments import Arguments, Caller, ProductQuery
-from orders.api.mcp.cards.picture_hosts import remember_origins
+from orders.api.mcp.cards.picture_hosts import cache_origins
 from orders.api.protocols.products import product_page
 from orders.api.validation.inputs import validated
 from orders.currencies import format_amount, read_amount
@@ -25,7 +25,7 @@ def find_products(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     arguments.pop("open_checkout_id", None)  # only the card reads it
     fields = validated(ProductQuery, arguments)
     result = product_page(caller.principal, {name: str(value) for name, value in fields.items()})
-    remember_origins(caller.principal.merchant_id, result["data"])
+    cache_origins(caller.principal.merchant_id, result["data"])
     if result["data"]:
         outcome = f"{NEAR} {BUY}" if result["near"] else BUY
     elif result["next_cursor"]:  # a connected store is searched in batches

@@ -121,7 +121,7 @@ def _stop(action: str, status: str, description: str) -> dict[str, Any]:
 
 
 CARD = _example("active", "activate")
-WIDENING = (*KEYED_POST, *CONFIRMATION_ERRORS, *UNUSABLE, *NOT_SENT, "provider_rejected")
+INCREASE_ERRORS = (*KEYED_POST, *CONFIRMATION_ERRORS, *UNUSABLE, *NOT_SENT, "provider_rejected")
 CREATE_CARD = describe_route(
     "createCard",
     "Create a card",
@@ -130,7 +130,7 @@ CREATE_CARD = describe_route(
     parameters=[key_parameter(required=True), CONFIRMATION],
     request=CardInput,
     examples=request_example({"mandate": MANDATE_ID, "cardholder": CARDHOLDER}),
-    codes=(*WIDENING, "operation_in_progress"),
+    codes=(*INCREASE_ERRORS, "operation_in_progress"),
     notes={
         "mandate_not_yours": "The mandate does not exist.",
         "mandate_scope_mismatch": "The mandate limits SKUs or does not allow the handler.",
@@ -163,7 +163,7 @@ UNFREEZE_CARD = describe_route(
     parameters=[key_parameter(required=True), CONFIRMATION],
     request=EMPTY_OBJECT,
     examples=request_example({}),
-    codes=WIDENING,
+    codes=INCREASE_ERRORS,
     notes={**WRONG_STATUS, "operation_in_progress": "Another change is in progress."},
 )
 CREATE_EPHEMERAL_KEY = describe_route(

@@ -38,13 +38,13 @@ MANDATE_LIMITS = (
     "mandate_limit_exceeded",
 )
 # No punctuation follows the URL, because it could be copied as part of the link.
-HAND_OVER = (
+PAY_ON_PAGE = (
     "pay at {url} with their own payment method. Give them that link, then read the checkout to"
     " get the order."
 )
-WITHOUT_TOKEN = f"If you have no payment token, the buyer can {HAND_OVER}"
-ALTERNATIVE = f"The buyer can also {HAND_OVER}"
-BUY_AGAIN = f"Tell the buyer. Only if they want a second order, they can {HAND_OVER}"
+WITHOUT_TOKEN = f"If you have no payment token, the buyer can {PAY_ON_PAGE}"
+ALTERNATIVE = f"The buyer can also {PAY_ON_PAGE}"
+BUY_AGAIN = f"Tell the buyer. Only if they want a second order, they can {PAY_ON_PAGE}"
 ONE_TAP = (
     "Signed in there, they can approve this order with one tap on their saved method, or in Apple"
     " Pay if they saved that."

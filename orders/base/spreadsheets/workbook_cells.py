@@ -14,7 +14,7 @@ _FORMAT_PART = re.compile(r'"[^"]*"|\[[^\]]*\]|[\\_*].|General|.', re.IGNORECASE
 _CODES = frozenset("0#?.,%@Ee/")
 
 
-class Typed(TypedDict):
+class TypedCell(TypedDict):
     """A number or a date. `amount` is a number's value, without its format's `label`."""
 
     text: str
@@ -23,7 +23,7 @@ class Typed(TypedDict):
     is_rounded: NotRequired[bool]
 
 
-Cell = str | Typed
+Cell = str | TypedCell
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,7 +62,7 @@ def number_cell(value: float, style: NumberFormat, *, is_formula: bool) -> Cell:
         return f"{_decimal(value * 100):f}%"
     number = _decimal(value)
     amount = f"{number:f}"
-    cell = Typed(text=amount, amount=amount)
+    cell = TypedCell(text=amount, amount=amount)
     if decimals := len(amount.partition(".")[2]):
         if is_formula and 2 <= style.decimals < decimals:
             number = number.quantize(Decimal(10) ** -style.decimals, ROUND_HALF_UP)
@@ -80,8 +80,8 @@ def number_cell(value: float, style: NumberFormat, *, is_formula: bool) -> Cell:
 def date_cell(value: date | time | timedelta) -> Cell:
     """Midnight is left out, so that a sale's last day counts in full."""
     if isinstance(value, datetime):
-        return Typed(text=value.isoformat(" ", "seconds").removesuffix(" 00:00:00"))
-    return Typed(text=str(value))
+        return TypedCell(text=value.isoformat(" ", "seconds").removesuffix(" 00:00:00"))
+    return TypedCell(text=str(value))
 
 
 def _decimal(value: float) -> Decimal:

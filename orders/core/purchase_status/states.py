@@ -44,7 +44,7 @@ class PurchaseState:
     mark: str
     headline: str
     advice: str
-    is_nothing_taken: bool = False  # the buyer was definitely never charged
+    was_never_charged: bool = False  # the buyer was definitely never charged
     is_likely_duplicate: bool = False
     holds: tuple[Hold, ...] = ()
     export_label: str = ""  # programs read it, so holds and pickups do not change it
@@ -159,7 +159,7 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         mark=display.mark,
         headline=text.headline,
         advice=" ".join([*warnings_of(facts), text.advice]).strip(),
-        is_nothing_taken=flag in UNCHARGED_FLAGS and charge is None,
+        was_never_charged=flag in UNCHARGED_FLAGS and charge is None,
         is_likely_duplicate=bool(facts.duplicate),
         holds=facts.holds,
         export_label=_plain_label(facts) if facts.holds or facts.progress.is_pickup else text.label,

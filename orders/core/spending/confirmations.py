@@ -65,7 +65,7 @@ def new_intent(request: Confirmation, claim: Claim, *, now: datetime) -> Confirm
     )
 
 
-def audit_facts(intent: ConfirmationIntent) -> dict[str, str]:
+def audit_details(intent: ConfirmationIntent) -> dict[str, str]:
     return {
         "confirmation_intent": intent.id,
         "action": intent.action,

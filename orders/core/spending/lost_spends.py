@@ -54,7 +54,7 @@ def count_lost(orphan: Orphan, *, amount: int, returned: int, made_at: datetime)
     )
 
 
-def hand_over(operation: Operation) -> None:
+def release_adopted_spend(operation: Operation) -> None:
     """Stop counting the orphan that an operation has adopted, if its reservation counts it."""
     if operation.mandate_id:
         _spends(operation.root_id, operation.reference).update(amount=0)

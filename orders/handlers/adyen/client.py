@@ -109,7 +109,7 @@ class Client:
         except AdyenError:
             return _error_outcome(sdk.http_client.response)
         except OSError as error:
-            return transport.outcome_of_silence(error, "Adyen")
+            return transport.no_response_outcome(error, "Adyen")
         if name == "delete_card" and result.status_code != requests.codes.no_content:
             return _error_outcome(sdk.http_client.response)
         return dict(result.message)

@@ -68,7 +68,7 @@ class AdyenHandler(HttpHandler):
     balance_coverage = balance.COVERAGE
     time_path = f"/{VERSION}/paymentMethods"
 
-    def provider_address(self) -> str:
+    def default_api_base(self) -> str:
         return account.checkout_url(self.secrets)
 
     def payment_form(self, public: Mapping[str, str]) -> AdyenCardForm | None:

@@ -142,14 +142,14 @@ def _earlier_attempt(client: Client, request: ChargeRequest) -> Outcome | None:
         return errors.before_sending(error)
 
 
-def _search(client: Client, operation_id: str, request_digits: str) -> Outcome | None:
+def _search(client: Client, operation_id: str, request_digest: str) -> Outcome | None:
     """Find the operation's charge, or one for the same request that a restore has lost."""
     matches = client.search(orderId={"startsWith": f"{order_ids.CHARGE}:{operation_id}:"})
     if own := [match for match in matches if match.metadata.operation == operation_id]:
         # The index may hold an old status.
         return _outcome(client, [client.node(match.node["id"]) for match in own])
-    matches = client.search(orderId={"endsWith": f":{request_digits}"}) if request_digits else []
-    is_taken = any(match.metadata.request == request_digits for match in matches)
+    matches = client.search(orderId={"endsWith": f":{request_digest}"}) if request_digest else []
+    is_taken = any(match.metadata.request == request_digest for match in matches)
     return errors.KEY_CONFLICT if is_taken else None
 
 

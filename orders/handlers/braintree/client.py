@@ -90,7 +90,7 @@ class Client:
             body = sdk.query(document, variables)
         except Exception as error:  # noqa: BLE001 (classified by whether a response arrived)
             if not sdk.status:
-                raise Failure(transport.outcome_of_silence(error, "Braintree")) from None
+                raise Failure(transport.no_response_outcome(error, "Braintree")) from None
             body = None
         self.began_at = self.began_at or sdk.answered_at
         if not isinstance(body, dict):

@@ -80,7 +80,7 @@ class BraintreeHandler(HttpHandler):
                 self._search_delay = timedelta(minutes=int(minutes))
                 self.proof = Proof(absence_delay=self._search_delay)
 
-    def provider_address(self) -> str:
+    def default_api_base(self) -> str:
         """Return the API host of the merchant's environment."""
         return API[self.secrets["environment"]]
 

@@ -141,13 +141,13 @@ def _end_authorization(
 
 
 def _find_refund(
-    transaction: Transaction, operation_id: str, request_digits: str, amount: int
+    transaction: Transaction, operation_id: str, request_digest: str, amount: int
 ) -> Outcome | None:
     """Return the outcome of a refund that has been made, or that can no longer be made."""
     refunds = [refund for refund in transaction.refunds if refund.operation_id]
     if own := [refund for refund in refunds if refund.operation_id == operation_id]:
         return refund_outcome(min(own, key=lambda refund: refund.status == "failed"))
-    if request_digits and any(refund.request_digits == request_digits for refund in refunds):
+    if request_digest and any(refund.request_digits == request_digest for refund in refunds):
         return errors.KEY_CONFLICT
     if amount == transaction.captured and (reversal := transaction.api_reversal):
         return refund_outcome(reversal)

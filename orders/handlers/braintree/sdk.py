@@ -9,7 +9,7 @@ from typing import Any
 
 import requests
 
-from orders.handlers.transport import ProviderSession, time_in
+from orders.handlers.transport import ProviderSession, response_date
 
 # The SDK warns about its own deprecated classes while it is imported.
 with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
@@ -47,7 +47,7 @@ class SessionClient(GraphQLClient):  # type: ignore[misc]
     def http_do(self, verb: str, url: str, headers: dict[str, Any], body: str) -> tuple[int, bytes]:
         """Return every body as a success: the SDK discards it for any other status."""
         response = self.session.send(requests.Request(verb, url, headers, data=body).prepare())
-        self.status, self.answered_at = response.status_code, time_in(response.headers)
+        self.status, self.answered_at = response.status_code, response_date(response.headers)
         return 200, response.content
 
     @staticmethod

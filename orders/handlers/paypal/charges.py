@@ -179,13 +179,13 @@ def _look_up_without_order(client: Client, request: LookUpRequest) -> Outcome:
         return outcomes.absent("charge", at=None)
 
 
-def _own_outcome(order: Order, operation_id: str, request_digits: str) -> Outcome | None:
+def _own_outcome(order: Order, operation_id: str, request_digest: str) -> Outcome | None:
     """Return the outcome of the attempt that this operation, or its lost original, made."""
     paid_by = order.charge
     if paid_by is not None and paid_by.metadata.operation == operation_id:
         return outcomes.of_charge(order, paid_by)
-    if paid_by is not None and paid_by.metadata.is_same_request(request_digits):
-        return outcomes.of_other_operation(paid_by.metadata, request_digits)
+    if paid_by is not None and paid_by.metadata.is_same_request(request_digest):
+        return outcomes.of_other_operation(paid_by.metadata, request_digest)
     for attempt in order.attempts:
         if attempt.metadata.operation == operation_id:
             return outcomes.of_charge(order, attempt)

@@ -135,14 +135,14 @@ class Client:
         try:
             status, content, headers = send(token)
         except Exception as error:
-            raise PayPalError(transport.outcome_of_silence(error, "PayPal")) from error
+            raise PayPalError(transport.no_response_outcome(error, "PayPal")) from error
         body = None
         with suppress(orjson.JSONDecodeError):
             body = orjson.loads(content)
         if status == requests.codes.no_content:
             body = {}
         if status // 100 == 2 and isinstance(body, dict):
-            return Response(status, body, transport.time_in(headers))
+            return Response(status, body, transport.response_date(headers))
         if status == requests.codes.unauthorized:
             _tokens.pop((self.url, self.digest), None)
         failure = errors.from_response(status, body)

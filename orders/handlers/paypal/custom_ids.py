@@ -47,9 +47,9 @@ class Metadata:
         """Return the merchant's id. Another merchant's long id stays shortened."""
         return own_id if self.merchant == _shorten(own_id) else self.merchant
 
-    def is_same_request(self, request_digits: str) -> bool:
+    def is_same_request(self, request_digest: str) -> bool:
         """Whether it was sent with the same idempotency key, possibly by a lost operation."""
-        return bool(request_digits) and self.request == request_digits
+        return bool(request_digest) and self.request == request_digest
 
 
 def encode(prefix: str, metadata: Mapping[str, str]) -> str:

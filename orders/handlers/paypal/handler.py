@@ -84,7 +84,7 @@ class PayPalHandler(HttpHandler):
             history=self.history,
         )
 
-    def provider_address(self) -> str:
+    def default_api_base(self) -> str:
         return accounts.HOSTS[self.secrets["environment"]]
 
     def uses_live_account(self) -> bool:

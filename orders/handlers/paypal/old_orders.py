@@ -33,7 +33,7 @@ from orders.handlers.paypal.reports import AUTHORIZATION, PAYMENT, REFUND
 from orders.handlers.paypal.stored_ids import StoredIds
 
 SLACK = timedelta(hours=1)
-AUTHORIZATION_LIFE = timedelta(days=30)
+AUTHORIZATION_TTL = timedelta(days=30)
 REPORT_HISTORY = timedelta(days=3 * 364)
 # Event codes that take a payment back: a reversal (also after a payment review, or of a wallet
 # payment), a chargeback and a rejected re-presentment. Holds and fees share their prefixes.
@@ -191,7 +191,7 @@ class OldOrder:
         for authorization in self.order.authorizations:
             if (begin := authorization.created_at) is None:
                 raise unreadable()
-            for row in self._rows(begin, begin + AUTHORIZATION_LIFE):
+            for row in self._rows(begin, begin + AUTHORIZATION_TTL):
                 if text(row, "paypal_reference_id") == authorization.id:
                     self._add_payment(row)
 

@@ -87,9 +87,9 @@ def of_charge(order: Order, attempt: Transaction) -> Outcome:
     return outcome
 
 
-def of_other_operation(metadata: Metadata, request_digits: str) -> Outcome:
+def of_other_operation(metadata: Metadata, request_digest: str) -> Outcome:
     """Return the outcome for an object that a different operation created."""
-    if metadata.is_same_request(request_digits):
+    if metadata.is_same_request(request_digest):
         message = "PayPal has the same request under a different operation id."
         return Outcome(result=Result.UNKNOWN, code=KEY_TAKEN, message=message)
     message = "PayPal returned an object that belongs to another request."

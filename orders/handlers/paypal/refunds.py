@@ -43,7 +43,7 @@ def refund(client: Client, request: ModificationRequest) -> Outcome:
             return outcomes.of_transaction(created, created.id)
         return outcomes.of_other_operation(created.metadata, digits)
 
-    existing = partial(_existing, operation_id=operation_id, request_digits=digits)
+    existing = partial(_existing, operation_id=operation_id, request_digest=digits)
     return modifications.modify(client, request, existing, send)
 
 
@@ -53,7 +53,7 @@ def look_up(client: Client, request: LookUpRequest) -> Outcome:
     def existing(order: Order) -> Outcome | None:
         if not request.reference:
             return _existing(
-                order, operation_id=request.operation_id, request_digits=request.request_digits
+                order, operation_id=request.operation_id, request_digest=request.request_digits
             ) or _doubtful_absence(order, request.amount)
         for candidate in order.refunds:
             if candidate.id != request.reference:
@@ -67,13 +67,13 @@ def look_up(client: Client, request: LookUpRequest) -> Outcome:
     return modifications.look_up(client, request, "refund", existing)
 
 
-def _existing(order: Order, *, operation_id: str, request_digits: str) -> Outcome | None:
+def _existing(order: Order, *, operation_id: str, request_digest: str) -> Outcome | None:
     for candidate in order.refunds:
         if candidate.metadata.operation == operation_id:
             return outcomes.of_transaction(candidate, candidate.id)
     for candidate in order.refunds:
-        if candidate.metadata.is_same_request(request_digits):
-            return outcomes.of_other_operation(candidate.metadata, request_digits)
+        if candidate.metadata.is_same_request(request_digest):
+            return outcomes.of_other_operation(candidate.metadata, request_digest)
     return None
 
 

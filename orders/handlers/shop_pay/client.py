@@ -118,12 +118,12 @@ class Client:
         try:
             response = self._handler.session.post(self._handler.address + path, **options)
         except requests.RequestException as error:
-            raise ShopifyError(transport.outcome_of_silence(error, "Shopify")) from error
+            raise ShopifyError(transport.no_response_outcome(error, "Shopify")) from error
         if response.status_code != 200:
             request_id = {"request_id": response.headers.get("X-Request-Id", "")[:100]}
             outcome = errors.outcome_of_status(response.status_code)
             raise ShopifyError(replace(outcome, response=request_id))
-        if self._started_at is None and (responded_at := transport.time_in(response.headers)):
+        if self._started_at is None and (responded_at := transport.response_date(response.headers)):
             self._started_at = responded_at - response.elapsed
         with parsing():
             return orjson.loads(response.content)

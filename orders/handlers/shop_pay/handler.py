@@ -71,7 +71,7 @@ class ShopPayHandler(HttpHandler):
     balance_coverage = balance.COVERAGE
     time_path = f"/admin/api/{API_VERSION}/shop.json"
 
-    def provider_address(self) -> str:
+    def default_api_base(self) -> str:
         return f"https://{self.secrets['shop_domain']}"
 
     def charge(self, request: ChargeRequest) -> Outcome:
@@ -108,7 +108,7 @@ class ShopPayHandler(HttpHandler):
 
     def payments_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
         with _reading():
-            yield from payments.made(Client(self), begin, end)
+            yield from payments.list_payments(Client(self), begin, end)
 
     def payments_reversed(self, begin: datetime, end: datetime) -> Iterator[str]:
         with _reading():

@@ -30,7 +30,7 @@ def read(client: Client, reference: str) -> ProviderPayment | None:
     return _payment(receipt, (*refunds, *disputes))
 
 
-def made(client: Client, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
+def list_payments(client: Client, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
     """Yield the period's payments, newest first."""
     query = f"created_at:>={quoted(begin)} created_at:<={quoted(end)}"
     for receipt in receipts.search(client, query):

@@ -14,7 +14,7 @@ from django.conf import settings
 from orders.clock import Stopwatch
 from orders.handlers.connections import deadline_pools, response_deadline
 from orders.handlers.exchanges import begin_exchange
-from orders.handlers.transport import CONNECT_TIMEOUT, clock_at, is_not_connected, time_in
+from orders.handlers.transport import CONNECT_TIMEOUT, clock_at, is_not_connected, response_date
 
 TIME_TIMEOUT = timedelta(seconds=2)  # short, because the `sync_clock` request is trivial
 
@@ -56,7 +56,7 @@ class _HttpClient(stripe.HTTPClient):
             raise stripe.APIConnectionError(message) from error  # type: ignore[no-untyped-call]
         if exchange:
             exchange.complete(response.status, response.headers, response.data)
-        responded_at = time_in(response.headers)
+        responded_at = response_date(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
         if responded_at is not None and "json" in response.headers.get("Content-Type", ""):
             self._clock.observe(responded_at, asked_at=sent_at)

@@ -112,10 +112,10 @@ def is_made_by(document: dict[str, Any], operation_id: str) -> bool:
     return bool(operation_id) and operation_of(document) == operation_id
 
 
-def is_made_for(document: dict[str, Any], request_digits: str) -> bool:
+def is_made_for(document: dict[str, Any], request_digest: str) -> bool:
     """Whether any Sarvex operation created the object for this request."""
-    is_known = bool(request_digits and operation_of(document))
-    return is_known and request_digest_of(document) == request_digits
+    is_known = bool(request_digest and operation_of(document))
+    return is_known and request_digest_of(document) == request_digest
 
 
 def wrong_object(message: str) -> Outcome:

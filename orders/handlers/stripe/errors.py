@@ -18,7 +18,7 @@ import structlog
 from orders.handlers.base import KEY_SPENT, KEY_TAKEN, Outcome, Result
 from orders.handlers.stripe.documents import declined, nested
 from orders.handlers.stripe.rejections import misconfigured, modification_rejection
-from orders.handlers.transport import outcome_of_silence
+from orders.handlers.transport import no_response_outcome
 
 log = structlog.get_logger(__name__)
 
@@ -88,7 +88,7 @@ def outcome_of_error(error: stripe.StripeError, classify: Classifier = declined)
     """Classify an error response or a connection failure."""
     status = error.http_status
     if status is None:
-        return outcome_of_silence(error, "Stripe")
+        return no_response_outcome(error, "Stripe")
     error_body = body_of(error)
     kind, code = str(error_body.get("type") or ""), str(error_body.get("code") or "")
     response = {

@@ -34,7 +34,7 @@ from orders.handlers.stripe.errors import body_of, is_rejection, query, sending
 from orders.handlers.stripe.issuing_documents import card_of
 from orders.handlers.stripe.lists import Listing, wrap_read_errors
 from orders.handlers.stripe.rejections import SETUP_CODES, SETUP_MESSAGE, misconfigured
-from orders.handlers.transport import time_in
+from orders.handlers.transport import response_date
 
 INTERVALS = issuing_limits.INTERVALS  # the name in 0.3.0
 NOT_ENABLED = re.compile(r"not (set up|enabled) (to use|for) Issuing", re.IGNORECASE)
@@ -146,7 +146,7 @@ def _retrieve(client: stripe.StripeClient, reference: str) -> tuple[ProviderCard
     card = card_of(response.to_dict())
     if card.reference != reference:
         raise ValueError(ANOTHER_CARD)
-    return card, time_in(response.last_response.headers)
+    return card, response_date(response.last_response.headers)
 
 
 def _succeeded(card: ProviderCard) -> Outcome:

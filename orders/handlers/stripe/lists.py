@@ -12,7 +12,7 @@ import structlog
 from stripe import ListObject
 
 from orders.handlers.base import ProviderUnreadable
-from orders.handlers.transport import time_in
+from orders.handlers.transport import response_date
 
 log = structlog.get_logger(__name__)
 
@@ -54,7 +54,7 @@ class Listing:
         while True:
             response: Any = self._fetch_page({**self._filters, **after, "limit": PAGE})
             if not after:
-                self.began_at = time_in(response.last_response.headers)
+                self.began_at = response_date(response.last_response.headers)
             page = response.to_dict()
             objects, has_more = page.get("data"), page.get("has_more")
             if not isinstance(objects, list) or not isinstance(has_more, bool):

@@ -34,7 +34,7 @@ from orders.handlers.stripe.documents import (
 )
 from orders.handlers.stripe.errors import query
 from orders.handlers.stripe.lists import Listing
-from orders.handlers.transport import time_in
+from orders.handlers.transport import response_date
 
 # After this long, Stripe is no longer processing a request.
 MAX_PROCESSING_TIME = timedelta(minutes=10)
@@ -109,7 +109,7 @@ def read_intent(
     intent: dict[str, Any] = response.to_dict()
     if id_of(intent) != reference:
         raise ValueError("Stripe returned a different payment.")
-    return intent, time_in(response.last_response.headers)
+    return intent, response_date(response.last_response.headers)
 
 
 def find_intent(
@@ -148,7 +148,7 @@ def _spans_by_age(client: stripe.StripeClient, request: LookUpRequest) -> tuple[
     if request.sent_ago is None or request.first_sent_ago is None:
         raise ValueError("The look-up has no period to search.")
     response: Any = client.v1.payment_intents.list({"limit": 1}).last_response
-    now = time_in(response.headers)
+    now = response_date(response.headers)
     if now is None:
         raise ValueError("Stripe's response has no date.")
     begin = now - request.at.ago() - request.first_sent_ago - CLOCK_SLACK

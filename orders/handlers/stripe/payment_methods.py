@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from orders.handlers.payment_forms import FormUnavailable
 from orders.handlers.stripe.errors import body_of, outcome_of_error
-from orders.handlers.transport import time_in
+from orders.handlers.transport import response_date
 
 log = structlog.get_logger(__name__)
 
@@ -41,6 +41,6 @@ def read_with_age(
     method: Any = response.data
     match method:
         case {"object": "payment_method", "type": str(), "created": int(created)}:
-            now = time_in(response.headers) or timezone.now()
+            now = response_date(response.headers) or timezone.now()
             return method, timedelta(seconds=now.timestamp() - created)
     raise FormUnavailable(MALFORMED)

@@ -29,7 +29,7 @@ class Unconfirmed(Exception):
     verdict: Verdict
 
 
-class Differs(Unconfirmed):
+class Contradicted(Unconfirmed):
     """The provider's response contradicts the assumption. A missing response never counts."""
 
     verdict = Verdict.DIFFERS
@@ -55,7 +55,7 @@ class NotCheckable(Unconfirmed):
 
 def expect(condition: object, otherwise: str) -> None:
     if not condition:
-        raise Differs(otherwise)
+        raise Contradicted(otherwise)
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,7 @@ from orders.handlers.vaults import REPORTED, SavedMethod, SavingCharge, Vault
 from orders.management.provider_check import journal
 from orders.management.provider_check.attempts import Attempt, needs_step, poll, wait_for_outcome
 from orders.management.provider_check.probes import (
-    Differs,
+    Contradicted,
     NotCheckable,
     NotEnabled,
     Pending,
@@ -164,22 +164,22 @@ class Run:
         """Require that the attempt succeeds with its amount."""
         outcome = self.outcome(attempt)
         if outcome.result is not Result.SUCCEEDED:
-            raise Differs(f"The {attempt.type} did not succeed. {describe(outcome)}")
+            raise Contradicted(f"The {attempt.type} did not succeed. {describe(outcome)}")
         if difference := wrong_amount(attempt, outcome):
-            raise Differs(difference)
+            raise Contradicted(difference)
         return attempt
 
     def given(self, attempt: Attempt) -> Attempt:
         """Like `succeeded`, for a setup request, whose failure does not disprove the assumption."""
         try:
             return self.succeeded(attempt)
-        except Differs as error:
+        except Contradicted as error:
             raise NotCheckable(str(error)) from error
 
     def declined(self, attempt: Attempt) -> Outcome:
         outcome = self.outcome(attempt)
         if outcome.result is not Result.DECLINED:
-            raise Differs(f"The {attempt.type} was not declined. {describe(outcome)}")
+            raise Contradicted(f"The {attempt.type} was not declined. {describe(outcome)}")
         return outcome
 
     def record(self, attempt: Attempt, outcome: Outcome) -> None:

@@ -73,7 +73,7 @@ def _search_vector(purchase: Purchase, *ids: str | None) -> str:
         merchant=purchase.merchant,
         texts=[buyer.name, buyer.email, *address, number, sku, name, "visa"],
         ids=[*ids, purchase.payment, purchase.key, number, buyer.phone],
-        marks=[buyer.last4, total_term(purchase.total)],
+        raw_terms=[buyer.last4, total_term(purchase.total)],
     )
 
 

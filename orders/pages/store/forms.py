@@ -115,13 +115,13 @@ class EntryForm(ActionForm):
         values = {name: str(value) for name, value in super().body().items()}
         return values | {"entry": str(entry.pk) if entry else ""}
 
-    def typed(self) -> dict[str, Any]:
+    def raw_input(self) -> dict[str, Any]:
         """Restart an edit from the stored values, as prefilled input would count as unchanged."""
         if self.action.entry:
             return {}
         # A browser does not send a cleared checkbox.
         shown = [name for name in self.fields if self.add_initial_prefix(name) in self.data]
-        return dict.fromkeys(shown, False) | super().typed()
+        return dict.fromkeys(shown, False) | super().raw_input()
 
     def ambiguous_amounts(self) -> list[str]:
         """Return the parsed values of ambiguous amounts, such as `1.000` in USD."""

@@ -20,7 +20,7 @@ from orders.errors import first_or_404
 from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
 from orders.stores.catalogue.product_import.importer import (
-    KEEP_IMPORTS,
+    IMPORT_RETENTION,
     apply_import,
     remember_stock_answer,
     save_import,
@@ -175,7 +175,7 @@ def _show(request: HttpRequest, viewer: Viewer, saved: ProductImport) -> HttpRes
 
 def current_imports(merchant: Merchant) -> QuerySet[ProductImport]:
     """Leave out old imports, whose stock counts and preview are out of date."""
-    recent = merchant.product_imports.filter(created_at__gte=timezone.now() - KEEP_IMPORTS)
+    recent = merchant.product_imports.filter(created_at__gte=timezone.now() - IMPORT_RETENTION)
     return recent.defer("rows")
 
 

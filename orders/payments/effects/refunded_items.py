@@ -121,7 +121,7 @@ def succeeded(operation: Operation, order: Order) -> None:
     _follow_assigned(order, operation.root_id, is_paid=True)
 
 
-def made_late(operation: Operation, order: Order, *, reference: str) -> None:
+def count_late_refund(operation: Operation, order: Order, *, reference: str) -> None:
     """Count the items of a refund that was recorded as failed, but exists at the provider."""
     if first := operation.handler_request.get("items"):
         items = hold(order, ItemChoice.of(first), operation.amount, retry_of=operation.root_id)

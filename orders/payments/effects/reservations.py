@@ -20,7 +20,7 @@ from orders.core.rules.mandate_rules import (
     room_after,
     usable_mandate,
 )
-from orders.core.spending.lost_spends import hand_over
+from orders.core.spending.lost_spends import release_adopted_spend
 from orders.core.spending.mandate_usage import Usage, day_of, read_usage, usage_within
 from orders.handlers.base import ProviderPayment
 from orders.models import Mandate, Operation, Order, Reservation
@@ -58,7 +58,7 @@ def reserve(
     if earlier is None or not earlier.contradicted_by:
         return [reservation]
     if earlier._state.adding:  # an unsaved operation represents an orphan
-        hand_over(operation)
+        release_adopted_spend(operation)
     return [reservation, *count_late(earlier, 0)]
 
 

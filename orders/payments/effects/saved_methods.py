@@ -20,7 +20,7 @@ OTHER_ACCOUNT = (
 )
 
 
-def keep_reported(charge: Operation, outcome: Outcome) -> None:
+def store_reported_ids(charge: Operation, outcome: Outcome) -> None:
     """Store the saved method's ids. Settling would drop them if a webhook got there first."""
     if reported := outcome.details.get(REPORTED):
         with suppress(OperationalError, InterfaceError), borrowed_connection():

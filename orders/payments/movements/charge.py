@@ -58,7 +58,7 @@ def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> 
     else:
         outcome = handler.charge(request)
     if request.saves_method:
-        saved_methods.keep_reported(operation, outcome)
+        saved_methods.store_reported_ids(operation, outcome)
     return outcome
 
 

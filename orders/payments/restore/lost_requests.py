@@ -20,7 +20,7 @@ from idempotency.rows import write
 from orders.base.id_formats import ORDER_ID
 from orders.clock import database_now
 from orders.core import locks
-from orders.core.spending.lost_spends import hand_over
+from orders.core.spending.lost_spends import release_adopted_spend
 from orders.handlers.base import (
     KEY_TAKEN,
     KEY_TAKEN_CODES,
@@ -40,7 +40,7 @@ log = structlog.get_logger(__name__)
 
 ACTOR = "system:lost-requests"
 # The provider may retain keys for longer than documented, and its clock may differ from ours.
-WINDOWS_BACK = 2
+LOOKBACK_WINDOWS = 2
 MIN_WINDOW = timedelta(days=1)  # some accounts have no keys, and so no key window
 LOOKAHEAD = timedelta(days=1)
 # The search is capped because a client is waiting. Payments sent just before the loss come first in
@@ -179,7 +179,7 @@ def _candidates(
             yield payment
     now = handler.clock.now() or now  # the provider has just responded
     window = max(handler.key_window, MIN_WINDOW)
-    yield from handler.payments_made(now - WINDOWS_BACK * window, now + LOOKAHEAD)
+    yield from handler.payments_made(now - LOOKBACK_WINDOWS * window, now + LOOKAHEAD)
 
 
 def _is_lost(operation: Operation, payment: ProviderPayment) -> bool:
@@ -237,4 +237,4 @@ def _adopt_ids(operation_id: str, request: LostRequest) -> None:
         operation.planned_order_id = request.order_id
     write([operation])
     _orphans(operation).filter(reference=request.reference).update(operation=operation)
-    hand_over(operation)
+    release_adopted_spend(operation)

@@ -80,7 +80,7 @@ def apply_external(
     movement.save()
     has_changed_items = refunded_items.follow_external(movement, order, replaced)
     if operation is not None and movement.counts_in(order.currency) and not counted_before:
-        refunded_items.made_late(operation, order, reference=movement.reference)
+        refunded_items.count_late_refund(operation, order, reference=movement.reference)
     elif operation is not None and not movement.counts:
         refunded_items.bounced(operation, order)
     balance_rows = balance.count_external(order, origin=origin)

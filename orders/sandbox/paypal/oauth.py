@@ -8,7 +8,7 @@ from .formats import reject
 
 PATH = "/v1/oauth2/token"
 CLIENT_PREFIX = "sandbox-client-"
-TOKEN_LIFE = 32400  # seconds
+TOKEN_TTL = 32400  # seconds
 INVALID_CLIENT = {"error": "invalid_client", "error_description": "Client Authentication failed"}
 
 
@@ -30,8 +30,8 @@ def issue_token(account: Account, request: Request) -> Response:
         raise Rejected(Response.json(401, INVALID_CLIENT))
     if b"grant_type=client_credentials" not in request.body:
         raise Rejected(Response.json(400, {"error": "unsupported_grant_type"}))
-    token = _token(account, account.clock.now() + TOKEN_LIFE)
-    document = {"access_token": token, "token_type": "Bearer", "expires_in": TOKEN_LIFE}
+    token = _token(account, account.clock.now() + TOKEN_TTL)
+    document = {"access_token": token, "token_type": "Bearer", "expires_in": TOKEN_TTL}
     return Response.json(200, document)
 
 

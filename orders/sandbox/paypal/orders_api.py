@@ -11,7 +11,7 @@ from ..simulator import Account, Request
 from . import ledger, validation, vault_api
 from .formats import Record, find, merchant_id, new_id, parse_money, reject
 
-LIFE = 3 * 3600  # of an unpaid order, in seconds
+ORDER_TTL = 3 * 3600  # of an unpaid order, in seconds
 MAX_ID_LENGTH = validation.MAX_TEXT_BYTES
 INTENTS = ("CAPTURE", "AUTHORIZE")
 UNIT_FIELD = re.compile(
@@ -67,7 +67,7 @@ def create(account: Account, body: Record, *, approval_url: str = "") -> Record:
 
 def retrieve(account: Account, order_id: str) -> Record:
     order = find(account, "orders", order_id)
-    if order["status"] != "COMPLETED" and account.clock.now() > order["created"] + LIFE:
+    if order["status"] != "COMPLETED" and account.clock.now() > order["created"] + ORDER_TTL:
         raise reject(404, "INVALID_RESOURCE_ID")
     if order.get("other_app"):
         raise reject(403, "PERMISSION_DENIED")

@@ -11,7 +11,7 @@ from .formats import Record, new_id, parse_money
 
 PREFIX = "/v1/payments/payouts"
 ROUTE = re.compile(rf"{PREFIX}(-item)?/([^/]+)")
-SENDER_ID_LIFE = 30 * 86400
+SENDER_ID_TTL = 30 * 86400
 PROCESSED_AFTER = 2  # seconds
 RECEIVERS = {
     "EMAIL": r"[^@\s]+@[^@\s]+",
@@ -94,7 +94,7 @@ def _create(account: Account, request: Request) -> Record:
     _reject_duplicate(account, sender_id)
     key = request.headers.get("PayPal-Request-Id")
     first = account.keys.get(f"payout_requests/{key}")
-    if first and account.clock.now() < first["created"] + SENDER_ID_LIFE:
+    if first and account.clock.now() < first["created"] + SENDER_ID_TTL:
         return dict(account["payouts"][first["id"]])
     _check_balance(account, amount, currency)
     record: Record = {
@@ -128,7 +128,7 @@ def _parse_amount(amount: object) -> tuple[int, str]:
 
 def _reject_duplicate(account: Account, sender_id: str | None) -> None:
     first = account.keys.get(f"payouts/{sender_id}") if sender_id else None
-    if first and account.clock.now() < first["created"] + SENDER_ID_LIFE:
+    if first and account.clock.now() < first["created"] + SENDER_ID_TTL:
         detail = {
             "field": "SENDER_BATCH_ID",
             "location": "body",

@@ -78,7 +78,7 @@ class StripeSimulator(Provider[Account]):
     def all_accounts(self) -> list[Account]:
         return self.accounts.reported(None)
 
-    def forget(self, name: str | None) -> None:
+    def clear(self, name: str | None) -> None:
         for account in self.accounts.named(name):
             del self.accounts.by_key[account.key]
 

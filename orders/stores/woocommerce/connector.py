@@ -74,7 +74,7 @@ class WooCommerce:
             found = products.by_sku(client, skus)
             if unknown := [sku for sku in skus if not (sku in found and found[sku].is_for_sale)]:
                 raise UnknownProducts(unknown)
-            known_products.remember(client, found)
+            known_products.cache_products(client, found)
             store_cart = carts.fill(client, cart, found)
             quote = build_quote(cart, found, store_cart)
             return replace(quote, required_fields=store_cart.required_fields)

@@ -14,7 +14,7 @@ from orders.ui.forms.fields import AmountField
 
 
 class ActionForm(forms.Form):
-    """An action's input. `step` provides the target row and the viewer."""
+    """An action's input. `action` provides the target row and the viewer."""
 
     intent = forms.CharField(widget=forms.HiddenInput, validators=[validate_form_token])
 
@@ -42,12 +42,12 @@ class ActionForm(forms.Form):
         """Return the values to fingerprint. Reusing a form token with other values is rejected."""
         return {name: value for name, value in self.cleaned_data.items() if name != "intent"}
 
-    def typed(self) -> dict[str, Any]:
+    def raw_input(self) -> dict[str, Any]:
         """Return the raw input of the visible fields."""
         visible = [name for name, field in self.fields.items() if not field.widget.is_hidden]
         return {name: self[name].data for name in visible if name in self.data}
 
-    def marked(self, error: Invalid) -> ActionForm:
+    def with_errors(self, error: Invalid) -> ActionForm:
         """Add the validation errors to their fields, and return the form."""
         errors = error.extra_fields.get("errors") or {None: error.detail}
         for name, problems in errors.items():

@@ -207,8 +207,10 @@ def serve(request: HttpRequest, action: Action[Any]) -> HttpResponse:
         )
     earlier = earlier_request(action.viewer, action.merchant_id, form_token)
     # As in version 0.1.0, a post without a form token only fills in the form.
-    typed = action.form_class(request.POST, action=action).typed() if is_post else {}
-    return _render_form(request, action, initial={**typed, "intent": form_token}, earlier=earlier)
+    raw_input = action.form_class(request.POST, action=action).raw_input() if is_post else {}
+    return _render_form(
+        request, action, initial={**raw_input, "intent": form_token}, earlier=earlier
+    )
 
 
 def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
@@ -237,7 +239,7 @@ def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:
         response = action.perform(form.cleaned_data, claim)
     except Invalid as error:
         # Keep the input so that the user can correct it.
-        return _render_form(request, action, form=form.marked(error), status=UNPROCESSABLE)
+        return _render_form(request, action, form=form.with_errors(error), status=UNPROCESSABLE)
     except ServiceError as error:
         return _render_error(request, action, form, error)
     if isinstance(response, str):
@@ -275,7 +277,9 @@ def _render_error(
         )
     if error.kind.retryable:
         return _render_form(request, action, form=form, problem=error.detail, status=status)
-    return _render_form(request, action, initial=form.typed(), problem=error.detail, status=status)
+    return _render_form(
+        request, action, initial=form.raw_input(), problem=error.detail, status=status
+    )
 
 
 def _render_form(

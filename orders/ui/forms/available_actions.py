@@ -68,7 +68,7 @@ def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     others: dict[str, list[str]] = {}
     for action in possible:
         if not action.has_permission():
-            others.setdefault(action.who, []).append(action.phrase or action.slug)
+            others.setdefault(action.allowed_roles, []).append(action.phrase or action.slug)
     return links + [
         ActionLink(label=f"{role} can {get_text_list([*dict.fromkeys(verbs)], 'or')} this.")
         for role, verbs in others.items()

@@ -104,11 +104,11 @@ class CredentialsForm(ActionForm):
         """Keep the values out of the request's fingerprint."""
         return {}
 
-    def marked(self, error: Invalid) -> ActionForm:
+    def with_errors(self, error: Invalid) -> ActionForm:
         """Offer the confirmation only together with its warning."""
         if isinstance(error, Unconfirmed):
             self.fields["confirmed"].widget = forms.CheckboxInput()
-        return super().marked(error)
+        return super().with_errors(error)
 
 
 class Unconfirmed(Invalid):

@@ -54,9 +54,9 @@ class ItemsForm(ItemFields, RefundReasonForm):
         self.fields["despite_unassigned"].label = f"The unassigned {money} was not for these items"
         self.show_only_if("despite_unassigned", condition=unassigned > 0)
 
-    def typed(self) -> dict[str, Any]:
+    def raw_input(self) -> dict[str, Any]:
         """A new form can have another unassigned amount, so it asks again."""
-        return super().typed() | {"despite_unassigned": False}
+        return super().raw_input() | {"despite_unassigned": False}
 
     def clean(self) -> dict[str, Any]:
         values = super().clean()
@@ -97,7 +97,7 @@ class ItemAction(Refund):
                 return format_amount(refund.amount, self.row.currency)
         return format_amount(self.amount(form_data), self.row.currency)
 
-    def verb_for(self, amount: int) -> str:
+    def operation_type_for(self, amount: int) -> str:
         return REQUEST_REFUND if self.alone < amount <= self.row.amount_refundable else REFUND
 
 
@@ -144,7 +144,7 @@ class RefundItems(ItemAction):
         items = self.items(form.cleaned_data)
         explanation = f"The refund for {items.describe(self.row)} comes to {money}."
         explanation += self._unused_shipping(items, amount)
-        return Button(label=f"{self.verb_for(amount)} {money}", explanation=explanation)
+        return Button(label=f"{self.operation_type_for(amount)} {money}", explanation=explanation)
 
     def _unused_shipping(self, items: ItemChoice, amount: int) -> str:
         """Warn of shipping that stays paid if this refund leaves the order without a parcel."""
@@ -180,5 +180,5 @@ class CancelOrder(ItemAction):
 
     def button(self, form: ActionForm) -> Button:
         amount = self.row.amount_refundable
-        money, verb = format_amount(amount, self.row.currency), self.verb_for(amount)
+        money, verb = format_amount(amount, self.row.currency), self.operation_type_for(amount)
         return Button(label=f"{'Cancel order and refund' if verb == REFUND else verb} {money}")

@@ -65,9 +65,9 @@ class RecordOfflineRefund(OrderAction):
         return {"amount": decimal_text(owed, self.row.currency), "seen_owed": owed}
 
     def button(self, form: ActionForm) -> Button:
-        typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
+        raw_input, currency = str(form["amount"].value() or "").strip(), self.row.currency
         return Button(
-            label=f"Mark {amount_on_button(typed, currency)} as paid",
+            label=f"Mark {amount_on_button(raw_input, currency)} as paid",
             field="amount",
             pattern=f"Mark {{}} {currency.upper()} as paid",
         )

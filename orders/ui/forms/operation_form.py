@@ -41,7 +41,7 @@ class OperationForm(Action[Operation]):
         operation = self.row
         checkout, sent_at = operation.checkout, operation.submitted_at
         buyer = operation.handler_request.get("buyer") or (checkout.buyer if checkout else {})
-        facts = [
+        rows = [
             ("Merchant", self.viewer.is_staff and operation.merchant_id),
             ("Type", f"{self.noun.capitalize()} at {label_of(operation.handler)}"),
             ("Amount", operation.amount and format_amount(operation.amount, operation.currency)),
@@ -54,4 +54,4 @@ class OperationForm(Action[Operation]):
             ("Status checks", operation.looks),
             ("Last result", operation.error_message),
         ]
-        return [(label, value) for label, value in facts if value]
+        return [(label, value) for label, value in rows if value]

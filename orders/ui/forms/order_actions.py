@@ -54,7 +54,7 @@ class OrderAction(Action[Order]):
         return f"Order {self.row.name}"
 
     @property
-    def who(self) -> str:
+    def allowed_roles(self) -> str:
         """The roles that have permission, capitalised to start a sentence."""
         return STAFF_GROUPS[self.permission] if self.viewer.is_staff else "A manager"
 
@@ -83,14 +83,14 @@ class OrderAction(Action[Order]):
             ("Buyer", order.buyer.get("name") or order.buyer.get("email") or "–"),
         ]
 
-    def shipping_facts(self) -> list[tuple[str, Any]]:
+    def shipping_rows(self) -> list[tuple[str, Any]]:
         order = self.row
         addresses = destinations(order.checkout.pricing, order.shipping_address)
-        facts = [
+        rows = [
             *((heading, ", ".join(lines)) for heading, lines in addresses.items()),
             ("Shipped with", " ".join(filter(None, [order.carrier, order.tracking_number]))),
         ]
-        return [(label, value) for label, value in facts if value]
+        return [(label, value) for label, value in rows if value]
 
     def summary_rows(self) -> list[tuple[str, Any]]:
         """Return the order's identifying details and amounts."""
@@ -160,8 +160,8 @@ class Capture(OrderAction):
     def button(self, form: ActionForm) -> Button:
         if "amount" not in form.fields:
             return Button(label=f"Capture {self.money}")
-        typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
-        label = f"Capture {amount_on_button(typed, currency)}"
+        raw_input, currency = str(form["amount"].value() or "").strip(), self.row.currency
+        label = f"Capture {amount_on_button(raw_input, currency)}"
         return Button(label=label, field="amount", pattern=f"Capture {{}} {currency.upper()}")
 
     def get_effects(self) -> list[str]:

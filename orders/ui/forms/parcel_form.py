@@ -44,8 +44,8 @@ class ParcelForm(ActionForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        typed = self.data.get("tracking_number", "").strip()
-        warning = tracking_warning(typed) if typed != self.stored_number() else ""
+        raw_input = self.data.get("tracking_number", "").strip()
+        warning = tracking_warning(raw_input) if raw_input != self.stored_number() else ""
         self.fields["tracking_is_correct"].error_messages = {"required": warning}
         self.show_only_if("tracking_is_correct", condition=bool(warning))
 

@@ -180,15 +180,15 @@ class Refund(OrderAction):
 
         An ambiguous amount, such as 12.345, is reformatted and must be confirmed.
         """
-        typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
-        shown, pattern = amount_on_button(typed, currency), f"{{}} {currency.upper()}"
+        raw_input, currency = str(form["amount"].value() or "").strip(), self.row.currency
+        shown, pattern = amount_on_button(raw_input, currency), f"{{}} {currency.upper()}"
         limit = self.alone
         if self.viewer.has_permission(WITHOUT_LIMIT) or limit in (0, self.row.amount_refundable):
             verb = REFUND if limit or self.viewer.has_permission(WITHOUT_LIMIT) else REQUEST_REFUND
             return Button(label=f"{verb} {shown}", field="amount", pattern=f"{verb} {pattern}")
         verb = REFUND
         with suppress(InvalidAmount):
-            verb = REQUEST_REFUND if read_amount(typed, currency) > limit else REFUND
+            verb = REQUEST_REFUND if read_amount(raw_input, currency) > limit else REFUND
         return Button(
             label=f"{verb} {shown}",
             field="amount",
@@ -196,7 +196,7 @@ class Refund(OrderAction):
             limit=decimal_text(limit, currency),
             pattern_above=f"{REQUEST_REFUND} {pattern}",
             any_amount=f"Refund, or ask finance if above {format_amount(limit, currency)}",
-            is_ambiguous=shown != pattern.format(typed),
+            is_ambiguous=shown != pattern.format(raw_input),
         )
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:

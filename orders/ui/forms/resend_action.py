@@ -110,7 +110,7 @@ class Resend(ParcelAction):
             tracking_url=form_data["tracking_url"] or None,
             quantities={index: count for index, count in enumerate(counts) if count},
             replaces=self.parcel["id"],
-            is_as_seen=lambda order: shipping_version(order) == form_data["version"],
+            is_unchanged=lambda order: shipping_version(order) == form_data["version"],
             despite_holds=[code for code, name in CHECKBOXES.items() if form_data.get(name)],
             is_by_user=True,
             now=timezone.now(),

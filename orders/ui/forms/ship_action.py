@@ -146,10 +146,10 @@ class Ship(OrderAction):
         return "".join(hold.detail for hold in self.holds if hold.code == Code.LIKELY_DUPLICATE)
 
     def summary_rows(self) -> list[tuple[str, Any]]:
-        facts = [*super().summary_rows(), *self.shipping_facts()]
+        rows = [*super().summary_rows(), *self.shipping_rows()]
         option = paid_option(self.row.checkout)
-        # `shipping_facts` names a pickup.
-        return [*facts, ("Shipping option", option)] if option and not option.pickup else facts
+        # `shipping_rows` names a pickup.
+        return [*rows, ("Shipping option", option)] if option and not option.pickup else rows
 
     def get_violations(self) -> list[str]:
         violations = super().get_violations()
@@ -179,7 +179,7 @@ class Ship(OrderAction):
             tracking_number=form_data["tracking_number"] or None,
             tracking_url=form_data["tracking_url"] or None,
             quantities=self._quantities(form_data),
-            is_as_seen=lambda order: shown_version in ("", units_version(order)),
+            is_unchanged=lambda order: shown_version in ("", units_version(order)),
             expected_amount_disputed=form_data["seen_disputed"],
             despite_holds=[code for code, name in CHECKBOXES.items() if form_data.get(name)],
             is_by_user=True,

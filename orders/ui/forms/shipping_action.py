@@ -81,7 +81,7 @@ class EditShipping(OrderAction):
         return {**(order.shipping_address or {}), **parcel, "version": shipping_version(order)}
 
     def summary_rows(self) -> list[tuple[str, Any]]:
-        return [*self.identity(), *self.shipping_facts()]
+        return [*self.identity(), *self.shipping_rows()]
 
     def notice(self) -> str:
         """An HTTP store takes corrections only if it implements the optional action."""

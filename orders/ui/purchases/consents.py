@@ -15,7 +15,7 @@ from orders.purchases.consents import consent_of, consents, limit_for, notices_o
 from orders.ui.viewer import Viewer
 
 MAX_CONSENTS = 50
-Facts = list[tuple[str, Any]]
+SummaryRows = list[tuple[str, Any]]
 NOTICES = {
     Mail.Status.QUEUED: "Queued",
     Mail.Status.SENDING: "Being sent",
@@ -31,7 +31,7 @@ class ShownConsent:
 
     summary: str = ""
     wording: str
-    facts: Facts
+    facts: SummaryRows
 
 
 def consent_of_purchase(checkout: CheckoutSession, viewer: Viewer) -> list[ShownConsent]:
@@ -41,17 +41,17 @@ def consent_of_purchase(checkout: CheckoutSession, viewer: Viewer) -> list[Shown
     consent = consent_of(charges[0]) if charges else None
     if consent is None:
         return []
-    charge, facts = charges[0], _facts(consent, viewer, on_page_of=checkout.id)
+    charge, rows = charges[0], _facts(consent, viewer, on_page_of=checkout.id)
     summary = "The buyer was signed in, and gave this consent with the payment."
     if charge.is_budget_purchase:
         summary = "The assistant used the buyer's saved payment method under this consent."
         if limit := limit_for(charge, consent):
-            facts.append(("Limit at this payment", _monthly(limit, consent)))
+            rows.append(("Limit at this payment", _monthly(limit, consent)))
         if charge.status == Operation.Status.SUCCEEDED:
-            facts.append(("Email about this purchase", _notice(charge, consent)))
+            rows.append(("Email about this purchase", _notice(charge, consent)))
     elif charge.uses_saved_method:
         summary = "The buyer was signed in, and approved this payment with the saved method."
-    return [ShownConsent(summary=summary, wording=consent.wording, facts=facts)]
+    return [ShownConsent(summary=summary, wording=consent.wording, facts=rows)]
 
 
 def consents_of_mandate(mandate: Mandate, viewer: Viewer) -> list[ShownConsent]:
@@ -60,7 +60,7 @@ def consents_of_mandate(mandate: Mandate, viewer: Viewer) -> list[ShownConsent]:
     return [ShownConsent(wording=row.wording, facts=_facts(row, viewer)) for row in rows]
 
 
-def _facts(consent: Consent, viewer: Viewer, *, on_page_of: str = "") -> Facts:
+def _facts(consent: Consent, viewer: Viewer, *, on_page_of: str = "") -> SummaryRows:
     email = consent.connection.buyer.email
     given: str = viewer.clock.exact(consent.given_at)
     if consent.checkout_id != on_page_of:

@@ -49,7 +49,7 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "rows": rows_of(purchases, viewer),
         "sums": _sums(counted),
         "excludes_tests": len(counted) < len(purchases),
-        "is_nothing_taken": all(each.state.is_nothing_taken for each in counted),
+        "was_never_charged": all(each.state.was_never_charged for each in counted),
         "doubts": [each.state for each in counted if each.state.code in IN_DOUBT],
         "refused": sum(each.state.label == DECLINED for each in counted),
         "purchase_address": viewer.url("purchase", purchase_id=purchase.id),

@@ -149,7 +149,7 @@ def movement_rows(
             "dashboard": dashboard_name(movement.handler),
             "answer_due": movement.answer_due_at and viewer.clock.brief(movement.answer_due_at),
             # The page where staff check or manually resolve the operation.
-            "operation_address": reverse("admin:orders_operation_change", args=[movement.id])
+            "operation_url": reverse("admin:orders_operation_change", args=[movement.id])
             if viewer.is_staff and movement.id
             else "",
         }

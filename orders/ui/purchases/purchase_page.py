@@ -75,7 +75,7 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "total": format_amount(found.checkout.amount_total, found.checkout.currency),
         "created": viewer.clock.exact((found.order or found.checkout).created_at),
         "action_links": [*resolve_links(viewer, found.checkout), *links],
-        "is_nothing_taken": found.state.is_nothing_taken or not found.checkout.amount_total,
+        "was_never_charged": found.state.was_never_charged or not found.checkout.amount_total,
         "money": _money(money_position(found.order), found.order.amount_refunded_offline)
         if found.order and not found.order.is_free
         else [],

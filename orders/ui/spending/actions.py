@@ -17,7 +17,7 @@ from orders.ui.spending.links import PAGES, url_of
 from orders.ui.viewer import Viewer
 
 # The permission for actions that allow more spending. Only a merchant's managers have it.
-WIDEN = "orders.add_mandate"
+INCREASE_PERMISSION = "orders.add_mandate"
 
 
 class SpendingAction(Action[Row]):
@@ -37,9 +37,11 @@ class SpendingAction(Action[Row]):
 
     def has_permission(self) -> bool:
         """Staff can stop spending but never widen it, although a superuser has every permission."""
-        return super().has_permission() and not (self.viewer.is_staff and self.permission == WIDEN)
+        return super().has_permission() and not (
+            self.viewer.is_staff and self.permission == INCREASE_PERMISSION
+        )
 
-    def merchant_facts(self) -> list[tuple[str, Any]]:
+    def merchant_rows(self) -> list[tuple[str, Any]]:
         """Name the merchant for staff."""
         return [("Merchant", self.merchant_id)] if self.viewer.is_staff else []
 
@@ -47,7 +49,7 @@ class SpendingAction(Action[Row]):
 class CreateAction(SpendingAction[Merchant]):
     """Create an object for the viewer's merchant, from the list named `list_name`."""
 
-    permission = WIDEN
+    permission = INCREASE_PERMISSION
     list_name: ClassVar[str]
     needs_password = True
 

@@ -15,9 +15,9 @@ from orders.core.spending.payment_approvals import why_not_payable
 from orders.mandates.confirmations import approve_confirmation, reject_confirmation
 from orders.models import ConfirmationIntent, Operation
 from orders.purchases.history_texts import actor_name
-from orders.ui.spending.actions import WIDEN, SpendingAction, action_links
+from orders.ui.spending.actions import INCREASE_PERMISSION, SpendingAction, action_links
 from orders.ui.spending.lists import find, list_page, render, render_list
-from orders.ui.spending.requested import request_facts, title_of
+from orders.ui.spending.requested import request_rows, title_of
 from orders.ui.viewer import Viewer
 
 Status = ConfirmationIntent.Status
@@ -35,7 +35,7 @@ def find_intent(viewer: Viewer, intent_id: str) -> ConfirmationIntent:
 class Decision(SpendingAction[ConfirmationIntent]):
     """A decision that is possible while the intent has one of the statuses in `sources`."""
 
-    permission = WIDEN
+    permission = INCREASE_PERMISSION
     sources: tuple[str, ...]
 
     @property
@@ -46,7 +46,7 @@ class Decision(SpendingAction[ConfirmationIntent]):
         return [
             ("Request", self.subject_label),
             ("Requested by", actor_name(self.row.actor)),
-            *request_facts(self.row, self.viewer),
+            *request_rows(self.row, self.viewer),
         ]
 
     def get_violations(self) -> list[str]:
@@ -118,7 +118,7 @@ def approval_page(request: HttpRequest, viewer: Viewer, intent_id: str) -> HttpR
         status=intent.status_at(timezone.now()),
         obstacle=why_not_payable(intent, now=timezone.now()),
         result_id=_result_id(intent),
-        facts=request_facts(intent, viewer),
+        facts=request_rows(intent, viewer),
         body=json.dumps(intent.body, indent=2, ensure_ascii=False),
         action_links=action_links(viewer, intent, DECISIONS),
     )

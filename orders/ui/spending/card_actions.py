@@ -15,7 +15,7 @@ from orders.core.rules.mandate_rules import why_unusable
 from orders.currencies import format_amount
 from orders.models import Card, Mandate
 from orders.ui.forms.action_forms import ActionForm
-from orders.ui.spending.actions import WIDEN, CreateAction, SpendingAction
+from orders.ui.spending.actions import INCREASE_PERMISSION, CreateAction, SpendingAction
 from orders.ui.spending.labels import card_name, mandate_name
 
 Status, Reason = Card.Status, Card.FrozenReason
@@ -94,7 +94,7 @@ class CardAction(SpendingAction[Card]):
 
     def summary_rows(self) -> list[tuple[str, Any]]:
         mandate = mandate_name(self.row.mandate)
-        return [*self.merchant_facts(), ("Card", self.subject_label), ("Mandate", mandate)]
+        return [*self.merchant_rows(), ("Card", self.subject_label), ("Mandate", mandate)]
 
     def get_violations(self) -> list[str]:
         if self.row.status == Status.FAILED:
@@ -124,7 +124,7 @@ class FreezeCard(CardAction):
 
 
 class UnfreezeCard(CardAction):
-    name, route, permission = "unfreeze-card", "unfreeze_card", WIDEN
+    name, route, permission = "unfreeze-card", "unfreeze_card", INCREASE_PERMISSION
     title, submit_label = "Unfreeze", "Unfreeze the card"
     needs_password = True
     effects = ["The card can spend within its mandate's limits again."]
@@ -176,7 +176,7 @@ class HoldForm(ActionForm):
 
 
 class ReleaseHold(CardAction):
-    name, route, permission = "release-hold", "release_card_hold", WIDEN
+    name, route, permission = "release-hold", "release_card_hold", INCREASE_PERMISSION
     title, submit_label = "Release a hold", "Release the hold"
     form_class = HoldForm
     needs_password = True

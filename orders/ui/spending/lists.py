@@ -14,7 +14,7 @@ from orders.core.paging import page_of
 from orders.errors import Invalid, first_or_404
 from orders.models import Beneficiary, Card, ConfirmationIntent, Payout
 from orders.ui.forms.available_actions import ActionLink
-from orders.ui.spending.actions import WIDEN
+from orders.ui.spending.actions import INCREASE_PERMISSION
 from orders.ui.tabs import empty_tabs
 from orders.ui.viewer import Viewer
 
@@ -96,7 +96,7 @@ def render_list(
         "tab": name,
         "tab_query": query,
         "hidden_tabs": hidden,
-        "more_tabs": hidden & CREATABLE if viewer.has_permission(WIDEN) else (),
+        "more_tabs": hidden & CREATABLE if viewer.has_permission(INCREASE_PERMISSION) else (),
         "title": TABS[name],
         "only_merchant": merchant_id,
     }

@@ -34,7 +34,7 @@ from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
 from orders.ui.forms.claims import earlier_request
 from orders.ui.forms.fields import amount_on_button
-from orders.ui.spending.actions import WIDEN, CreateAction, SpendingAction
+from orders.ui.spending.actions import INCREASE_PERMISSION, CreateAction, SpendingAction
 from orders.ui.spending.bars import main_bar
 from orders.ui.spending.labels import mandate_name
 from orders.ui.spending.mandate_form import (
@@ -46,7 +46,7 @@ from orders.ui.spending.mandate_form import (
     limit_values,
 )
 from orders.ui.spending.mandate_history import stops_of
-from orders.ui.spending.mandate_terms import limit_facts
+from orders.ui.spending.mandate_terms import limit_rows
 
 Status = Mandate.Status
 REVOKED = "The mandate is revoked."
@@ -126,7 +126,7 @@ class MandateAction(SpendingAction[Mandate]):
     def summary_rows(self) -> list[tuple[str, Any]]:
         bar = main_bar(self.row, read_usage(self.row.id, now=database_now()))
         return [
-            *self.merchant_facts(),
+            *self.merchant_rows(),
             ("Agent", agent_name(self.row.agent)),
             (bar.title, ", ".join(part.text for part in bar.parts)),
         ]
@@ -138,7 +138,7 @@ class MandateAction(SpendingAction[Mandate]):
 class ChangeLimits(MandateAction):
     """Change the limits that the user edited, and leave the others as they now are."""
 
-    name, route, permission = "change-mandate", CHANGE_MANDATE, WIDEN
+    name, route, permission = "change-mandate", CHANGE_MANDATE, INCREASE_PERMISSION
     submit_label = "Save the mandate"
     form_class, template = LimitsForm, "people/spending/limits_form.html"
     needs_password, exemption_help = True, "You do not need it to lower or add a limit."
@@ -157,7 +157,7 @@ class ChangeLimits(MandateAction):
         return [reason] if reason else []
 
     def summary_rows(self) -> list[tuple[str, Any]]:
-        return [*super().summary_rows(), *limit_facts(self.row)]
+        return [*super().summary_rows(), *limit_rows(self.row)]
 
     def get_effects(self) -> list[str]:
         return [
@@ -202,7 +202,7 @@ class ReportedAction(MandateAction):
 class ReplaceMandate(ReportedAction):
     """Create a mandate with changed terms and revoke this one, in one transaction."""
 
-    name, route, permission = "replace-mandate", "replace_mandate", WIDEN
+    name, route, permission = "replace-mandate", "replace_mandate", INCREASE_PERMISSION
     title, submit_label = "Replace", "Replace the mandate"
     form_class, template = MandateForm, CreateMandate.template
     needs_password = True
@@ -289,7 +289,7 @@ class RevokeMandate(StopMandate):
 
 
 class ResumeMandate(MandateAction):
-    name, route, permission = "resume-mandate", "resume_mandate", WIDEN
+    name, route, permission = "resume-mandate", "resume_mandate", INCREASE_PERMISSION
     title, submit_label = "Resume", "Resume the mandate"
     needs_password = True
 
@@ -302,7 +302,7 @@ class ResumeMandate(MandateAction):
         return ["The mandate is not suspended."] if is_active else super().get_violations()
 
     def summary_rows(self) -> list[tuple[str, Any]]:
-        return [*super().summary_rows(), *limit_facts(self.row)]
+        return [*super().summary_rows(), *limit_rows(self.row)]
 
     def get_effects(self) -> list[str]:
         if pauses_of(self.row) - LIFTED_BY_MERCHANT:

@@ -140,7 +140,7 @@ class LimitsForm(ActionForm):
         sections = {term.section for name, term in TERMS.items() if name in self.fields}
         return {section: [self[name] for name in terms_in(section)] for section in sections}
 
-    def typed(self) -> dict[str, Any]:
+    def raw_input(self) -> dict[str, Any]:
         """Include cleared checkboxes. Leave out unedited limits, which may have changed since."""
         if not self.data:
             return {}

@@ -6,7 +6,7 @@ from django.db.models import QuerySet
 
 from audit.models import IS_MANDATE_ENTRY, MANDATE_ID, MutationAttempt
 from orders.models import Mandate
-from orders.ui.spending.mandate_terms import Facts, change_facts
+from orders.ui.spending.mandate_terms import SummaryRows, change_rows
 
 MAX_DENIALS, MAX_CHANGES = 10, 50
 CHANGES = {
@@ -47,11 +47,11 @@ def recent_changes(mandate: Mandate) -> list[dict[str, object]]:
     ]
 
 
-def _limits_set_by(entry: MutationAttempt, currency: str) -> Facts:
-    facts = entry.handler_response
-    before, after = facts.get("before", {}), facts.get("after", facts)  # creating lists the terms
+def _limits_set_by(entry: MutationAttempt, currency: str) -> SummaryRows:
+    rows = entry.handler_response
+    before, after = rows.get("before", {}), rows.get("after", rows)  # creating lists the terms
     changed = {name: value for name, value in after.items() if value != before.get(name)}
-    return change_facts(before, changed, currency)
+    return change_rows(before, changed, currency)
 
 
 def stops_of(mandate: Mandate) -> QuerySet[MutationAttempt]:

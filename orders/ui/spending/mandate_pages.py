@@ -14,7 +14,7 @@ from orders.errors import NotFound
 from orders.models import Mandate
 from orders.ui.purchases.consents import consents_of_mandate
 from orders.ui.spending import mandate_history, mandate_terms
-from orders.ui.spending.actions import WIDEN, action_links
+from orders.ui.spending.actions import INCREASE_PERMISSION, action_links
 from orders.ui.spending.bars import bars_of, main_bar
 from orders.ui.spending.card_actions import allows_cards
 from orders.ui.spending.labels import mandate_name
@@ -62,8 +62,8 @@ def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpR
         why_paused=explain_pauses(mandate, for_merchant=True),
         bars=bars_of(mandate, usage),
         action_links=action_links(viewer, mandate, MANDATE_ACTIONS),
-        limits=mandate_terms.limit_facts(mandate),
-        scope=mandate_terms.scope_facts(mandate, viewer),
+        limits=mandate_terms.limit_rows(mandate),
+        scope=mandate_terms.scope_rows(mandate, viewer),
         lacks_key=not has_agent and not mandate.has_ended(usage.at),
         **mandate_terms.enforcement_gaps(mandate),
         page=page,
@@ -71,7 +71,9 @@ def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpR
         consents=consents_of_mandate(mandate, viewer),
         denials=mandate_history.recent_denials(mandate),
         changes=mandate_history.recent_changes(mandate),
-        offers_card=not viewer.is_staff and viewer.has_permission(WIDEN) and allows_cards(mandate),
+        offers_card=not viewer.is_staff
+        and viewer.has_permission(INCREASE_PERMISSION)
+        and allows_cards(mandate),
         cards=paginate(request, mandate.cards.all(), parameter="older_cards"),
     )
 

@@ -17,23 +17,23 @@ from orders.models import ApiKey, Beneficiary, Mandate, Platform
 from orders.ui.spending.links import url_of
 from orders.ui.viewer import Viewer
 
-Facts = list[tuple[str, Any]]
+SummaryRows = list[tuple[str, Any]]
 
 
-def limit_facts(mandate: Mandate) -> Facts:
+def limit_rows(mandate: Mandate) -> SummaryRows:
     """Return every limit, including those that are not set."""
-    return change_facts({}, current_limits(mandate), mandate.currency)
+    return change_rows({}, current_limits(mandate), mandate.currency)
 
 
-def change_facts(before: Limits, after: Limits, currency: str) -> Facts:
+def change_rows(before: Limits, after: Limits, currency: str) -> SummaryRows:
     """Return each limit in `after`, with its earlier value if `before` has a different one."""
-    facts: Facts = []
+    rows: SummaryRows = []
     for name in CHANGEABLE:
         if name in after:
             old, new = before.get(name, after[name]), after[name]
             prefix = "" if old == new else f"{limit_text(name, old, currency)} → "
-            facts.append((TERMS[name].label, prefix + limit_text(name, new, currency)))
-    return facts
+            rows.append((TERMS[name].label, prefix + limit_text(name, new, currency)))
+    return rows
 
 
 def limit_text(name: str, limit: int | None, currency: str) -> str:
@@ -42,7 +42,7 @@ def limit_text(name: str, limit: int | None, currency: str) -> str:
     return f"{limit:,}" if TERMS[name].kind == "count" else format_amount(limit, currency)
 
 
-def scope_facts(mandate: Mandate, viewer: Viewer) -> Facts:
+def scope_rows(mandate: Mandate, viewer: Viewer) -> SummaryRows:
     """Return what the mandate can be spent on, and when."""
     refunds = "Can be spent again" if mandate.refunds_restore else "Still count as spent"
     if mandate.owner_id:

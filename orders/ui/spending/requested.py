@@ -17,8 +17,8 @@ from orders.payouts.renewal_links import renewal_email
 from orders.purchases.actors import agent_name
 from orders.ui.spending.labels import card_name, mandate_name
 from orders.ui.spending.links import link_with_id
-from orders.ui.spending.mandate_terms import Facts, change_facts, limit_facts, scope_facts
-from orders.ui.spending.requested_payment import payment_facts
+from orders.ui.spending.mandate_terms import SummaryRows, change_rows, limit_rows, scope_rows
+from orders.ui.spending.requested_payment import payment_rows
 from orders.ui.viewer import Viewer
 
 Action = ConfirmationIntent.Action
@@ -53,57 +53,59 @@ def title_of(intent: ConfirmationIntent) -> str:
     return title
 
 
-def request_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
+def request_rows(intent: ConfirmationIntent, viewer: Viewer) -> SummaryRows:
     """Describe the request, including the defaults of the fields that it omits.
 
     The API validated the body. Each part below removes the fields that it describes, and any other
     field is shown as JSON, so nothing is approved unseen.
     """
     if intent.is_payment:
-        return payment_facts(intent, viewer)
-    body, facts = dict(intent.body), []
+        return payment_rows(intent, viewer)
+    body, rows = dict(intent.body), []
     match intent.action:
         case Action.CREATE_MANDATE:
-            facts = _new_mandate(intent, body, viewer)
+            rows = _new_mandate(intent, body, viewer)
         case Action.CHANGE_MANDATE:
-            facts = _changed_limits(intent, body, viewer)
+            rows = _changed_limits(intent, body, viewer)
         case Action.RESUME_MANDATE:
-            facts = _stored_mandate(intent, intent.subject, viewer)
+            rows = _stored_mandate(intent, intent.subject, viewer)
         case Action.CREATE_BENEFICIARY:
-            facts = _new_beneficiary(body)
+            rows = _new_beneficiary(body)
         case Action.CREATE_CARD:
-            facts = [
+            rows = [
                 ("Issuer", label_of(body.pop("handler", "stripe"))),
                 ("Cardholder", body.pop("cardholder", "")),
                 *_stored_mandate(intent, body.pop("mandate", ""), viewer),
             ]
         case Action.UNFREEZE_CARD:
             card = Card.objects.get(merchant=intent.merchant_id, id=intent.subject)
-            facts = [
+            rows = [
                 ("Card", link_with_id(viewer, card.id, card_name(card))),
                 *_stored_mandate(intent, card.mandate_id, viewer),
             ]
         case Action.CREATE_ONBOARDING_LINK:
-            facts = _onboarding_link(intent, viewer)
-    return facts + [(name, json.dumps(value, ensure_ascii=False)) for name, value in body.items()]
+            rows = _onboarding_link(intent, viewer)
+    return rows + [(name, json.dumps(value, ensure_ascii=False)) for name, value in body.items()]
 
 
-def _new_mandate(intent: ConfirmationIntent, body: dict[str, Any], viewer: Viewer) -> Facts:
+def _new_mandate(intent: ConfirmationIntent, body: dict[str, Any], viewer: Viewer) -> SummaryRows:
     fields = {name: body.pop(name) for name in TERMS if name in body}
     for name in TIMES:
         text = fields.get(name)
         fields[name] = text and parse_datetime(text.upper())
     mandate = Mandate(merchant_id=intent.merchant_id, **fields)
-    facts = [("Description", mandate.description or "None"), *_terms(mandate, viewer)]
+    rows = [("Description", mandate.description or "None"), *_terms(mandate, viewer)]
     if mandate.enforce:
-        facts.append(("Enforced", "The agent can then pay only under a mandate"))
+        rows.append(("Enforced", "The agent can then pay only under a mandate"))
     if replaces := body.pop("replaces", None):
         old = Mandate.objects.get(merchant=intent.merchant_id, id=replaces)
-        facts.append(("Revokes and replaces", link_with_id(viewer, old.id, mandate_name(old))))
-    return facts
+        rows.append(("Revokes and replaces", link_with_id(viewer, old.id, mandate_name(old))))
+    return rows
 
 
-def _changed_limits(intent: ConfirmationIntent, body: dict[str, Any], viewer: Viewer) -> Facts:
+def _changed_limits(
+    intent: ConfirmationIntent, body: dict[str, Any], viewer: Viewer
+) -> SummaryRows:
     """Compare the request with the current limits, or with those at the time of the decision."""
     mandates = Mandate.objects.prefetch_related("limit_changes")
     mandate = mandates.get(merchant=intent.merchant_id, id=intent.subject)
@@ -113,11 +115,11 @@ def _changed_limits(intent: ConfirmationIntent, body: dict[str, Any], viewer: Vi
     return [
         ("Mandate", link_with_id(viewer, mandate.id, mandate_name(mandate))),
         ("Agent", agent_name(mandate.agent)),
-        *change_facts(before, after, mandate.currency),
+        *change_rows(before, after, mandate.currency),
     ]
 
 
-def _stored_mandate(intent: ConfirmationIntent, mandate_id: str, viewer: Viewer) -> Facts:
+def _stored_mandate(intent: ConfirmationIntent, mandate_id: str, viewer: Viewer) -> SummaryRows:
     mandate = Mandate.objects.filter(merchant=intent.merchant_id, id=mandate_id).first()
     if mandate is None:
         return [("Mandate", f"{mandate_id} (no such mandate)")]
@@ -127,12 +129,12 @@ def _stored_mandate(intent: ConfirmationIntent, mandate_id: str, viewer: Viewer)
     ]
 
 
-def _terms(mandate: Mandate, viewer: Viewer) -> Facts:
+def _terms(mandate: Mandate, viewer: Viewer) -> SummaryRows:
     agent = agent_name(mandate.agent)
-    return [("Agent", agent), *limit_facts(mandate), *scope_facts(mandate, viewer)]
+    return [("Agent", agent), *limit_rows(mandate), *scope_rows(mandate, viewer)]
 
 
-def _onboarding_link(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
+def _onboarding_link(intent: ConfirmationIntent, viewer: Viewer) -> SummaryRows:
     payee = Beneficiary.objects.get(merchant=intent.merchant_id, id=intent.subject)
     name = ("Beneficiary", link_with_id(viewer, payee.id, payee.name))
     if email := renewal_email(payee):
@@ -140,7 +142,7 @@ def _onboarding_link(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
     return [name, ("Effect", LINK_EFFECT)]
 
 
-def _new_beneficiary(body: dict[str, Any]) -> Facts:
+def _new_beneficiary(body: dict[str, Any]) -> SummaryRows:
     provider = label_of(body.pop("handler"))
     effects = [("Effect", EMAIL_EFFECT)] if body.get("email") else []
     return [

@@ -11,46 +11,46 @@ from orders.handlers.registry import label_of
 from orders.models import Beneficiary, Card, CheckoutSession, ConfirmationIntent, Mandate
 from orders.ui.spending.labels import card_name, mandate_name
 from orders.ui.spending.links import link_with_id
-from orders.ui.spending.mandate_terms import Facts
+from orders.ui.spending.mandate_terms import SummaryRows
 from orders.ui.viewer import Viewer
 
 
-def payment_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
+def payment_rows(intent: ConfirmationIntent, viewer: Viewer) -> SummaryRows:
     body, mandate = intent.body, Mandate.objects.get(id=intent.subject)
-    facts: Facts = [("Amount", format_amount(body["amount"], body["currency"]))]
+    rows: SummaryRows = [("Amount", format_amount(body["amount"], body["currency"]))]
     if body.get("livemode") is False:
-        facts.append(("Mode", "Test"))
+        rows.append(("Mode", "Test"))
     if checkout := checkout_of(intent):
-        facts.append(("Seller", intent.merchant.name))
+        rows.append(("Seller", intent.merchant.name))
         if checkout.version == body["version"]:
-            facts += _cart(checkout)
+            rows += _cart(checkout)
         else:
-            facts.append(("Items", "Not shown, because the checkout has changed"))
-        facts.append(("Checkout", link_with_id(viewer, checkout.id, "View checkout")))
+            rows.append(("Items", "Not shown, because the checkout has changed"))
+        rows.append(("Checkout", link_with_id(viewer, checkout.id, "View checkout")))
     elif intent.action == ConfirmationIntent.Action.PAYOUT:
         payee = Beneficiary.objects.get(id=body["beneficiary"])
-        facts += [
+        rows += [
             ("Beneficiary", link_with_id(viewer, payee.id, payee.name)),
             ("Destination", f"{payee.destination} ({label_of(payee.handler)})"),
             ("Reference", body["reference"]),
         ]
     else:
         card = Card.objects.get(id=body["card"])
-        facts += [
+        rows += [
             ("Seller", body["seller"] or "Not named by the issuer"),
             ("Card", link_with_id(viewer, card.id, card_name(card))),
         ]
-    return [*facts, ("Mandate", link_with_id(viewer, mandate.id, mandate_name(mandate)))]
+    return [*rows, ("Mandate", link_with_id(viewer, mandate.id, mandate_name(mandate)))]
 
 
-def _cart(checkout: CheckoutSession) -> Facts:
-    facts: Facts = []
+def _cart(checkout: CheckoutSession) -> SummaryRows:
+    rows: SummaryRows = []
     for item in checkout.line_items:
         name = ", ".join(filter(None, [item.get("name"), item.get("sku")])) or "Unnamed item"
         name = with_options(name, item.get("options"))
         subtotal = item.get("amount_subtotal", item["quantity"] * item["unit_amount"])
         price = format_amount(subtotal, checkout.currency)
-        facts.append(("Item", f"{item['quantity']} \N{MULTIPLICATION SIGN} {name}: {price}"))
+        rows.append(("Item", f"{item['quantity']} \N{MULTIPLICATION SIGN} {name}: {price}"))
     fees = fees_of(checkout)
     for label, amount in (
         ("Shipping", checkout.shipping_amount - charged(fees)),
@@ -59,8 +59,8 @@ def _cart(checkout: CheckoutSession) -> Facts:
         ("Discount", checkout.discount_amount - credited(fees)),
     ):
         if amount:
-            facts.append((label, format_amount(amount, checkout.currency)))
+            rows.append((label, format_amount(amount, checkout.currency)))
     addresses = destinations(checkout.pricing, checkout.shipping_address) or {
         "Ship to": ["No address"]
     }
-    return [*facts, *((heading, ", ".join(lines)) for heading, lines in addresses.items())]
+    return [*rows, *((heading, ", ".join(lines)) for heading, lines in addresses.items())]

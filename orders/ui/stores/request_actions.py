@@ -62,11 +62,11 @@ class StoreRequestAction(OrderAction):
         return {"request": request.id} if (request := self.request) else {}
 
     def summary_rows(self) -> list[tuple[str, Any]]:
-        facts = super().summary_rows()
+        rows = super().summary_rows()
         if request := self.request:
-            facts.append((request.reason, format_amount(request.amount, request.currency)))
-            facts += [("For", requested_items(request))] if request.items else []
-        return facts
+            rows.append((request.reason, format_amount(request.amount, request.currency)))
+            rows += [("For", requested_items(request))] if request.items else []
+        return rows
 
 
 class SendStoreRefund(StoreRequestAction):

@@ -47,13 +47,13 @@ class RetryStoreOrder(Action[StoreOrder]):
 
     def summary_rows(self) -> list[tuple[str, Any]]:
         status, store = sync_status(self.row, now=timezone.now()), self.row.store
-        facts = [
+        rows = [
             ("Merchant", self.merchant_id if self.viewer.is_staff else ""),
             ("Store", f"{store_label(store)} at {store.public_url}"),
             ("State", status.state.label),
             ("Cause", status.cause),
         ]
-        return [(label, value) for label, value in facts if value]
+        return [(label, value) for label, value in rows if value]
 
     def get_effects(self) -> list[str]:
         if recreates_copy(self.row, self.row.order):

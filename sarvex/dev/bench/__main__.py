@@ -14,7 +14,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from sarvex.dev import servers
-from sarvex.dev.bench import people, phases, scale, table
+from sarvex.dev.bench import pages, phases, scale, table
 from sarvex.dev.bench.sizes import FULL, QUICK, TINY, Size
 from sarvex.dev.bench.stack import Stack, stack
 from sarvex.dev.console import progress, show
@@ -91,7 +91,7 @@ def main() -> None:
 
 def _measure(running: Stack, size: Size, arguments: argparse.Namespace) -> phases.Figures:
     if arguments.pages:
-        return phases.Figures(waits=people.measure(running, size, only=arguments.only.pattern))
+        return phases.Figures(waits=pages.measure(running, size, only=arguments.only.pattern))
     for name in phases.PARTS:
         if getattr(arguments, name.removeprefix("--")):
             return phases.measure_part(running, size, name)

@@ -113,7 +113,7 @@ class Workloads:
         if missing <= 0:
             return
         ids = [f"cs_{uuid6.uuid7().hex}" for _ in range(missing)]
-        terms = vector(merchant=self.merchant, texts=TEXTS, ids=[], marks=["$3500"])
+        terms = vector(merchant=self.merchant, texts=TEXTS, ids=[], raw_terms=["$3500"])
         values = (self.merchant, json.dumps(LINE_ITEMS), AMOUNT, terms, ids)
         self.database.execute(CHECKOUTS, values)
         self._open.extend(ids)

@@ -10,7 +10,7 @@ from statistics import median
 
 import psycopg
 
-from sarvex.dev.bench import people, release, scale
+from sarvex.dev.bench import pages, release, scale
 from sarvex.dev.bench.page_requests import MERCHANT
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Stack
@@ -38,22 +38,22 @@ def measure(stack: Stack, size: Size) -> OrderList:
         stacks[f"web-list-{release.COMMIT}"] = replace(kept, tree=tree)
     username, password = f"manager-{secrets.token_hex(3)}", secrets.token_urlsafe(16)
     kept.manage("create_member", MERCHANT, username, f"--password={password}", "--role=manager")
-    people.catch_up(kept)
+    pages.catch_up(kept)
     with psycopg.connect(kept.database_url) as database:
         [(newest,)] = database.execute(NEWEST, [MERCHANT]).fetchall()
-    times: dict[people.Reader, list[float]] = {}
+    times: dict[pages.Reader, list[float]] = {}
     with ExitStack() as started:
         servers = [started.enter_context(own.running(name, "web")) for name, own in stacks.items()]
         for web in servers:
             web.wait("/readyz")
-            times[people.Reader(web, "/orders/sign-in", username, password)] = []
+            times[pages.Reader(web, "/orders/sign-in", username, password)] = []
         for number in range(size.page_warm_up + size.page_rounds):
             for reader in reversed(times) if number % 2 else times:
                 times[reader].append(_time(reader, newest))
     return OrderList(size.purchases, *(median(ms[size.page_warm_up :]) for ms in times.values()))
 
 
-def _time(reader: people.Reader, newest_order: str) -> float:
+def _time(reader: pages.Reader, newest_order: str) -> float:
     started_at = time.perf_counter()
     response = reader.get(PATH, {})
     milliseconds = 1000 * (time.perf_counter() - started_at)

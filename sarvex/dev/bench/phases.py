@@ -16,10 +16,10 @@ from sarvex.dev.bench import (
     oauth,
     order_list,
     outbox,
-    people,
+    pages,
     product_search,
     protocols,
-    redis_away,
+    redis_outage,
     scale,
     slow_shop,
     spending,
@@ -97,13 +97,13 @@ class Figures:
     tokens: list[oauth.Pair] = field(default_factory=list)
     budgets: budget.Costs | None = None
     shop: slow_shop.Purchase | None = None
-    without_redis: list[redis_away.Row] = field(default_factory=list)
+    without_redis: list[redis_outage.Row] = field(default_factory=list)
     deliveries: outbox.Deliveries | None = None
     webhooks: webhooks.Webhooks | None = None
     stores: Stores | None = None
     protocols: list[turns.Cost] = field(default_factory=list)  # the first is the native API
     spending: spending.Spending | None = None
-    waits: list[people.Wait] = field(default_factory=list)
+    waits: list[pages.Wait] = field(default_factory=list)
 
 
 def measure(stack: Stack, size: Size) -> Figures:
@@ -197,7 +197,7 @@ def _part(figures: Figures, name: str, stack: Stack, service: Service, size: Siz
     with progress(f"measuring {PARTS[name]}"):
         match name:
             case "--redis":
-                figures.without_redis = redis_away.measure(stack, goods, web, size)
+                figures.without_redis = redis_outage.measure(stack, goods, web, size)
             case "--outbox":
                 figures.deliveries = outbox.measure(stack, goods, web, size)
             case "--webhooks":

@@ -19,8 +19,8 @@ import psycopg
 
 from sarvex.dev import ports, servers
 from sarvex.dev.errors import DevError
-from sarvex.dev.places import server_paths
 from sarvex.dev.procfile import development_commands
+from sarvex.dev.server_paths import server_paths
 from sarvex.dev.supervisor import MARK, Supervisor
 
 DATABASE = "sarvex_bench"

@@ -5,15 +5,7 @@ from __future__ import annotations
 from itertools import groupby
 from statistics import median
 
-from sarvex.dev.bench import (
-    outbox,
-    people,
-    redis_away,
-    spending,
-    targets,
-    turns,
-    webhooks,
-)
+from sarvex.dev.bench import outbox, pages, redis_outage, spending, targets, turns, webhooks
 from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.phases import BURST, PROVIDER_MS, Burst, Figures, Stores
 from sarvex.dev.bench.throughput import IDEMKIT, NAIVE, Row
@@ -73,19 +65,19 @@ def _idle(shares: dict[str, float]) -> list[str]:
     return [f"idle stack: {sum(shares.values()):.2%} of a core ({each})"]
 
 
-def _without_redis(rows: list[redis_away.Row]) -> list[str]:
+def _without_redis(rows: list[redis_outage.Row]) -> list[str]:
     """Latencies with Redis healthy, stopped and hung. "more" is the increase in the median."""
     if not rows:
         return []
-    away = (redis_away.STOPPED, redis_away.HUNG)
+    away = (redis_outage.STOPPED, redis_outage.HUNG)
     table = [
-        f"{redis_away.CONNECTIONS} connections, p50 and p99 in ms; more: of p50, without Redis",
+        f"{redis_outage.CONNECTIONS} connections, p50 and p99 in ms; more: of p50, without Redis",
         f"{'':15}{'Redis healthy':>18}"
         + "".join(f"{state:>18}{'more':>8}" for state in away)
         + f"{'errors':>8}",
     ]
     for row in rows:
-        line = f"{row.name:15}{_latencies(row.results[redis_away.HEALTHY])}"
+        line = f"{row.name:15}{_latencies(row.results[redis_outage.HEALTHY])}"
         for state in away:
             line += f"{_latencies(row.results[state])}{row.more(state):>+8.1f}"
         table.append(f"{line}{row.errors:>8}")
@@ -205,7 +197,7 @@ def _lag(lag: outbox.Lag) -> str:
     return f"p50 {lag.p50:.3f} s, p99 {lag.p99:.3f} s"
 
 
-def _waits(waits: list[people.Wait]) -> list[str]:
+def _waits(waits: list[pages.Wait]) -> list[str]:
     """Each page's response times, in one table for each number of merchants."""
     table = []
     for merchants, group in groupby(waits, lambda wait: wait.merchants):

@@ -154,7 +154,7 @@ class TestAgentLimit:
         assert challenge().status == 202
         assert acme.complete(first, "first", DECLINED).status == 402
         assert acme.complete(second, "second", DECLINED).status == 402
-        decline_limits.agent_declines.forget()  # as in another process
+        decline_limits.agent_declines.clear_cache()  # as in another process
         rejected = acme.complete(third, "third")
 
         assert rejected.status == 429

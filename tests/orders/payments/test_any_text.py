@@ -98,7 +98,9 @@ class TestUnicode:
             for character in map(chr, range(1, sys.maxunicode))
             if unicodedata.decomposition(character) or unicodedata.category(character)[0] == "M"
         ]
-        vectors = [search_words.vector(merchant="m", texts=[t], ids=[t], marks=[]) for t in texts]
+        vectors = [
+            search_words.vector(merchant="m", texts=[t], ids=[t], raw_terms=[]) for t in texts
+        ]
         with connection.cursor() as cursor:
             cursor.execute(
                 "SELECT count(v::tsvector @@ q::tsquery)"

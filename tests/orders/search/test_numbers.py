@@ -33,7 +33,7 @@ def test_any_spelling_of_a_postcode_finds_any_other_in_an_older_index(acme):
     order = bought(acme)
 
     def store(code, *texts):
-        terms = vector(merchant=acme.id, texts=["Lovelace", code, *texts], ids=[], marks=[])
+        terms = vector(merchant=acme.id, texts=["Lovelace", code, *texts], ids=[], raw_terms=[])
         address = {"postal_code": code}
         Order.objects.filter(id=order.id).update(search=terms, shipping_address=address)
 

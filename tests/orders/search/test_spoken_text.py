@@ -8,7 +8,7 @@ from django.test.utils import CaptureQueriesContext
 
 from orders.models import ExternalMovement, Operation, Order
 from orders.sandbox.client import SandboxControl
-from orders.search.labels import spoken_amounts, without_id_label, without_titles
+from orders.search.labels import amounts_with_currency_names, without_id_label, without_titles
 from orders.search.phones import split_phone
 from orders.search.search import matching, search
 from orders.search.similar_names import write_names
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 
 
 def finds_phone(query: str, stored: str) -> bool:
-    terms = vector(merchant="m", texts=[], ids=[stored], marks=[])
+    terms = vector(merchant="m", texts=[], ids=[stored], raw_terms=[])
     with connection.cursor() as cursor:
         cursor.execute("SELECT %s::tsvector @@ %s::tsquery", [terms, split_phone(query)[0]])
         return bool(cursor.fetchone()[0])
@@ -93,7 +93,7 @@ def test_titles_are_stripped_from_a_name(text: str, name: str) -> None:
     ],
 )
 def test_a_currency_may_be_spelt_out(text: str, amounts: dict[int, list[str]]) -> None:
-    assert spoken_amounts(text) == amounts
+    assert amounts_with_currency_names(text) == amounts
 
 
 def test_finds_an_order_by_natural_language_queries(

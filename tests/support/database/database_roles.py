@@ -16,7 +16,7 @@ from django.db import connection
 
 from sarvex.database import privileges
 from sarvex.dev import postgres
-from sarvex.dev.places import server_paths
+from sarvex.dev.server_paths import server_paths
 from sarvex.dev.servers import CHECKOUT
 from tests.support.database.databases import database_url_of, own_database
 

@@ -17,8 +17,8 @@ from django.test import override_settings
 
 from sarvex.config.database import database_settings
 from sarvex.dev import postgres
-from sarvex.dev.places import ServerPaths, server_paths
 from sarvex.dev.programs import postgres_programs
+from sarvex.dev.server_paths import ServerPaths, server_paths
 from tests.support.database.databases import connect_cheaply, database_url_of
 from tests.support.runner.timeouts import eventually
 

@@ -39,7 +39,7 @@ def secret_of(request: HttpRequest) -> str:
     return secret if SECRET.fullmatch(secret) else secrets.token_hex(16)
 
 
-def keep_secret(response: HttpResponse, merchant_id: str, secret: str) -> None:
+def set_secret_cookie(response: HttpResponse, merchant_id: str, secret: str) -> None:
     _set_cookie(response, merchant_id, SECRET_COOKIE, secret)
 
 

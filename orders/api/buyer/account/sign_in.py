@@ -149,5 +149,5 @@ def _page(
         "minutes": sign_in.LIFETIME // timedelta(minutes=1),
     }
     response = account_page(f"sign_in_{step}", merchant, context, status=status)
-    browsers.keep_secret(response, merchant.id, secret)
+    browsers.set_secret_cookie(response, merchant.id, secret)
     return response

@@ -10,7 +10,7 @@ from django.utils import timezone
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_lazy, gettext_noop
 
-from orders.api.buyer.cart_problems import buyer_sentence
+from orders.api.buyer.cart_problems import translate_message
 from orders.api.buyer.payment.open_purchases import OpenPurchase
 from orders.api.capacity import slow_request
 from orders.api.validation.cart_inputs import CheckoutUpdateInput
@@ -101,7 +101,7 @@ class AddressForm(forms.Form):
         values |= store_address(values)
         errors = {name: _(WRONG[name]) for name in wrong_fields(values)}
         if conflict := region_of(values).conflict:
-            errors["state"] = buyer_sentence(conflict)
+            errors["state"] = translate_message(conflict)
         if self._is_parcel:
             errors |= {name: _(MISSING[name]) for name in missing_fields(values)}
         for name, message in errors.items():

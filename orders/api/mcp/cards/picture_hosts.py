@@ -36,7 +36,7 @@ def picture_origins(principal: Principal) -> list[str]:
     return sorted({*origins, *(_searches(principal.merchant_id).get("origins") or ())})
 
 
-def remember_origins(merchant_id: str, products: Iterable[dict[str, Any]]) -> None:
+def cache_origins(merchant_id: str, products: Iterable[dict[str, Any]]) -> None:
     """Note a search's origins, since a connected store is too slow to list in full."""
     origins = origins_of(product["image_url"] for product in products)
     if origins and not _recorded.get(key := (merchant_id, *origins)):
@@ -69,5 +69,5 @@ def _read_origins(principal: Principal) -> list[str]:
         products = product_page(principal, {})["data"]
     except ServiceError:  # the cards also work without pictures
         return []
-    remember_origins(principal.merchant_id, products)
+    cache_origins(principal.merchant_id, products)
     return origins_of(product["image_url"] for product in products)

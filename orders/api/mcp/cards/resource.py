@@ -13,8 +13,8 @@ from django.template.loader import render_to_string
 from orders import currencies
 from orders.api.buyer.branding import Branding
 from orders.api.mcp.authentication import authenticate
+from orders.api.mcp.cards.labels import BUYER_ERROR_MESSAGES, translated_labels
 from orders.api.mcp.cards.picture_hosts import picture_origins
-from orders.api.mcp.cards.words import HAND_OVERS, translated_labels
 from orders.api.mcp_server.servers import Resource
 from orders.api.protocols import guest_limits
 from orders.api.protocols.shops import shop_of
@@ -49,7 +49,7 @@ def _read(request: HttpRequest) -> dict[str, Any]:
     config = {
         "shop": {"name": shop.name, "locale": shop.locale},
         "channel": f"{optional_public_url(request)}/{shop.id}",
-        "handOvers": HAND_OVERS,
+        "handOvers": BUYER_ERROR_MESSAGES,
         "hasPictures": bool(origins),
         "words": translated_labels(),
         "digits": {code: [row.decimals, row.exponent] for code, row in currencies.TABLE.items()},

@@ -13,7 +13,7 @@ from orders.handlers.vaults import SavedMethod
 from orders.management.provider_check import browser
 from orders.management.provider_check.attempts import Attempt
 from orders.management.provider_check.probes import (
-    Differs,
+    Contradicted,
     NotCheckable,
     NotEnabled,
     expect,
@@ -53,7 +53,7 @@ def handed_off(run: Run, charge: Attempt) -> Attempt:
         outcome = run.outcome(charge)
         if outcome.waiting_for == BUYER:
             raise NotCheckable("The response with the redirect was lost.")
-        raise Differs(f"The buyer was not sent to the bank. {describe(outcome)}")
+        raise Contradicted(f"The buyer was not sent to the bank. {describe(outcome)}")
     return charge
 
 

@@ -26,7 +26,7 @@ from orders.stores.catalogue.product_import.preview import (
 from orders.stores.catalogue.product_import.product_file import Progress
 from orders.stores.catalogue.product_import.stored_batches import batch_reader, save_with_batches
 
-KEEP_IMPORTS = timedelta(days=1)
+IMPORT_RETENTION = timedelta(days=1)
 DEFAULTS = {
     field.name: field.get_default()
     for field in Product._meta.fields
@@ -104,7 +104,7 @@ def save_import(
 
     `content` and `options` are the preview's arguments, to repeat it with other answers.
     """
-    merchant.product_imports.filter(created_at__lt=now - KEEP_IMPORTS).delete()
+    merchant.product_imports.filter(created_at__lt=now - IMPORT_RETENTION).delete()
     product_import = ProductImport(
         merchant=merchant,
         actor=actor,

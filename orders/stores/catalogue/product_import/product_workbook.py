@@ -13,7 +13,7 @@ from orders import currencies
 from orders.base.spreadsheets.spreadsheet import Row, Table, UnreadableFile, open_table
 from orders.base.spreadsheets.spreadsheet_damage import DATE_AS_IDENTIFIER
 from orders.base.spreadsheets.workbook import Score, TypedRow, open_worksheet
-from orders.base.spreadsheets.workbook_cells import Typed
+from orders.base.spreadsheets.workbook_cells import TypedCell
 from orders.stores.catalogue.product_import.columns import column_label
 from orders.stores.catalogue.product_import.questions import Questions
 from orders.stores.catalogue.product_import.spool import SpooledList
@@ -54,7 +54,7 @@ class WorkbookTable(Table):
             ]
             yield number, texts
 
-    def _text(self, cell: Typed, column: str) -> str:
+    def _text(self, cell: TypedCell, column: str) -> str:
         if "amount" not in cell:
             return DATE_AS_IDENTIFIER if column == "sku" else cell["text"]
         if column in PRICES:

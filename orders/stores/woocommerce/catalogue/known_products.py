@@ -19,7 +19,7 @@ class KnownProduct:
     selections: tuple[Selection, ...] = ()
 
 
-def remember(client: Client, products: Mapping[str, Product | KnownProduct]) -> None:
+def cache_products(client: Client, products: Mapping[str, Product | KnownProduct]) -> None:
     client.cache.put(
         {
             f"product {sku}": [p.id, p.parent_id, p.sku, [asdict(s) for s in p.selections]]
@@ -28,7 +28,7 @@ def remember(client: Client, products: Mapping[str, Product | KnownProduct]) -> 
     )
 
 
-def recall(client: Client, skus: Iterable[str]) -> dict[str, KnownProduct]:
+def cached_products(client: Client, skus: Iterable[str]) -> dict[str, KnownProduct]:
     known = {}
     for sku in skus:
         if entry := client.cache.get(f"product {sku}"):

@@ -143,9 +143,9 @@ def _currency(client: Client) -> str:
 
 def _remember(client: Client, product: ListedProduct, record: Record, parent_id: int = 0) -> None:
     """Keep the product's id for its first quote. An entry from a quote also has its choices."""
-    if not known_products.recall(client, [product.sku]):
+    if not known_products.cached_products(client, [product.sku]):
         known = KnownProduct(id=int(record["id"]), parent_id=parent_id, sku=record["sku"])
-        known_products.remember(client, {product.sku: known})
+        known_products.cache_products(client, {product.sku: known})
 
 
 def _page(entries: Products, limit: int) -> ProductPage:

@@ -17,7 +17,7 @@ from orders.stores.woocommerce.pricing import carts, checkout_fields, coupons, l
 
 def start_quote(client: Client, cart: Cart) -> None:
     skus = [item.sku for item in cart.items]
-    known = known_products.recall(client, skus)
+    known = known_products.cached_products(client, skus)
     if len(known) == len(skus):
         likely = replace(cart, address=locations.likely_address(client, cart.address))
         client.ahead(carts.run, carts.steps_for(likely, known))

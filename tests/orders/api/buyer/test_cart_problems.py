@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 from django.utils import timezone
 
-from orders.api.buyer.cart_problems import buyer_sentence, problem_text
+from orders.api.buyer.cart_problems import problem_text, translate_message
 from orders.api.buyer.error_messages import message_for
 from orders.base.cart_texts import cart_text, with_code
 from orders.base.locales import use_locale
@@ -87,10 +87,10 @@ def test_a_rejected_code_gives_its_reason():
     text = shown(price_cart(cart, replace(PRICES, discount_codes=codes), now=now).messages)
 
     assert all(part in text for part in ("mit A kombinierbar", "abgelaufen", "von 1.234,56 €."))
-    assert "aufgebraucht" in buyer_sentence(USED_UP)
+    assert "aufgebraucht" in translate_message(USED_UP)
     for email in ("", "ada@example.com"):
         reasons = coupons.unusable_codes(replace(cart, email=email), limits)
-        assert "Sie" in buyer_sentence(reasons["A"])
+        assert "Sie" in translate_message(reasons["A"])
 
 
 @pytest.mark.parametrize(
@@ -116,7 +116,7 @@ def test_totals_that_cannot_be_charged(monkeypatch, handlers, total, currency, e
 def test_limits_on_guests(counts):
     code = cart_text("discount_code", code="TEN")
 
-    assert "den Code TEN" in buyer_sentence(guest_holds._why_too_many(code, *counts))
+    assert "den Code TEN" in translate_message(guest_holds._why_too_many(code, *counts))
 
 
 @pytest.mark.parametrize(

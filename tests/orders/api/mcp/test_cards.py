@@ -8,9 +8,9 @@ from django.utils import timezone
 
 from orders.accounting.price_rows import _LABELS
 from orders.api.mcp import prices
+from orders.api.mcp.cards.labels import BUYER_ERROR_MESSAGES, LABELS
 from orders.api.mcp.cards.picture_hosts import origins_of
 from orders.api.mcp.cards.resource import SCRIPT, URI
-from orders.api.mcp.cards.words import HAND_OVERS, LABELS
 from orders.api.mcp.prices import AS_PAID
 from orders.models import Product
 from orders.stores.connect import set_store
@@ -37,9 +37,9 @@ def declared_origins(chat, uri=URI):
 
 
 def test_the_cards_have_every_word_that_they_show():
-    assert set(re.findall(r'\bt\("([^"]+)"', SCRIPT)) | _LABELS | {*HAND_OVERS.values()} == set(
-        LABELS
-    )
+    assert set(re.findall(r'\bt\("([^"]+)"', SCRIPT)) | _LABELS | {
+        *BUYER_ERROR_MESSAGES.values()
+    } == set(LABELS)
 
 
 def test_a_picture_url_adds_only_its_origin_to_the_policy():

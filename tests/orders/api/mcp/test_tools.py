@@ -97,7 +97,7 @@ class TestPurchase:
     def test_prompts_for_an_address_and_a_shipping_option(self, acme):
         options, model = stock_shop(acme), Model(acme)
         checkout = model.call("create_checkout", line_items=items(MUG=2), shipping_option=None)
-        assert checkout["next_step"] == f"{advice.NOT_READY} {advice.HAND_OVER}"
+        assert checkout["next_step"] == f"{advice.NOT_READY} {advice.NO_TOKEN_ADVICE}"
         assert code_of(model.complete(checkout["id"], "key")) == "checkout_not_ready"
 
         ready = model.call(
@@ -114,7 +114,7 @@ class TestPurchase:
             discount_codes=["FIVE"],
         )
 
-        assert ready["next_step"] == f"{advice.READY} {advice.HAND_OVER}"
+        assert ready["next_step"] == f"{advice.READY} {advice.NO_TOKEN_ADVICE}"
         assert ready["shipping_amount"] == 1200
         paid = model.complete(checkout["id"], "key", expected_amount_total=ready["amount_total"])
         assert paid["order"]["amount_captured"] == ready["amount_total"]

@@ -38,7 +38,7 @@ def test_the_live_host_has_the_merchants_prefix(shop):
     handler = handler_of(shop)
 
     assert handler.uses_live_account()
-    assert handler.provider_address() == (
+    assert handler.default_api_base() == (
         "https://1797a841-testshop-checkout-live.adyenpayments.com/checkout"
     )
 

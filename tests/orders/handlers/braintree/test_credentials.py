@@ -68,6 +68,6 @@ def test_production_keys_still_go_to_a_configured_simulator(shop):
 
     assert handler.uses_live_account()
     assert handler.address == settings.BRAINTREE_API_BASE
-    assert handler.provider_address() == "https://payments.braintree-api.com"
+    assert handler.default_api_base() == "https://payments.braintree-api.com"
     url = "https://www.braintreegateway.com/merchants/m1/transactions/abc123"
     assert handler.provider_url("abc123") == url

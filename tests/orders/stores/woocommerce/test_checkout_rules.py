@@ -44,7 +44,7 @@ class TestCountries:
 
         assert codes(store.quote(cart(address=san_juan))) == []
         woo.configure(**US_ONLY)
-        cache.forget("acme")
+        cache.invalidate("acme")
         assert codes(store.quote(cart(address=san_juan))) == ["address_undeliverable"]
 
     def test_need_a_state_for_a_parcel_if_the_shops_checkout_does(self, woo, store):

@@ -18,7 +18,7 @@ from orders.handlers.adyen.reports import DAY, EPOCH, FILE_NAME, Reports
 from orders.handlers.adyen.settlement_file import parse_batch
 from orders.handlers.base import ProviderUnreadable
 from orders.management.provider_check.probes import (
-    Differs,
+    Contradicted,
     Feature,
     NotEnabled,
     Pending,
@@ -142,7 +142,7 @@ def _parsing() -> Iterator[None]:
     try:
         yield
     except MalformedReport as error:
-        raise Differs(f"The report is unreadable: {error}.") from error
+        raise Contradicted(f"The report is unreadable: {error}.") from error
 
 
 suite.not_checkable(

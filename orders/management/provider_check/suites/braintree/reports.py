@@ -11,7 +11,7 @@ from orders.handlers.braintree import fee_report
 from orders.handlers.transport import api_base
 from orders.management.provider_check.attempts import Attempt
 from orders.management.provider_check.probes import (
-    Differs,
+    Contradicted,
     Feature,
     NotCheckable,
     NotEnabled,
@@ -84,7 +84,7 @@ def fees(run: Run) -> str:
         except fee_report.ReportUnavailable as error:
             raise NotEnabled(f"{error} Until then, sales are imported without fees.") from None
         except fee_report.Unusable as error:
-            raise Differs(str(error)) from None
+            raise Contradicted(str(error)) from None
         if found:
             return f"Read the fees of {day}."
     raise NotCheckable("The last two weeks have no fee report. A sandbox may never produce one.")

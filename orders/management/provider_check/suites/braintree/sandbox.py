@@ -21,7 +21,7 @@ from orders.handlers.vaults import VaultUnavailable
 from orders.management.provider_check import purchase
 from orders.management.provider_check.attempts import Attempt
 from orders.management.provider_check.probes import (
-    Differs,
+    Contradicted,
     NotCheckable,
     NotEnabled,
     Pending,
@@ -60,7 +60,7 @@ BUYER = {
 
 
 @contextmanager
-def graphql_verdicts(if_rejected: type[Unconfirmed] = Differs) -> Iterator[None]:
+def graphql_verdicts(if_rejected: type[Unconfirmed] = Contradicted) -> Iterator[None]:
     """Map an error to a verdict by its class, since Braintree sends errors with HTTP 200."""
     try:
         yield

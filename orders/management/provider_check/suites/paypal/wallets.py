@@ -10,7 +10,7 @@ from orders.handlers.vaults import SavedMethod, SavingCharge, VaultUnavailable
 from orders.management.provider_check.attempts import Attempt
 from orders.management.provider_check.browser import pay_on_page
 from orders.management.provider_check.probes import (
-    Differs,
+    Contradicted,
     Feature,
     NotCheckable,
     NotEnabled,
@@ -121,5 +121,5 @@ def _reuse(run: Run, name: str, *, capture: bool, is_present: bool = False) -> A
     error = charge.outcome.response
     is_rejected = error.get("issue") in saved_orders.REJECTED_ISSUES - {NOT_ENABLED}
     if is_rejected or error.get("status") in (400, 404):
-        raise Differs(f"PayPal does not take `vault_id` in this request ({error['issue']}).")
+        raise Contradicted(f"PayPal does not take `vault_id` in this request ({error['issue']}).")
     return run.succeeded(charge)

@@ -25,7 +25,7 @@ from orders.handlers.issuing import (
 )
 from orders.management.provider_check.attempts import Attempt
 from orders.management.provider_check.probes import (
-    Differs,
+    Contradicted,
     Feature,
     NotCheckable,
     NotEnabled,
@@ -109,7 +109,7 @@ def card_cancelled(run: Run) -> str:
     with _new_card(run, {"total": run.amount}) as card:
         reference_of(_set_state(run, card, CardState.CANCELED))
         if (outcome := _set_state(run, card, CardState.ACTIVE)).code != CARD_CANCELED:
-            raise Differs(f"{reference_of(outcome)} is active again.")
+            raise Contradicted(f"{reference_of(outcome)} is active again.")
     return describe(outcome)
 
 

@@ -15,7 +15,7 @@ from orders.handlers.stripe.form import NO_CHALLENGE
 from orders.handlers.vaults import SavedMethod
 from orders.management.provider_check import browser
 from orders.management.provider_check.probes import (
-    Differs,
+    Contradicted,
     Feature,
     NotCheckable,
     NotEnabled,
@@ -95,7 +95,7 @@ def no_three_d_secure(run: Run) -> str:
         if str(error) != NO_CHALLENGE:
             raise
         return "The page rejects the card."
-    raise Differs("The page accepts a card that cannot be challenged.")
+    raise Contradicted("The page accepts a card that cannot be challenged.")
 
 
 @suite.probe(Feature.THREE_D_SECURE, "A charge shows if the bank skipped a requested challenge.")

@@ -12,7 +12,7 @@ from orders.handlers.base import (
 )
 from orders.handlers.payouts import PayoutRequest, RecipientRequest, UnknownRecipient, provider_for
 from orders.management.provider_check.probes import (
-    Differs,
+    Contradicted,
     Feature,
     NotCheckable,
     NotEnabled,
@@ -55,7 +55,7 @@ def unknown_recipient(run: Run) -> str:
     except ProviderUnreadable:
         if run.exchanges[-1].status != HTTPStatus.FORBIDDEN:
             raise
-    raise Differs("Stripe returned neither code.")
+    raise Contradicted("Stripe returned neither code.")
 
 
 @suite.probe(Feature.PAYOUTS, "A transfer has a charge's currency units, and is listed at once.")

@@ -22,7 +22,7 @@ from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.console import print_status
 from sarvex.dev.errors import DevError
-from sarvex.dev.places import ServerPaths, server_paths
+from sarvex.dev.server_paths import ServerPaths, server_paths
 
 HEALTHY, STOPPED, HUNG = "healthy", "stopped", "hung"
 # Low enough that requests rarely queue, which would hide the cost of Redis.

@@ -14,7 +14,7 @@ DECLINED = gettext_noop(
 )
 REPEATED = gettext_noop("You may have just bought the same items.")
 # The message for each error of complete_checkout that the buyer can resolve on the page.
-HAND_OVERS = dict.fromkeys((*DECLINES, *MANDATE_LIMITS), DECLINED) | {
+BUYER_ERROR_MESSAGES = dict.fromkeys((*DECLINES, *MANDATE_LIMITS), DECLINED) | {
     RepeatedPurchase.code: REPEATED
 }
 LABELS = (
