@@ -62,7 +62,7 @@ def address(viewer: Viewer, name: str, **kwargs: str) -> str:
 def badge(state: PurchaseState, viewer: Viewer | None = None) -> str:
     """Return `pages/state.html` for a row of a long list, where few badges differ."""
     is_test = state.is_test and (viewer is None or viewer.marks_tests)
-    return _badge(word=state.label, tone=state.tone, mark=state.mark, is_test=is_test)
+    return _badge(label=state.label, tone=state.tone, mark=state.mark, is_test=is_test)
 
 
 @lru_cache(maxsize=256)
