@@ -101,6 +101,8 @@ def test_pays_while_long_tasks_hang_and_finishes_its_payment_on_sigterm(
     assert rival.complete(rival.checkout(), new_key(), "pm_sandbox_drop_after").status == 202
     stripe.gate(rival.id, account=rival.account)
     Operation.objects.filter(merchant=rival.id).update(next_look_at=Now())
+    # With another test's schedule file, an overdue reconciliation could reach the gate first.
+    environment = environment | {"SARVEX_HOME": str(tmp_path)}
 
     with python(*BACKGROUND, "--concurrency=1", log=log, **environment) as service:
         pids = part_pids(log)
