@@ -33,7 +33,7 @@ def crashtest(stack: CrashStack, **options: str) -> str:
         merchant_key=shop.keys["merchant"],
         agent_key=shop.keys["agent"],
         sandbox=stack.stripe.base_url,
-        timeout=TEST_TIMEOUT,
+        patience=TEST_TIMEOUT,
         stdout=output,
         **options,
     )

@@ -74,10 +74,10 @@ def flag_label(flag: StatusFlag) -> str:
     """Return a state's label."""
     if flag == StatusFlag.NOT_CHARGED:  # "Not paid" is also the label of another state
         return "Not paid, resolved manually"
-    rows = PurchaseFacts(
+    facts = PurchaseFacts(
         flags=frozenset([flag]), currency="usd", amount_total=0, unknown_operation_type="charge"
     )
-    return state_of(rows).label
+    return state_of(facts).label
 
 
 @cache

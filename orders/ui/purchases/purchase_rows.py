@@ -42,12 +42,12 @@ class PurchaseRow:
 def purchase_rows(purchases: Sequence[ListedPurchase], viewer: Viewer) -> list[PurchaseRow]:
     """Return a row for each purchase, in the same order."""
     orders = [purchase.order for purchase in purchases if purchase.order]
-    rows = {
+    facts = {
         **facts_with_holds(orders),
         **facts_of_checkouts(each.checkout for each in purchases if each.order is None),
     }
     return [
-        _row(purchase, rows[purchase.order.id if purchase.order else purchase.checkout.id], viewer)
+        _row(purchase, facts[purchase.order.id if purchase.order else purchase.checkout.id], viewer)
         for purchase in purchases
     ]
 

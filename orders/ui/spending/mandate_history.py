@@ -48,8 +48,11 @@ def recent_changes(mandate: Mandate) -> list[dict[str, object]]:
 
 
 def _limits_set_by(entry: MutationAttempt, currency: str) -> SummaryRows:
-    rows = entry.handler_response
-    before, after = rows.get("before", {}), rows.get("after", rows)  # creating lists the terms
+    details = entry.handler_response
+    before, after = (
+        details.get("before", {}),
+        details.get("after", details),
+    )  # creating lists the terms
     changed = {name: value for name, value in after.items() if value != before.get(name)}
     return change_rows(before, changed, currency)
 

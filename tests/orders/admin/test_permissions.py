@@ -173,7 +173,7 @@ class TestStaffGroup:
         assert statuses == (("active", "active") if group == "auditor" else ("inactive", "revoked"))
 
     def test_permission_table_covers_every_action(self) -> None:
-        actions = {name for name, view in views() if hasattr(view, "step")}
+        actions = {name for name, view in views() if hasattr(view, "action")}
 
         assert actions - {name for _, name, _ in SPENDING} == set(ALLOWED_GROUPS)
 

@@ -98,6 +98,9 @@ def test_every_post_route_is_classified():
 
 
 def test_action_forms_require_the_password_as_classified():
-    for route in post_routes():
-        if action_form := getattr(unwrap(route.callback), "step", None):
-            assert action_form.needs_password == (route.name in NEEDS_PASSWORD.split()), route.name
+    views = [(route.name, unwrap(route.callback)) for route in post_routes()]
+    forms = [(name, view.action) for name, view in views if hasattr(view, "action")]
+
+    assert "refund" in dict(forms)
+    for name, form in forms:
+        assert form.needs_password == (name in NEEDS_PASSWORD.split()), name

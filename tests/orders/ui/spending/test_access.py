@@ -20,7 +20,7 @@ from tests.support.spending.payouts import connect, execute, post_beneficiary
 
 pytestmark = pytest.mark.usefixtures("stripe")
 STOPS = {"suspend-mandate", "revoke-mandate", "freeze-card", "close-card", "disconnect-assistant"}
-ACTIONS = {name for _, name, view in SPENDING if hasattr(view, "step")}
+ACTIONS = {name for _, name, view in SPENDING if hasattr(view, "action")}
 FORM = {"intent": "b" * 32}
 
 
