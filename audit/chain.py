@@ -46,7 +46,7 @@ class Content:
 
     digest: str
     root: str
-    line_count: int
+    entry_count: int
     first_id: int
     last_id: int
     oldest: datetime
@@ -96,7 +96,7 @@ def content_between(after: int, through: int, *, limit: int | None = None) -> Co
     return Content(
         digest=content.hexdigest(),
         root=proofs.root_of(leaves),
-        line_count=len(ids),
+        entry_count=len(ids),
         first_id=ids[0],
         last_id=ids[-1],
         oldest=min(times),
@@ -114,7 +114,7 @@ def entries_between(
 
 def content_mismatch(link: Link, content: Content | None) -> str:
     """Describe how the entries differ from those that the link sealed; "" if they match."""
-    count = content.line_count if content else 0
+    count = content.entry_count if content else 0
     if count != link.line_count:
         return f"it sealed {link.line_count} entries, but there are {count}"
     if content is None or content.digest != link.content:
@@ -213,7 +213,7 @@ def _seal_next(horizon: int) -> Link | None:
         number=previous.number + 1 if previous else 1,
         first_id=content.first_id,
         last_id=content.last_id,
-        line_count=content.line_count,
+        line_count=content.entry_count,
         content=content.digest,
         root=content.root,
         previous=previous.digest if previous else GENESIS,

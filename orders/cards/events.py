@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.db import connection
 
-from orders.cards import backstop, ledger
+from orders.cards import ledger, provider_limits
 from orders.cards.sync import converge, sync_card
 from orders.clock import database_now
 from orders.core.api_objects.card_documents import IN_FLIGHT
@@ -32,7 +32,7 @@ def apply_event(merchant: Merchant, handler: str, notice: ProviderEventData, *, 
     converge(card.id)
     card.refresh_from_db()
     if card.are_limits_due(database_now()):
-        backstop.sync_limits(card.id, actor=actor)
+        provider_limits.sync_limits(card.id, actor=actor)
     return f"read {notice.resource} for {card.id}"
 
 

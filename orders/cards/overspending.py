@@ -66,7 +66,7 @@ def breached_limit(
     return ""
 
 
-def raise_alarm(
+def freeze_for_overspending(
     card: Card, authorization: CardAuthorization, reason: str, *, actor: str, now: datetime
 ) -> Rows:
     """Freeze a locked card for an authorisation's unapproved amount."""

@@ -9,7 +9,7 @@ from django.db import transaction
 
 from idempotency.responses import Claim
 from idempotency.rows import Rows, track_changes, write
-from orders.cards import amounts, backstop, overspending
+from orders.cards import amounts, overspending, provider_limits
 from orders.cards.authorizations import lock_authorization, next_read_at
 from orders.cards.internal_keys import internal_claim
 from orders.clock import database_now
@@ -46,7 +46,7 @@ def post(
     is_due = is_open or authorization.held or authorization.unapproved
     authorization.next_sync_at = next_read_at(authorization, now=now) if is_due else None
     write([authorization, *rows])
-    backstop.follow_spending(card, now=now)
+    provider_limits.follow_spending(card, now=now)
 
 
 def restore(card: Card, refund: ProviderTransaction, *, now: datetime) -> None:
@@ -62,7 +62,7 @@ def restore(card: Card, refund: ProviderTransaction, *, now: datetime) -> None:
         purchase = track_changes(purchases.select_for_update(no_key=True).get(reference=reference))
         purchase.restored, purchase.updated_at = purchase.restored + parts[reference], now
         write([purchase, *_count(card, purchase, _approvals(purchase))])
-    backstop.follow_spending(card, now=now)
+    provider_limits.follow_spending(card, now=now)
 
 
 def record_unapproved(card: Card, reference: str, *, actor: str) -> None:
@@ -82,7 +82,7 @@ def record_unapproved(card: Card, reference: str, *, actor: str) -> None:
         if is_decided and not authorization.held:
             authorization.next_sync_at = None
         write([authorization, *_count(locked, authorization, _approvals(authorization))])
-        backstop.follow_spending(locked, now=now)
+        provider_limits.follow_spending(locked, now=now)
 
 
 def _approvals(authorization: CardAuthorization) -> list[Operation]:
@@ -136,7 +136,7 @@ def _check_increase(
             card.mandate, authorization, added=added, day=day, now=now
         )
     return (
-        overspending.raise_alarm(card, authorization, reason, actor=actor, now=now)
+        overspending.freeze_for_overspending(card, authorization, reason, actor=actor, now=now)
         if reason
         else []
     )
@@ -173,7 +173,7 @@ class _Unapproved:
                 card.mandate, authorization, added=added, day=day, now=now
             )
             if reason:
-                rows = overspending.raise_alarm(
+                rows = overspending.freeze_for_overspending(
                     card, authorization, reason, actor=self.actor, now=now
                 )
         return context, card, authorization, day, rows

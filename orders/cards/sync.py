@@ -12,7 +12,7 @@ import structlog
 from django.db import connection, transaction
 
 from idempotency.rows import write
-from orders.cards import backstop, ledger
+from orders.cards import ledger, provider_limits
 from orders.cards.authorizations import next_read_at
 from orders.cards.internal_keys import ACTOR
 from orders.cards.system_writes import freeze_if_unusable, start_write
@@ -65,7 +65,7 @@ def sync_card(card_id: str, *, actor: str, read_only: bool = False) -> None:
                 return
             if not card.merchant.restored_since:  # a closed merchant sends nothing
                 converge(card_id)
-            backstop.sync_limits(card_id, actor=actor)
+            provider_limits.sync_limits(card_id, actor=actor)
             return
     raise ProviderUnreadable("The card changed during every read.")
 

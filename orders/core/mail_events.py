@@ -219,7 +219,7 @@ def _due(
     if not settings.SENDS_MAIL:
         return []
     payload = {"kind": kind.value, ID_FIELDS.get(kind, "order_id"): subject.id, **details}
-    if kind in Mail.AWAITED:
+    if kind in Mail.URGENT_KINDS:
         payload[URGENT] = True
     return _event(subject.merchant_id, payload, due_in=due_in, traceparent=traceparent)
 

@@ -95,8 +95,8 @@ def unfinished_orders(purchases: Purchases) -> Iterator[Obstacle]:
         if movement.is_undecided:
             yield Obstacle(f"Order {movement.order_id} has an open dispute.", can_force=True)
     # After the erasure nothing links the pair, so its warning and its finding would disappear.
-    for order_id, twins in unresolved_duplicates(orders).items():
-        others = ", ".join(twin.id for twin in twins)
+    for order_id, duplicates in unresolved_duplicates(orders).items():
+        others = ", ".join(other.id for other in duplicates)
         yield Obstacle(
             f"Order {order_id} may be a duplicate of {others}. Refund one, or mark it as not a"
             " duplicate.",

@@ -79,7 +79,7 @@ def write_mail(
             html=html,
             requested_by=requested_by,
         )
-        is_urgent = content.is_urgent or content.kind in Mail.AWAITED
+        is_urgent = content.is_urgent or content.kind in Mail.URGENT_KINDS
         rows += [mail, _event(mail, is_urgent=is_urgent, traceparent=traceparent)]
     return rows
 

@@ -16,7 +16,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows, write
 from orders.base.mandate_terms import CHANGEABLE
-from orders.cards.backstop import follow_limits
+from orders.cards.provider_limits import follow_limits
 from orders.clock import database_now
 from orders.core import audit_entries, events, locks
 from orders.core.api_objects.mandate_documents import mandate_document

@@ -73,7 +73,7 @@ class Mail(QuickInit):
     )
 
     # A user or a payment waits for these, so they are sent before any backlog.
-    AWAITED = (
+    URGENT_KINDS = (
         Kind.SIGN_IN_CODE,
         Kind.PASSWORD_RESET,
         Kind.INVITATION,

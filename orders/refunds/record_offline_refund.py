@@ -23,7 +23,7 @@ from orders.errors import Invalid, ServiceError
 from orders.models import OfflineRefund, Order, RefundRequest
 from orders.payments.effects import balance, refunded_items
 from orders.payments.effects.code_uses import return_code_uses
-from orders.payments.effects.reservations import follow_order
+from orders.payments.effects.reservations import sync_order_reservation
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
@@ -115,7 +115,7 @@ def _record(
         )
         shipping_rows = balance.complete_shipping(order, origin=keys.origin(claim, key, now=now))
         if order.mandate_id:
-            follow_order(order)
+            sync_order_reservation(order)
         event = events.update_event(order, traceparent=claim.traceparent)
         rows += [refund, order, entry, *shipping_rows, event]
         return Change(rows=rows, response=success_response(facts), result_id=order.id)

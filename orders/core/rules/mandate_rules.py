@@ -166,7 +166,7 @@ def check_mandate_scope(mandate: Mandate, spend: Spend, *, currency: str, handle
         raise MandateScopeMismatch(violations[0], violations=violations, mandate_id=mandate.id)
 
 
-def room_after(mandate: Mandate, usage: Usage, spend: Spend, *, amount: int) -> dict[str, int]:
+def remaining_after(mandate: Mandate, usage: Usage, spend: Spend, *, amount: int) -> dict[str, int]:
     """Return each limit's remainder after the spend. A negative value means it is exceeded."""
     return {
         limit.type: limit.left - _needed(limit, spend, amount)

@@ -44,7 +44,7 @@ class Assistants:
         return not self.obstacles
 
 
-def reach_context(request: HttpRequest, merchant: Merchant) -> dict[str, Any]:
+def discovery_context(request: HttpRequest, merchant: Merchant) -> dict[str, Any]:
     """Return the context of `pages/assistant_steps.html` and `pages/ucp_profile.html`."""
     hosts = request_hosts(request, merchant)
     return {

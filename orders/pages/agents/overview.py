@@ -7,7 +7,7 @@ from django.views.decorators.http import require_safe
 
 from orders.handlers.registry import label_of
 from orders.models import AgentSettings, ApiKey, Connection, Member
-from orders.pages.agents.assistants import reach_context, saving_providers
+from orders.pages.agents.assistants import discovery_context, saving_providers
 from orders.pages.agents.forms import profile_choices
 from orders.pages.permissions import for_managers
 from orders.pages.rendering import page
@@ -21,7 +21,7 @@ from orders.platforms.shop_profile import PROFILE, profile_of
 def overview(request: HttpRequest, member: Member) -> HttpResponse:
     merchant = member.merchant
     stored = AgentSettings.of(merchant.id)
-    reach = reach_context(request, merchant)
+    reach = discovery_context(request, merchant)
     connections = Connection.objects.filter(buyer__merchant=merchant, revoked_at=None)
     profile, choices = profile_of(merchant), profile_choices(merchant)
     context = {

@@ -29,7 +29,7 @@ from orders.merchants.trial_purchase import (
     testable_handlers,
 )
 from orders.models import Member, Merchant, ProbeRun
-from orders.pages.agents.assistants import reach_context
+from orders.pages.agents.assistants import discovery_context
 from orders.pages.permissions import for_managers, for_members, viewer_of
 from orders.pages.rendering import page
 from orders.pages.setup.store_action import store_choices
@@ -65,7 +65,7 @@ def checklist(request: HttpRequest, member: Member) -> HttpResponse:
         "checks": last_checks(member.merchant, modes),
         "store_choices": store_choices(),
         **selling_context(member.merchant),
-        **reach_context(request, member.merchant),
+        **discovery_context(request, member.merchant),
     }
     return page(request, member, "setup.html", context, section=SECTION)
 

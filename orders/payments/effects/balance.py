@@ -35,7 +35,7 @@ from orders.models import (
 from orders.models.orders import is_in_stock, is_refunded_in_full
 from orders.payments.effects import refunded_items, stock
 from orders.payments.effects.code_uses import return_code_uses
-from orders.payments.effects.reservations import follow_order
+from orders.payments.effects.reservations import sync_order_reservation
 from orders.search.searchable_fields import shipping_search
 
 
@@ -190,7 +190,7 @@ def voided(order: Order, *, has_expired: bool = False, origin: Origin) -> Rows:
     if order.checkout.pricing is not None:
         stock.release(order.checkout, is_test=order.livemode is False)
     if order.mandate_id:
-        follow_order(order)
+        sync_order_reservation(order)
     return [entry, *order_updated(order, origin=origin)]
 
 
@@ -310,6 +310,6 @@ def _update_statuses(order: Order, *, origin: Origin) -> Rows:
         entries.append(apply_transition(order, order.refund, Order.Status.REFUNDED, origin=origin))
     entries += complete_shipping(order, origin=origin)
     if order.mandate_id:
-        follow_order(order)
+        sync_order_reservation(order)
     return_code_uses(order)
     return [*entries, *order_updated(order, origin=origin)]

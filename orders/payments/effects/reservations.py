@@ -17,7 +17,7 @@ from orders.core.rules.mandate_rules import (
     Spend,
     check_mandate_limits,
     check_mandate_scope,
-    room_after,
+    remaining_after,
     usable_mandate,
 )
 from orders.core.spending.lost_spends import release_adopted_spend
@@ -64,9 +64,9 @@ def reserve(
 
 def _check_limits(mandate: Mandate, spend: Spend, *, amount: int, now: datetime) -> None:
     """A guarded statement sums the usage itself, once it has locked the mandate."""
-    room = room_after(mandate, Usage(at=now), spend, amount=amount)
-    fits_alone = all(left >= 0 for left in room.values())
-    if not (fits_alone and usage_within(mandate, room, now=now).defer()):
+    remaining = remaining_after(mandate, Usage(at=now), spend, amount=amount)
+    fits_alone = all(left >= 0 for left in remaining.values())
+    if not (fits_alone and usage_within(mandate, remaining, now=now).defer()):
         check_mandate_limits(mandate, read_usage(mandate.id, now=now), spend, amount=amount)
 
 
@@ -85,7 +85,7 @@ def count_late(operation: Operation, amount: int) -> Rows:
     return _change(operation, late=amount)
 
 
-def follow_late_payment(charge: Operation, payment: ProviderPayment) -> Rows:
+def sync_late_payment(charge: Operation, payment: ProviderPayment) -> Rows:
     """Count a late payment against its mandate, unless a retry, void or refund has released it."""
     if charge.mandate is None:
         return []
@@ -97,7 +97,7 @@ def follow_late_payment(charge: Operation, payment: ProviderPayment) -> Rows:
     return count_late(charge, 0 if is_recovered or is_restored else payment.amount)
 
 
-def follow_order(order: Order) -> None:
+def sync_order_reservation(order: Order) -> None:
     """Save a locked order's capture, void or refund in its charge's reservation."""
     assert order.mandate is not None, "only an order under a mandate has a reservation"
     if order.is_excluded:

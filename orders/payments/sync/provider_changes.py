@@ -106,7 +106,7 @@ def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: da
     if payment.is_fully_reversed != (operation.contradiction_ended_at is not None):
         operation.contradiction_ended_at = now if payment.is_fully_reversed else None
         entry = audit_entries.contradiction_followed(operation, now=now)
-        write([operation, entry, *reservations.follow_late_payment(operation, payment)])
+        write([operation, entry, *reservations.sync_late_payment(operation, payment)])
         if operation.status in MOVED_NOTHING and not payment.is_fully_reversed:
             hold_late_charge(operation)
         else:

@@ -12,7 +12,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 from orders.stores import transport
 from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, WriteUnconfirmed
 from orders.stores.cache import StoreCache
-from orders.stores.overlap import Overlap
+from orders.stores.prefetch import Prefetcher
 from orders.stores.woocommerce import oauth
 from orders.stores.woocommerce.responses import ApiError, Reply
 
@@ -81,7 +81,7 @@ class Rejected(WriteRejected):
 
 
 class Client:
-    """With an `overlap`, it serves one search or quote, and sends each distinct read once."""
+    """With a `prefetcher`, it serves one search or quote, and sends each distinct read once."""
 
     def __init__(
         self,
@@ -90,9 +90,9 @@ class Client:
         key: str,
         secret: str,
         cache: StoreCache | None = None,
-        overlap: Overlap | None = None,
+        prefetcher: Prefetcher | None = None,
     ) -> None:
-        self.cache, self._overlap = cache or StoreCache(), overlap
+        self.cache, self._prefetcher = cache or StoreCache(), prefetcher
         site = AFTER_SITE.split(url)[0]
         self._root = f"{site.rstrip('/')}/wp-json/"
         self._key, self._secret = key, secret
@@ -122,7 +122,7 @@ class Client:
         """Return a cached `setting` of any age, or None. It sends no request."""
         return self.cache.get(_read_name(route, query))
 
-    def ahead(
+    def prefetch(
         self,
         read: Callable[Concatenate[Client, Arguments], object],
         /,
@@ -130,11 +130,11 @@ class Client:
         **kwargs: Arguments.kwargs,
     ) -> None:
         """Start `read(client, ...)` in a thread, so that a later call finds its responses."""
-        if self._overlap:
-            self._overlap.start(lambda: read(self, *args, **kwargs))
+        if self._prefetcher:
+            self._prefetcher.start(lambda: read(self, *args, **kwargs))
 
     def once(self, key: str, read: Callable[[], Result]) -> Result:
-        return self._overlap.once(key, read) if self._overlap else read()
+        return self._prefetcher.once(key, read) if self._prefetcher else read()
 
     def get_list(self, route: str, query: Mapping[str, object]) -> list[dict[str, Any]]:
         return as_list(self.get(route, query))
@@ -263,7 +263,7 @@ class Client:
         *,
         is_write: bool = False,
     ) -> Reply:
-        if self._overlap and self._overlap.is_closed:
+        if self._prefetcher and self._prefetcher.is_closed:
             raise StoreUnavailable("The request is no longer needed.")
         headers = {**headers, "Cache-Control": "no-cache"}
         content = None if body is None else json.dumps(body).encode()

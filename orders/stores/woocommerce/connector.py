@@ -12,7 +12,7 @@ from typing import ClassVar, Literal
 from orders.base.order_items import ItemQuantity
 from orders.stores.base import NO_FILTER, ProductFilter, UnknownProducts
 from orders.stores.cache import StoreCache
-from orders.stores.overlap import Overlap
+from orders.stores.prefetch import Prefetcher
 from orders.stores.quotes import Cart, ListedProduct, ProductPage, Quote
 from orders.stores.records import (
     Changes,
@@ -82,8 +82,8 @@ class WooCommerce:
     @contextmanager
     def _reading(self) -> Iterator[Client]:
         """Yield the client for one search or quote."""
-        with expected_shape(), closing(Overlap()) as overlap:
-            yield self._new_client(cache=self._cache, overlap=overlap)
+        with expected_shape(), closing(Prefetcher()) as prefetcher:
+            yield self._new_client(cache=self._cache, prefetcher=prefetcher)
 
     def find_orders(self, order_id: str, *, within: timedelta) -> list[StoredOrder]:
         found = {c.id: c for c in self.list_orders(within=within) if c.order_id == order_id}

@@ -32,7 +32,7 @@ from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import reason_field
 from orders.ui.forms.operation_form import OperationForm
 
-VERDICTS = {SUCCEEDED: "Succeeded", FAILED: "Failed"}
+OUTCOME_LABELS = {SUCCEEDED: "Succeeded", FAILED: "Failed"}
 OUTCOME_TEXTS = {
     "succeeded": "succeeded. The money moved.",
     "declined": "failed. No money moved.",
@@ -76,7 +76,7 @@ class CheckStatus(OperationForm):
 class ResolveForm(ActionForm):
     """The outcome that the user found, their evidence and the provider's reference."""
 
-    verdict = forms.ChoiceField(label="Outcome", choices=[("", "–"), *VERDICTS.items()])
+    verdict = forms.ChoiceField(label="Outcome", choices=[("", "–"), *OUTCOME_LABELS.items()])
     reference = forms.CharField(
         label="Provider ID",
         required=False,
@@ -103,7 +103,9 @@ class ResolveForm(ActionForm):
             and not self.is_bound
             and not self.action.get_violations()
         ):
-            possible = [item for item in VERDICTS.items() if item[0] not in self.action.impossible]
+            possible = [
+                item for item in OUTCOME_LABELS.items() if item[0] not in self.action.impossible
+            ]
             verdict.choices = [("", "–"), *possible]
             if len(possible) == 1:
                 self.initial["verdict"] = possible[0][0]
@@ -156,7 +158,7 @@ class Resolve(OperationForm):
             return ["It is still being sent. Wait a minute."]
         if self.staff_only:
             return [self.staff_only]
-        if len(self.impossible) < len(VERDICTS):
+        if len(self.impossible) < len(OUTCOME_LABELS):
             return []
         return [self.provider_says(), *dict.fromkeys(self.impossible.values())]
 
@@ -167,7 +169,7 @@ class Resolve(OperationForm):
         return [
             self.provider_says(),
             *(
-                f"“{VERDICTS[name]}” is not possible: {reason}"
+                f"“{OUTCOME_LABELS[name]}” is not possible: {reason}"
                 for name, reason in self.impossible.items()
             ),
             (
@@ -200,8 +202,8 @@ class Resolve(OperationForm):
             return f"{cause} That can happen hours later. Waiting is safe."
         return (
             f"{cause} That can happen hours later, even if the dashboard shows nothing now."
-            f" “{VERDICTS[FAILED]}” releases the hold, so a new {self.row.type} could move the"
-            " money twice. Waiting is safe."
+            f" “{OUTCOME_LABELS[FAILED]}” releases the hold, so a new {self.row.type} could move"
+            " the money twice. Waiting is safe."
         )
 
     def provider_says(self) -> str:

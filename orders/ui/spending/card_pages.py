@@ -9,8 +9,8 @@ from django.utils import timezone
 from django.views.decorators.http import require_safe
 
 from orders.base.json_documents import time_text
-from orders.cards.backstop import has_backstop
 from orders.cards.backstop_limits import FIELDS
+from orders.cards.provider_limits import has_backstop
 from orders.currencies import format_amount
 from orders.models import Card, CardAuthorization
 from orders.models.operations import CARD_WRITES

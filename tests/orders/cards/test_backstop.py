@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from orders.cards import backstop
+from orders.cards import provider_limits
 from orders.clock import database_now
 from orders.handlers.stripe.issuing import StripeIssuer
 from orders.models import Card, CardTransaction
@@ -97,8 +97,8 @@ def test_is_raised_only_while_the_periods_differ(acme, monkeypatch, terms, paid_
     CardTransaction.objects.filter(card=card.id).update(created_at=january(paid_at))
 
     for now, limit, due_at in expected:
-        monkeypatch.setattr(backstop, "database_now", partial(january, now))
-        backstop.sync_limits(card.id, actor="system:tests")
+        monkeypatch.setattr(provider_limits, "database_now", partial(january, now))
+        provider_limits.sync_limits(card.id, actor="system:tests")
 
         assert list(limits(card).values()) == [limit]
         assert Card.objects.get(id=card.id).limits_due_at == january(due_at)

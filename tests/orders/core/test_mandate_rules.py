@@ -72,7 +72,7 @@ def test_scope(fields, spend, currency, is_allowed):
 def test_a_limit_counts_held_and_spent_money_exactly(limit, increases, left):
     arguments = a_mandate(**{limit: 100}), USAGE, Spend(increases=increases)
 
-    assert rules.room_after(*arguments, amount=left) == {limit: 0}
+    assert rules.remaining_after(*arguments, amount=left) == {limit: 0}
     assert result_of(rules.check_mandate_limits, *arguments, amount=left) is None
     assert result_of(rules.check_mandate_limits, *arguments, amount=left + 1) == EXCEEDED
 

@@ -24,7 +24,7 @@ def update_variations(merchant: Merchant, file: ProductFile) -> None:
                 number, values = _variation_row(file, sku)
                 file.rows[sku] = number, values | _kept(product, values)
         elif product["options"] and product["is_active"]:
-            bases = (base for base, _ in skus.readings(sku) if base in file.rows)
+            bases = (base for base, _ in skus.candidate_splits(sku) if base in file.rows)
             if base := next(bases, ""):
                 expanded[base].append(sku)
     for base in expanded.keys() - on_sale:

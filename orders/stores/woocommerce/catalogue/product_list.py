@@ -64,7 +64,7 @@ def find(
     """Return a page of products. A query that is exactly a SKU finds that product alone."""
     with translate_cursor_errors():
         position, number, choice = _read_cursor(cursor)
-    client.ahead(_currency)
+    client.prefetch(_currency)
     search, prices = None, _price_range(client, filters)
     # Release 0.3.0 paged through the store's own search by offset.
     if query.strip() and not (sku or position == "sku" or position.isdecimal()):
@@ -96,7 +96,7 @@ def find_variants(client: Client, groups: Sequence[str]) -> list[ListedProduct]:
             record = record_by_id(client, product_id, LIST_FIELDS)
         if record and record["type"].startswith("variable") and not _is_left_out(record, NO_FILTER):
             parents[record["id"]] = record
-            client.ahead(_variation_page, record, 0)
+            client.prefetch(_variation_page, record, 0)
     return [
         product
         for parent in parents.values()
@@ -166,7 +166,7 @@ def _page(entries: Products, limit: int) -> ProductPage:
 
 def _find_exact(client: Client, sku: str) -> list[ListedProduct]:
     """Return the product with this SKU, or each choice of a variation that is set to "Any"."""
-    bases = [base for base, _ in skus.readings(sku)]
+    bases = [base for base, _ in skus.candidate_splits(sku)]
     records = records_by_sku(client, bases, LIST_FIELDS)
     for base in bases:
         record = records.get(base)
@@ -260,7 +260,7 @@ def _variations(client: Client, parent: Record, first: int) -> Iterator[tuple[in
 def _expect_variations(client: Client, parents: list[Record], *, limit: int) -> None:
     variable = [parent for parent in parents[: limit + 1] if parent["type"].startswith("variable")]
     for parent in variable[:MAX_READ_AHEAD]:
-        client.ahead(_variation_page, parent, 0)
+        client.prefetch(_variation_page, parent, 0)
 
 
 def _variation_page(client: Client, parent: Record, offset: int) -> list[Record]:

@@ -53,9 +53,9 @@ class Search:
         self._description = cache(partial(plain_text, max_length=5000))
 
     def read_ahead(self) -> None:
-        self._client.ahead(self._read, self._typed, 0)
-        self._client.ahead(self._read, EVERYTHING, 0)
-        self._client.ahead(_read_terms, "categories")
+        self._client.prefetch(self._read, self._typed, 0)
+        self._client.prefetch(self._read, EVERYTHING, 0)
+        self._client.prefetch(_read_terms, "categories")
 
     def parents(self, position: str) -> Iterator[tuple[str, Record | None]]:
         """Yield each product with its position, starting at `position`. None ends the page."""
@@ -102,7 +102,7 @@ class Search:
             parts = [part for noun in self._query.nouns for part in noun.near_fragments]
             for part in parts[:MAX_NEAR_SOURCES]:
                 sources.append((("search", part),))
-                self._client.ahead(self._read, sources[-1], 0)
+                self._client.prefetch(self._read, sources[-1], 0)
         records = {record["id"]: record for source in sources for record in self._page(source, 0)}
         parents = [record for record in records.values() if record["type"] != "variation"]
         matches = [(rank, record) for rank, record in self._ranks(parents) if rank is not None]
@@ -155,10 +155,10 @@ class Search:
             return []
         if not self._query.nouns or len(self._page(EVERYTHING, 0)) < PAGE_SIZE:
             return [EVERYTHING]
-        self._client.ahead(_read_terms, "brands")
+        self._client.prefetch(_read_terms, "brands")
         for noun in self._query.nouns:
             for source in self._sources_of(noun):
-                self._client.ahead(self._read, source, 0)
+                self._client.prefetch(self._read, source, 0)
             if sources := [source for source in self._sources_of(noun) if self._page(source, 0)]:
                 return sources
         return []

@@ -130,12 +130,12 @@ class _DerivedSkus:
         self._term_slugs = cache(partial(term_slugs, client))
 
     def find(self, wanted: list[str]) -> dict[str, Product]:
-        bases = [base for sku in wanted for base, slugs in skus.readings(sku) if slugs]
+        bases = [base for sku in wanted for base, slugs in skus.candidate_splits(sku) if slugs]
         for named_id in filter(None, map(skus.product_id, (*wanted, *bases))):
-            self._client.ahead(record_by_id, named_id, FIELDS)
+            self._client.prefetch(record_by_id, named_id, FIELDS)
         records, found = records_by_sku(self._client, bases, FIELDS), {}
         for sku in wanted:
-            for base, slugs in skus.readings(sku):
+            for base, slugs in skus.candidate_splits(sku):
                 product_id = skus.product_id(base)
                 record = records.get(base) or (self._by_id(product_id) if product_id else None)
                 if record and (product := self._product(record, base, slugs)):

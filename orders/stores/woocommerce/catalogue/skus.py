@@ -68,7 +68,7 @@ def variants(variation: Record, parent: Record) -> Iterator[tuple[str, tuple[Cho
             yield sku, choices
 
 
-def readings(sku: str) -> list[tuple[str, list[str]]]:
+def candidate_splits(sku: str) -> list[tuple[str, list[str]]]:
     """Return each way to read a SKU as a base and slugs, the longest base first.
 
     The store's own SKUs may contain the separator.

@@ -31,9 +31,9 @@ def code_key(code: object) -> str:
 
 def read_ahead(client: Client, cart: Cart) -> None:
     for code in cart.discount_codes:
-        client.ahead(_find, code)
+        client.prefetch(_find, code)
     if cart.email and any(client.cache.get(_limit_hint(code)) for code in cart.discount_codes):
-        client.ahead(_aliases, cart.email)
+        client.prefetch(_aliases, cart.email)
 
 
 def read_limits(client: Client, cart: Cart) -> dict[str, Limits]:
@@ -76,7 +76,7 @@ def _aliases(client: Client, email: str) -> set[str]:
 
     They are the ids and emails of the accounts that have it as their own or their billing email.
     """
-    client.ahead(_billed_account_ids, email)
+    client.prefetch(_billed_account_ids, email)
     # WordPress rejects some emails, and no account can have those.
     reply = client.get("customers", CUSTOMERS | {"email": email}, allow="rest_invalid_param")
     accounts = [] if reply.error else as_list(reply)

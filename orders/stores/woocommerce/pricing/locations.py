@@ -24,17 +24,17 @@ LABELS = {"state": "state", "postcode": "postal code", "city": "city"}
 
 def read_ahead(client: Client, address: dict[str, str] | None) -> None:
     """Start the reads that this module's rules are likely to need for an address."""
-    client.ahead(_settings, "general")
+    client.prefetch(_settings, "general")
     if not address:
         if client.last_setting("settings/tax", SETTING_FIELDS):
-            client.ahead(_settings, "tax")
+            client.prefetch(_settings, "tax")
         return
     if _has_local_state(address):
-        client.ahead(read_states, address["country"])
+        client.prefetch(read_states, address["country"])
     likely = likely_address(client, address) or {}
     if not all(map(likely.get, ("state", "postal_code", "city"))):
         for query in _tax_queries():
-            client.ahead(Client.setting, "taxes", query)
+            client.prefetch(Client.setting, "taxes", query)
             if len(client.last_setting("taxes", query) or ()) < TAX_PAGE_SIZE:
                 break
 

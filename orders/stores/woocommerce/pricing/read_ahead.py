@@ -20,10 +20,10 @@ def start_quote(client: Client, cart: Cart) -> None:
     known = known_products.cached_products(client, skus)
     if len(known) == len(skus):
         likely = replace(cart, address=locations.likely_address(client, cart.address))
-        client.ahead(carts.run, carts.steps_for(likely, known))
+        client.prefetch(carts.run, carts.steps_for(likely, known))
     else:
-        client.ahead(carts.guest_nonce)
-    client.ahead(checkout_fields.read_locales)
+        client.prefetch(carts.guest_nonce)
+    client.prefetch(checkout_fields.read_locales)
     _start_derived_skus(client, {sku: entry for sku, entry in known.items() if entry.sku != sku})
     coupons.read_ahead(client, cart)
     locations.read_ahead(client, cart.address)
@@ -31,10 +31,10 @@ def start_quote(client: Client, cart: Cart) -> None:
 
 def _start_derived_skus(client: Client, derived: dict[str, KnownProduct]) -> None:
     if derived:
-        client.ahead(products.by_derived_sku, list(derived))
+        client.prefetch(products.by_derived_sku, list(derived))
     for product in derived.values():
         if product.parent_id:
-            client.ahead(products.record_by_id, product.parent_id, products.FIELDS)
+            client.prefetch(products.record_by_id, product.parent_id, products.FIELDS)
         for selection in product.selections:
             if selection.attribute_id:
-                client.ahead(products.term_slugs, selection.attribute_id)
+                client.prefetch(products.term_slugs, selection.attribute_id)

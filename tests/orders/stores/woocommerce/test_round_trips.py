@@ -9,7 +9,7 @@ import pytest
 from idempotency import redis_backoff
 from orders.stores import transport
 from orders.stores.base import StoreUnavailable, UnknownProducts
-from orders.stores.overlap import Overlap
+from orders.stores.prefetch import Prefetcher
 from orders.stores.woocommerce import client
 from tests.orders.stores.woocommerce.samples import ADDRESS, cart, connect
 from tests.support.database.threads import at_once
@@ -132,7 +132,7 @@ def test_quotes_need_no_redis(woo, store, monkeypatch):
 def test_threads_keep_the_time_limit_and_the_url_guard(
     woo, store, settings, monkeypatch, seconds, allows_private
 ):
-    monkeypatch.setattr(Overlap, "close", lambda overlap: overlap._threads.shutdown())
+    monkeypatch.setattr(Prefetcher, "close", lambda prefetcher: prefetcher._threads.shutdown())
     settings.SARVEX_WEBHOOK_ALLOW_PRIVATE = allows_private
     before = len(woo.requests())
 

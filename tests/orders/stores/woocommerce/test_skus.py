@@ -33,7 +33,7 @@ def test_reads_back_each_of_several_similar_values():
     records = shirt(*sizes, sku="A:B")
     attributes = skus.open_attributes(*records)
 
-    slugs = [dict(skus.readings(sku))["A:B"] for sku, _ in skus.variants(*records)]
+    slugs = [dict(skus.candidate_splits(sku))["A:B"] for sku, _ in skus.variants(*records)]
 
     assert [skus.choose(attributes, chosen)[0].value for chosen in slugs] == sizes
 

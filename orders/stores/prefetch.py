@@ -18,7 +18,7 @@ Result = TypeVar("Result")
 MAX_THREADS = 8
 
 
-class Overlap:
+class Prefetcher:
     def __init__(self) -> None:
         self._threads = ThreadPoolExecutor(MAX_THREADS, "store-reads")
         self._results: dict[str, Future[Any]] = {}
