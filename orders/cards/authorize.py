@@ -198,5 +198,5 @@ class _Spend:
             inbound=True,
         )
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """`authorize` records declines itself."""

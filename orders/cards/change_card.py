@@ -127,7 +127,7 @@ class _Stop:
     def decide(self, snapshot: Plan) -> Plan:
         return snapshot
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         record_card_rejection(claim, error, mutation_type=self.type, now=self.now)
 
 
@@ -162,5 +162,5 @@ class _Unfreeze:
     def decide(self, snapshot: Plan) -> Plan:
         return snapshot
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         record_card_rejection(claim, error, mutation_type=Type.UNFREEZE, now=self.now)

@@ -138,5 +138,5 @@ class _Issue:
             earlier=context.earlier,
         )
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         record_card_rejection(claim, error, mutation_type=Operation.Type.CARD_ISSUE, now=self.now)

@@ -195,5 +195,5 @@ class _Unapproved:
             inbound=True,
         )
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Money that has moved is never refused."""

@@ -74,5 +74,5 @@ class _Write:
     def decide(self, snapshot: Plan) -> Plan:
         return snapshot
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Losing a race to another write is not worth an audit entry."""

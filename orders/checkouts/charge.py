@@ -288,7 +288,7 @@ class Charge(Completion):
             spend=Spend(skus=checkout.skus) if snapshot.mandate else None,
         )
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Record a state conflict in the audit log."""
         withdraw_quote(claim, error, self.quoter)
         email = (self.buyer or {}).get("email")

@@ -410,7 +410,7 @@ class Handler(Protocol):
     supports_partial_capture: bool = False
     # A digest of the credentials, up to 64 characters. Ignored without `read_account`.
     credentials: str = ""
-    # The provider's time, shared by all instances and fed by responses. Requires `sync_clock`.
+    # The provider's time, shared by all instances and fed by responses. Requires `ask_time`.
     clock: RemoteClock = _UnknownClock()
 
     # The provider's name and features. A class attribute.
@@ -464,7 +464,7 @@ class Handler(Protocol):
         """Return the account id, empty if unknown (the default), or raise `CredentialsRefused`."""
         return ""
 
-    def sync_clock(self) -> None:
+    def ask_time(self) -> None:
         """Request the provider's time, then call `clock.observe` or `clock.miss`."""
         return
 

@@ -18,7 +18,7 @@ from orders.handlers.credentials import CredentialSchema
 from orders.handlers.declarations import Capabilities, Proof
 
 OPTIONAL_METHODS = (
-    "sync_clock",
+    "ask_time",
     "balance_transactions",
     "cancel_charge",
     "check_key",
@@ -30,7 +30,7 @@ OPTIONAL_METHODS = (
 # Each attribute counts only together with its method. An older handler may use the same name for
 # something else, and its `credentials` could be a secret that must not be stored.
 OPTIONAL_ATTRIBUTES = {
-    "clock": "sync_clock",
+    "clock": "ask_time",
     "credentials": "read_account",
     "supports_partial_capture": "capture",
 }

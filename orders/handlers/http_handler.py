@@ -59,10 +59,10 @@ class HttpHandler(Handler):
             result=Result.NOT_SENT, code="misconfigured", message=message, misconfigured=True
         )
 
-    def sync_clock(self) -> None:
+    def ask_time(self) -> None:
         """Request the provider's time, without credentials."""
         if self.secrets:
-            self.session.sync_clock(self.time_path)
+            self.session.ask_time(self.time_path)
 
     def read_event(
         self, raw: bytes, headers: Mapping[str, str], *, now: datetime

@@ -61,7 +61,7 @@ class ProviderSession(requests.Session):
     def close(self) -> None:
         """Keep the shared connections when an SDK closes the session."""
 
-    def sync_clock(self, path: str) -> None:
+    def ask_time(self, path: str) -> None:
         """Set the provider's clock from an unauthenticated request that gets a JSON response."""
         request = self.prepare_request(requests.Request("GET", f"{self._address}{path}"))
         try:

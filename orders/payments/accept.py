@@ -76,7 +76,7 @@ def move_money(
             try:
                 accepted = accept(request, claim, respond_async=respond_async, now=now)
             except ServiceError as error:
-                request.record_error(claim, error)
+                request.note(claim, error)
                 raise
             if isinstance(accepted, ClaimedKey):
                 response = respond_to_duplicate(

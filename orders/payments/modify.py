@@ -88,7 +88,7 @@ class Modification:
             earlier=snapshot.earlier,
         )
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Record order state conflicts in the audit log."""
         record_order_rejection(claim, error, action=self.type.value, now=self.now)
 

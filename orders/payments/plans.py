@@ -103,7 +103,7 @@ class MoneyRequest(Protocol, Generic[SnapshotT]):
         """
         ...
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Record a rejected request in the audit log, in a separate transaction."""
         ...
 

@@ -18,7 +18,7 @@ class NeedsProviderTime(NeedsPrerequisite):
         self.handler = handler
 
     def resolve(self) -> None:
-        self.handler.sync_clock()
+        self.handler.ask_time()
 
 
 def begin_sending(

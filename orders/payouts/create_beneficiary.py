@@ -82,7 +82,7 @@ class Onboarding:
             beneficiary, request, earlier=context.earlier, also=confirmed, now=self.now
         )
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         keys.record_rejection(claim, error, None, now=self.now)
 
 

@@ -117,7 +117,7 @@ class Execution:
         _require_payable(payout)
         return payout_plan(payout, context, earlier=earlier, now=self.now)
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         entry = None
         if isinstance(error, MandateError):
             entry = audit_entries.denied_by_mandate(

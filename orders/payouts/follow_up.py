@@ -54,7 +54,7 @@ class Recovery:
     def decide(self, snapshot: Plan) -> Plan:
         return snapshot
 
-    def record_error(self, claim: Claim, error: ServiceError) -> None:
+    def note(self, claim: Claim, error: ServiceError) -> None:
         """Do nothing: there is no client request to log."""
 
 

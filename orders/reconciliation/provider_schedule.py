@@ -101,7 +101,7 @@ def _listed_until(progress: ProviderComparison, *, now: datetime) -> datetime:
     """Return the end of the provider's complete lists, by its clock; the cursor if unknown."""
     provider = handler_for(progress.handler, progress.merchant)
     if provider.clock.needs_sync:
-        provider.sync_clock()
+        provider.ask_time()
     try:
         return provider.listed_until(provider.clock.now() or now)
     except ProviderUnreadable as error:

@@ -140,7 +140,7 @@ class PayPalHandler(HttpHandler):
             request = replace(request, token=request.prepared)  # the wallet names no payment
             if not (request.prepared or request.reference):
                 if self.clock.now() is None:
-                    self.sync_clock()
+                    self.ask_time()
                 return charges.look_up_unprepared(self.client, request)
         outcome = charges.look_up(self.client, request)
         if outcome.code in (NO_SUCH_ID, "absent") and outcome.absent_at is None:

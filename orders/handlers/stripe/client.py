@@ -16,7 +16,7 @@ from orders.handlers.connections import deadline_pools, response_deadline
 from orders.handlers.exchanges import begin_exchange
 from orders.handlers.transport import CONNECT_TIMEOUT, clock_at, is_not_connected, response_date
 
-TIME_TIMEOUT = timedelta(seconds=2)  # short, because the `sync_clock` request is trivial
+TIME_TIMEOUT = timedelta(seconds=2)  # short, because the `ask_time` request is trivial
 
 
 class _HttpClient(stripe.HTTPClient):
@@ -82,7 +82,7 @@ def cached_client(secret_key: str, url: str, timeout: timedelta) -> stripe.Strip
     )
 
 
-def sync_clock(url: str) -> None:
+def ask_time(url: str) -> None:
     """Update the provider clock with an unauthenticated request.
 
     Stripe rejects the request, but the error response still has a `Date` header.

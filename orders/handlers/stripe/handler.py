@@ -165,9 +165,9 @@ class StripeHandler(Handler):
             return KeyCheck(problems=(NO_KEY.message,), blocks_payments=True)
         return lazy.key_check.check_key(self._client, self._key)
 
-    def sync_clock(self) -> None:
+    def ask_time(self) -> None:
         """Update the provider clock from a response's `Date` header."""
-        lazy.client.sync_clock(self._address)
+        lazy.client.ask_time(self._address)
 
     @renamed(order="request")
     def charge(self, request: ChargeRequest) -> Outcome:

@@ -73,7 +73,7 @@ def proven(outcome: Outcome, operation: Operation, *, handler: Handler, age: tim
 
 def _is_key_expired(operation: Operation, handler: Handler, *, age: timedelta) -> bool:
     """Whether the key window is over; by the database's clock alone if the handler has none."""
-    if not implements(handler, "sync_clock"):
+    if not implements(handler, "ask_time"):
         return age >= handler.key_window
     return _has_passed(handler.key_window, operation, age=age, provider_now=handler.clock.now())
 

@@ -89,7 +89,7 @@ def _staff_reason(operation: Operation) -> str:
         handler_class = import_string(settings.PAYMENT_HANDLERS[operation.handler])
     except (KeyError, ImportError):
         return f"the {operation.handler} handler is not installed"
-    if not implements(handler_class, "sync_clock"):
+    if not implements(handler_class, "ask_time"):
         return f"the {operation.handler} handler does not report the provider's time"
     if had_key_conflict(operation):
         return "another request used its idempotency key"

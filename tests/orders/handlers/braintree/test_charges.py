@@ -214,7 +214,7 @@ class TestLostResponse:
 @pytest.mark.usefixtures("with_keys")
 def test_an_absent_charge_fails_only_after_the_merchants_search_delay(shop, braintree):
     reconfigure(shop, search_delay_minutes="30")
-    handler_of(shop).sync_clock()
+    handler_of(shop).ask_time()
     braintree.fault("drop_before", kind="charge")
     checkout, key, token = shop.checkout(), new_key(), shop.token()
     shop.complete(checkout, key, token)

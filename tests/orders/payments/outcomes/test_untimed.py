@@ -128,7 +128,7 @@ def test_a_released_server_error_that_completed_later_is_found(
     stripe.shift_clock(delay)
     payment = make_intent(stripe, acme, operation.id)
     stripe.shift_clock(2 * DAY)
-    handler_for("stripe", operation.merchant).sync_clock()
+    handler_for("stripe", operation.merchant).ask_time()
 
     assert send().json()["payment"]["reference"] == payment
     assert stripe.summary(acme.account).charges == 1
