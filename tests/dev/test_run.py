@@ -106,6 +106,9 @@ class TestRun:
 
     def test_restarts_and_reports_a_crashed_process(self, serving: RunningStack) -> None:
         stack = serving
+        # The stack is ready when its web process is, which can be before the worker prints.
+        log = stack.home / "logs/worker.log"
+        eventually(lambda: "working" in log.read_text(), "the worker has printed a line")
         before = stack.pid_of("stand_in_worker")
 
         os.kill(before, signal.SIGKILL)
