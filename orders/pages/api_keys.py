@@ -19,7 +19,7 @@ from orders.merchants.merchants import (
 from orders.models import ApiKey, Member
 from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
-from orders.ui.forms.claims import new_form_token
+from orders.ui.forms.claims import new_form_token, validate_form_token
 from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
 
@@ -52,7 +52,7 @@ class KeyForm(forms.Form):
         help_text="The agent can pay only under a mandate. This applies to all agent keys"
         " with the same name.",
     )
-    intent = forms.RegexField("^[0-9a-f]{32}$", widget=forms.HiddenInput)
+    intent = forms.CharField(widget=forms.HiddenInput, validators=[validate_form_token])
 
 
 @require_safe

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
 
 from django.utils.html import format_html
 
@@ -12,10 +11,10 @@ from orders.core.messages.wording import provider_name
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Consent, Mail, Mandate, Operation
 from orders.purchases.consents import consent_of, consents, limit_for, notices_of
+from orders.ui.spending.mandate_terms import SummaryRows
 from orders.ui.viewer import Viewer
 
 MAX_CONSENTS = 50
-SummaryRows = list[tuple[str, Any]]
 NOTICES = {
     Mail.Status.QUEUED: "Queued",
     Mail.Status.SENDING: "Being sent",
