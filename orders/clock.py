@@ -70,9 +70,9 @@ class RemoteClock:
         self._failed_at: Stopwatch | None = None
         self._is_reachable = True
 
-    def observe(self, provider_time: datetime, *, asked_at: Stopwatch) -> None:
-        """Record the time in a provider's response. `asked_at` is when the request started."""
-        self._last_response, self._failed_at = (provider_time, asked_at), None
+    def observe(self, provider_time: datetime, *, sent_at: Stopwatch) -> None:
+        """Record the time in a provider's response. `sent_at` is when the request started."""
+        self._last_response, self._failed_at = (provider_time, sent_at), None
 
     def miss(self, *, is_reachable: bool) -> None:
         """Record that the provider did not report its time or could not be reached."""

@@ -38,15 +38,15 @@ def _read_or_create_key(home: Path) -> str:
     path = home / "secret_key"
     if not path.exists():
         home.mkdir(parents=True, exist_ok=True)
-        draft = home / f"secret_key.{os.getpid()}"
-        draft.touch(mode=0o600)
-        draft.write_text(secrets.token_urlsafe(48), encoding="ascii")
+        temp_path = home / f"secret_key.{os.getpid()}"
+        temp_path.touch(mode=0o600)
+        temp_path.write_text(secrets.token_urlsafe(48), encoding="ascii")
         try:
-            os.link(draft, path)
+            os.link(temp_path, path)
         except FileExistsError:
             pass  # another process created the key first
         finally:
-            draft.unlink()
+            temp_path.unlink()
     return path.read_text(encoding="ascii").strip()
 
 

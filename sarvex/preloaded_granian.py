@@ -22,9 +22,9 @@ def _preload() -> None:
     from django.urls import get_resolver
     from django.utils.module_loading import import_string
 
-    from sarvex.config.garbage_collection import collect_less_often
+    from sarvex.config.garbage_collection import raise_gc_threshold
 
-    collect_less_often()
+    raise_gc_threshold()
     django.setup()
     from orders.base.geography.countries import countries
     from orders.handlers.stripe.client import client_for

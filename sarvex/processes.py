@@ -11,7 +11,7 @@ import django
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 from sarvex.config.port import claim_port
 from sarvex.home import read_env
 from sarvex.installation import IMPORT_ROOT
@@ -118,7 +118,7 @@ def _parser(name: str, description: str, program: str) -> ArgumentParser:
 
 def load_settings(*server_urls: str) -> None:
     """Exit with one line if a setting is invalid, or a server is neither named nor embedded."""
-    collect_less_often()
+    raise_gc_threshold()
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
     try:
         django.setup()

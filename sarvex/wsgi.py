@@ -17,12 +17,12 @@ from django.core.wsgi import get_wsgi_application
 from django.db import close_old_connections, reset_queries
 from django.http import HttpResponse
 
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 from sarvex.logging import mask_standard_error
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
 mask_standard_error()
-collect_less_often()
+raise_gc_threshold()
 
 _django = get_wsgi_application()
 

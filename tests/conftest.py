@@ -148,7 +148,7 @@ def stripe(stripe_url: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Sandbox
     """
     for name, url in api_bases(stripe_url).items():
         monkeypatch.setattr(settings, name, url)
-    clock_at(stripe_url).observe(datetime.now(UTC), asked_at=Stopwatch.now())
+    clock_at(stripe_url).observe(datetime.now(UTC), sent_at=Stopwatch.now())
     control = SandboxControl(stripe_url)
     yield control
     control.clear_faults()

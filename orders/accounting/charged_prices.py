@@ -14,7 +14,7 @@ from orders.accounting.order_account import Account, RefundPart, account_of
 from orders.accounting.price_rows import PriceLine, PriceRows, PriceSum, price_line, price_rows
 from orders.accounting.tax_by_rate import UNSTATED, UNTAXED, ByRate, Rate, tax_by_rate
 from orders.base.locales import active_formats
-from orders.base.shares import portion, spread
+from orders.base.shares import prorate, spread
 from orders.currencies import local_amount
 from orders.models import Order
 
@@ -68,12 +68,12 @@ def _captured(
     discount_released, is_itemised = 0, True
     for index, line in enumerate(prices.lines):
         released = parts[index].quantity
-        price = portion(ordered[index], released, line.quantity, step)
+        price = prorate(ordered[index], released, line.quantity, step)
         if released and abs(price - uncaptured[index]) <= step:
             price = uncaptured[index]
         is_itemised &= price == uncaptured[index]
         is_discounted = order.checkout.discount_amount and line.amount != ordered[index]
-        listed = portion(line.amount, released, line.quantity, step) if is_discounted else price
+        listed = prorate(line.amount, released, line.quantity, step) if is_discounted else price
         discount_released += listed - price
         if released < line.quantity:
             item = order.line_items[index] | {"quantity": line.quantity - released}

@@ -16,7 +16,7 @@ from orders.accounting.fees import fees_of
 from orders.accounting.order_units import Units, units_of
 from orders.accounting.paid_amounts import Paid, paid_amounts, shipping_parts
 from orders.base.order_items import BOUNCED, PENDING, ItemRefund, money_of, restocked
-from orders.base.shares import portion, spread
+from orders.base.shares import prorate, spread
 from orders.models import Order
 
 UNCAPTURED, OFFLINE = "uncaptured", "offline"
@@ -297,7 +297,7 @@ def _amounts(amount: int, named: list[int], left: list[int], step: int) -> list[
 
 def _tax_in(amount: int, left: Paid, step: int) -> int:
     """Return the amount's share of the tax, so that the rest of the tax fits in what remains."""
-    share = min(portion(left.tax, amount, left.total, step), amount, left.tax)
+    share = min(prorate(left.tax, amount, left.total, step), amount, left.tax)
     return max(share, left.tax - (left.total - amount))
 
 

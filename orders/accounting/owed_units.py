@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from orders.accounting.order_account import account_of
 from orders.accounting.order_units import units_of
-from orders.base.shares import portion
+from orders.base.shares import prorate
 from orders.models import Order
 
 
@@ -42,7 +42,7 @@ def may_be_for_goods(order: Order, amount_owed: int) -> bool:
     named, prices = 0, []
     for line in account.lines:
         share, withheld = account.ordered[line.index], owed.get(line.index, 0)
-        named += portion(share.total, withheld + max(line.bounced, 0), line.ordered, 1)
+        named += prorate(share.total, withheld + max(line.bounced, 0), line.ordered, 1)
         if share.total and line.to_ship > withheld:
             prices.append(account.unit_price(line.index))
     unnamed = amount_owed - named

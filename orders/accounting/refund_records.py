@@ -13,7 +13,7 @@ from orders.models import ExternalMovement, Operation, Order
 
 Status = Operation.Status
 # The fields that `account_of` reads, and the state fields, which django-fsm reads from every row.
-NEEDED = (
+ACCOUNT_FIELDS = (
     "currency", "amount_total", "amount_captured", "amount_refunded", "amount_refund_pending",
     "amount_refunded_offline", "created_at", "captured_at", "updated_at", "line_items",
     "item_refunds", "parcels", "carrier", "tracking_number", "status",
@@ -36,7 +36,7 @@ def read_accounts(order_ids: Collection[str]) -> dict[str, Account]:
 
 def orders_with_accounts(order_ids: Collection[str]) -> list[tuple[Order, Account]]:
     """The orders have only the fields that their accounts need."""
-    orders = Order.objects.filter(id__in=order_ids).select_related("checkout").only(*NEEDED)
+    orders = Order.objects.filter(id__in=order_ids).select_related("checkout").only(*ACCOUNT_FIELDS)
     refunds = _refunds(orders)
     return [(order, account_of(order, refunds[order.id])) for order in orders]
 

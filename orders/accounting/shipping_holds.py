@@ -178,7 +178,7 @@ MERCHANT_ONLY = {
     Code.LIKELY_DUPLICATE,
 }
 # These cannot be overridden.
-BINDING = {Code.TEST_ORDER, Code.RESTORING}
+NOT_OVERRIDABLE = {Code.TEST_ORDER, Code.RESTORING}
 # By a request's type and status. An accepted cancellation stands, also if its refund has failed.
 REQUEST_HOLDS: dict[tuple[str, str], Code] = {
     (OrderRequest.Type.CANCEL, OrderRequest.Status.PENDING): Code.CANCELLATION_REQUESTED,

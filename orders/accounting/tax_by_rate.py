@@ -16,7 +16,7 @@ from orders import currencies
 from orders.accounting.fees import quote_reference
 from orders.accounting.order_account import Account, SplitRefund
 from orders.accounting.paid_amounts import Paid, shipping_parts
-from orders.base.shares import fitting_rates, portion, spread
+from orders.base.shares import fitting_rates, prorate, spread
 from orders.models import CheckoutSession
 
 
@@ -93,7 +93,7 @@ def share_of(rates: ByRate, part: Taxed, *, whole_net: int, step: int) -> ByRate
     if sum(nets) == whole_net > 0:
         nets = spread(part.net, nets, step)
     else:
-        nets = [portion(net, part.net, whole_net, step) for net in nets]
+        nets = [prorate(net, part.net, whole_net, step) for net in nets]
     taxes = spread(part.tax, taxes, step) if part.tax else [0] * len(taxes)
     return _summed(zip(rates, map(Taxed, nets, taxes), strict=True))
 
@@ -127,7 +127,7 @@ class _Sale:
             return _summed(row for share in shares for row in share.items())
         total, whole_net = _taxed(parts), self._whole.net
         is_proportional = all(
-            abs(amount.net - portion(whole.net, total.net, whole_net)) <= 2 * self._step
+            abs(amount.net - prorate(whole.net, total.net, whole_net)) <= 2 * self._step
             for amount, whole in zip(amounts, self._parts, strict=True)
         )
         if len(self._lines) < 2 or is_proportional:

@@ -41,10 +41,10 @@ _DESCRIPTIONS = {
     ),
     kinds.OVERLAPPING_REFUND: ("Refunded in Sarvex and at the provider", Runbook.DISCREPANCY),
     kinds.PROVIDER_DIFFERS: ("The provider reports a different outcome", Runbook.DISCREPANCY),
-    kinds.CAPTURED_MORE: ("More was captured than agreed", Runbook.DISCREPANCY),
+    kinds.OVERCAPTURED: ("More was captured than agreed", Runbook.DISCREPANCY),
     kinds.ORDER_DIFFERED: ("The provider's payment differs from the order", Runbook.DISCREPANCY),
     kinds.NOT_RECONCILED: ("A payment that could not be reconciled", Runbook.DISCREPANCY),
-    kinds.NOT_AT_THE_PROVIDER: ("A payment that is not at the provider", Runbook.DISCREPANCY),
+    kinds.MISSING_AT_PROVIDER: ("A payment that is not at the provider", Runbook.DISCREPANCY),
     kinds.MANDATE_OVER_LIMIT: ("A mandate over its limit", Runbook.OVER_LIMIT),
     kinds.UNAPPROVED_CARD_SPENDING: (
         "Unapproved card spending",
@@ -64,7 +64,7 @@ _DESCRIPTIONS = {
     ),
     kinds.STORE_ORDER_DIFFERS: ("An order differs in the store", Runbook.STORE_DISCREPANCY),
     kinds.STORE_ORDER_MISSING: ("An order is missing from the store", Runbook.STORE_DISCREPANCY),
-    kinds.STORE_ORDER_DOUBLED: ("An order is in the store twice", Runbook.STORE_DISCREPANCY),
+    kinds.STORE_ORDER_DUPLICATED: ("An order is in the store twice", Runbook.STORE_DISCREPANCY),
     kinds.STORE_ORDER_UNKNOWN: (
         "A store order that Sarvex does not know",
         Runbook.STORE_DISCREPANCY,

@@ -15,7 +15,6 @@ from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
 
 from orders.anomalies import anomaly_kinds
 from orders.anomalies.anomaly_kinds import (
-    CAPTURED_MORE,
     CHARGE_WITHOUT_ORDER,
     INDETERMINATE,
     KINDS,
@@ -23,6 +22,7 @@ from orders.anomalies.anomaly_kinds import (
     LOOKBACK,
     MAX_RELATED,
     ORPHAN_CHARGE,
+    OVERCAPTURED,
     OVERLAPPING_REFUND,
     PROVIDER_DIFFERS,
     REFUND_NEEDS_FUNDS,
@@ -64,7 +64,7 @@ from orders.base.inline import Inline
 from orders.core.messages.wording import provider_name
 from orders.core.mode_filters import IS_COUNTED
 from orders.core.pending import amounts_unfunded, unfunded_refunds
-from orders.core.purchase_status.warnings import top_up
+from orders.core.purchase_status.warnings import top_up_warning
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Finding, Operation, Order, OrphanCharge
 from orders.models.compiled import rows_of, time_parameter
@@ -241,12 +241,12 @@ def _captured_more(page: Page) -> list[Anomaly]:
     return [
         _order_anomaly(
             order,
-            CAPTURED_MORE,
+            OVERCAPTURED,
             f"The provider captured {format_amount(order.amount_captured, order.currency)} for an"
             f" order of {format_amount(order.amount_total, order.currency)}. Refund the excess,"
             " unless the buyer agreed to it.",
         )
-        for order in page.of(rows, kind=CAPTURED_MORE, time="created_at")
+        for order in page.of(rows, kind=OVERCAPTURED, time="created_at")
     ]
 
 
@@ -275,7 +275,7 @@ def _refunds_needing_funds(page: Page) -> list[Anomaly]:
         _order_anomaly(
             order,
             REFUND_NEEDS_FUNDS,
-            top_up(
+            top_up_warning(
                 provider_name(order.payment_handler),
                 format_amount(amounts[order.id], order.currency),
             ),
@@ -311,7 +311,7 @@ FINDERS: dict[str, Callable[[Page], list[Anomaly]]] = {
     LIKELY_DUPLICATE: likely_duplicates,
     OVERLAPPING_REFUND: _overlapping_refunds,
     PROVIDER_DIFFERS: _provider_differs,
-    CAPTURED_MORE: _captured_more,
+    OVERCAPTURED: _captured_more,
     INDETERMINATE: stuck_indeterminate,
     anomaly_kinds.STUCK_SUBMITTING: stuck_submitting,
     anomaly_kinds.WAITING_TOO_LONG: waiting_too_long,

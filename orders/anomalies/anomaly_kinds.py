@@ -19,7 +19,7 @@ REFUND_NEEDS_FUNDS = "refund_needs_funds"
 EVENT_NOT_CONFIRMED = "event_not_confirmed"
 OVERLAPPING_REFUND = "overlapping_refund"
 PROVIDER_DIFFERS = "provider_differs"
-CAPTURED_MORE = "captured_more_than_agreed"
+OVERCAPTURED = "captured_more_than_agreed"
 TWO_PAYMENTS = "two_payments_for_one_order"
 ORPHAN_CHARGE = "orphan_charge"
 MANDATE_OVER_LIMIT = "mandate_over_limit"
@@ -49,20 +49,20 @@ NEGATIVE_STOCK = "negative_stock"
 # An order has at most one of these, according to its sync state.
 UNSYNCED = (STORE_ORDER_DIFFERS, STORE_ORDER_MISSING, STORE_ORDER_REJECTED, STORE_ORDER_DELAYED)
 # Only a store's list of orders shows these.
-STORE_ORDER_DOUBLED = "store_order_doubled"
+STORE_ORDER_DUPLICATED = "store_order_doubled"
 STORE_ORDER_UNKNOWN = "store_order_unknown"
-EXTRA_COPIES = (STORE_ORDER_DOUBLED, STORE_ORDER_UNKNOWN)
+EXTRA_COPIES = (STORE_ORDER_DUPLICATED, STORE_ORDER_UNKNOWN)
 # Only reconciliation with a provider or store detects these, so they are read from findings.
 ORDER_DIFFERED = "order_differed"
 NOT_RECONCILED = "not_compared"
-NOT_AT_THE_PROVIDER = "not_at_the_provider"
+MISSING_AT_PROVIDER = "not_at_the_provider"
 SPENDING_DIFFERS = "spending_differs"
 MANDATE_SUMS_DIFFER = "mandate_sums_differ"
 WRONG_MODE = "wrong_mode"
 RECONCILIATION_KINDS = (
     ORDER_DIFFERED,
     NOT_RECONCILED,
-    NOT_AT_THE_PROVIDER,
+    MISSING_AT_PROVIDER,
     SPENDING_DIFFERS,
     MANDATE_SUMS_DIFFER,
     WRONG_MODE,
@@ -77,7 +77,7 @@ KINDS = (
     LIKELY_DUPLICATE,
     OVERLAPPING_REFUND,
     PROVIDER_DIFFERS,
-    CAPTURED_MORE,
+    OVERCAPTURED,
     INDETERMINATE,
     STUCK_SUBMITTING,
     WAITING_TOO_LONG,

@@ -23,7 +23,7 @@ ORDER_KINDS = (
     anomaly_kinds.TWO_PAYMENTS,
     anomaly_kinds.LIKELY_DUPLICATE,
     anomaly_kinds.PROVIDER_DIFFERS,
-    anomaly_kinds.CAPTURED_MORE,
+    anomaly_kinds.OVERCAPTURED,
     anomaly_kinds.REFUND_NEEDS_FUNDS,
     *anomaly_kinds.UNSYNCED,
 )

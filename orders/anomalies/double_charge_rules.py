@@ -40,12 +40,12 @@ Status, Type = Operation.Status, Operation.Type
 class ProviderTransaction:
     """A provider transaction: an operation's own, or one that contradicts its recorded outcome.
 
-    `is_over` means that it was released, or that it has no order and was returned in full.
+    `is_reversed` means that it was released, or that it has no order and was returned in full.
     """
 
     operation: Operation
     reference: str
-    is_over: bool
+    is_reversed: bool
 
 
 def verdict_for(
@@ -61,7 +61,7 @@ def verdict_for(
     if not operations:
         return NO_MONEY, "No payment was attempted."
     transactions = [*_succeeded(operations), *_contradicted(operations)]
-    remaining = [transaction for transaction in transactions if not transaction.is_over]
+    remaining = [transaction for transaction in transactions if not transaction.is_reversed]
     unfinished = [operation for operation in operations if not operation.is_final]
     released = [operation for operation in operations if is_released_unconfirmed(operation)]
     # Charges that contradict their operation are already in `transactions`.
@@ -152,7 +152,7 @@ def _succeeded(operations: Sequence[Operation]) -> list[ProviderTransaction]:
         ProviderTransaction(
             operation,
             operation.reference,
-            is_over=operation.released_at is not None and not _is_kept(operation),
+            is_reversed=operation.released_at is not None and not _is_kept(operation),
         )
         for operation in operations
         if operation.status == Status.SUCCEEDED
@@ -174,7 +174,7 @@ def _contradicted(operations: Sequence[Operation]) -> list[ProviderTransaction]:
         ProviderTransaction(
             operation,
             operation.contradicted_by,
-            is_over=operation.contradiction_ended_at is not None,
+            is_reversed=operation.contradiction_ended_at is not None,
         )
         for operation in operations
         if operation.contradicted_by and operation.contradicted_by not in settled
@@ -186,7 +186,7 @@ def _returned_charge_notes(transactions: Iterable[ProviderTransaction]) -> list[
     returned = [
         transaction.reference
         for transaction in transactions
-        if transaction.is_over and _has_no_order(transaction)
+        if transaction.is_reversed and _has_no_order(transaction)
     ]
     verb = "was" if len(returned) == 1 else "were"
     return (

@@ -37,7 +37,7 @@ MAX_REFUND_PENDING = timedelta(days=14)
 MAX_UNCLAIMED = timedelta(days=32)
 
 
-def _charges_of_the_checkout() -> QuerySet[Operation]:
+def _checkout_charges() -> QuerySet[Operation]:
     """Return a subquery for the successful charges of the outer operation's checkout."""
     return Operation.objects.filter(
         checkout=OuterRef("checkout"),
@@ -63,7 +63,7 @@ def _contradicted_charges() -> QuerySet[Operation]:
 
 def two_charges(page: Page) -> list[Anomaly]:
     """Return the extra charges of checkouts that another charge has paid for."""
-    other = _charges_of_the_checkout().exclude(reference=OuterRef("contradicted_by"))
+    other = _checkout_charges().exclude(reference=OuterRef("contradicted_by"))
     rows = _contradicted_charges().filter(Exists(other))
     return [
         _two_charges_for(charge) for charge in page.of(rows, kind=TWO_CHARGES, time="settled_at")
@@ -89,7 +89,7 @@ def _two_charges_for(contradicted: Operation) -> Anomaly:
 
 def charges_without_orders(page: Page) -> list[Anomaly]:
     """Return the charges that were made and have no order."""
-    no_other = ~Exists(_charges_of_the_checkout())
+    no_other = ~Exists(_checkout_charges())
     contradicted = _contradicted_charges().filter(no_other)
     orphaned = Operation.objects.filter(
         type=Inline(Operation.Type.CHARGE), status=Inline(SUCCEEDED), order__isnull=True

@@ -110,7 +110,9 @@ def _describe_duplicates(operation: Operation) -> str:
     assert operation.payout is not None, "a constraint requires it"
     if operation.status == Operation.Status.SUCCEEDED:
         return "The beneficiary was paid twice."
-    if duplicates := list(operation.payout.rivals().order_by("id").values_list("id", flat=True)):
+    if duplicates := list(
+        operation.payout.duplicates().order_by("id").values_list("id", flat=True)
+    ):
         return f"The beneficiary may be paid twice: {', '.join(duplicates)} has the same reference."
     return "No other payout has its reference, but the agent may have paid another way."
 

@@ -22,13 +22,13 @@ from orders.anomalies.anomaly_kinds import (
 )
 from orders.base.inline import Inline
 from orders.models import Finding, Product, Store, StoreOrder
-from orders.models.stores import FAILURES_BEFORE_PAUSE
+from orders.models.stores import FAILURE_THRESHOLD
 
 State = StoreOrder.State
 MAX_SYNC_DELAY = timedelta(minutes=15)
 # More delayed orders than this are reported as one anomaly of their store.
 MAX_DELAYED_ORDERS = 10
-IS_FAILING = Q(failures__gte=FAILURES_BEFORE_PAUSE)
+IS_FAILING = Q(failures__gte=FAILURE_THRESHOLD)
 IS_CURRENT = Q(merchant__store=F("pk"))
 KIND_BY_STATE: dict[str, str] = {
     State.DIFFERS: STORE_ORDER_DIFFERS,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, paid_and_lost
+from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, lost_payment_error
 from orders.core.rules.restore_rules import ClosedAfterRestore, reject_after_restore
 from orders.errors import ServiceError
 from orders.models import Merchant, OrphanCharge
@@ -21,7 +21,7 @@ def lost_in_restore(merchant_id: str, ids: Iterable[object]) -> ServiceError | N
     for orphan in OrphanCharge.named(merchant_id, names).select_related("operation"):
         operation = orphan.operation
         if orphan.is_held or (operation is not None and not operation.is_final):
-            return paid_and_lost(orphan.reference)
+            return lost_payment_error(orphan.reference)
         if operation is not None and operation.order_id and operation.actor.startswith("staff:"):
             return CheckoutAlreadyCompleted(
                 "This purchase was lost from the database, and the merchant has recovered it"

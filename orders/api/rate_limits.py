@@ -47,8 +47,8 @@ def count_failure(request: HttpRequest, reason: Exception) -> None:
         return
     wait = request.META.get(FAILURE_WAIT)
     if wait is None:
-        address = rate_limit_ip(request) or "unknown"
-        wait = _take(failures, address, settings.SARVEX_AUTH_FAILURE_LIMIT)
+        ip_address = rate_limit_ip(request) or "unknown"
+        wait = _take(failures, ip_address, settings.SARVEX_AUTH_FAILURE_LIMIT)
         request.META[FAILURE_WAIT] = wait
     if wait:
         raise RateLimited(

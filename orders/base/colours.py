@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 # The relative luminance at which black and white have the same contrast, 4.58:1 (WCAG 2).
-_MIDDLE = 0.1791
+_LUMINANCE_THRESHOLD = 0.1791
 
 
 def text_on(colour: str) -> str:
@@ -13,4 +13,8 @@ def text_on(colour: str) -> str:
         value / 12.92 if value <= 0.04045 else ((value + 0.055) / 1.055) ** 2.4
         for value in channels
     )
-    return "#000000" if 0.2126 * red + 0.7152 * green + 0.0722 * blue > _MIDDLE else "#ffffff"
+    return (
+        "#000000"
+        if 0.2126 * red + 0.7152 * green + 0.0722 * blue > _LUMINANCE_THRESHOLD
+        else "#ffffff"
+    )

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from decimal import Decimal
 
 
-def portion(amount: int, part: int, whole: int, step: int = 1) -> int:
+def prorate(amount: int, part: int, whole: int, step: int = 1) -> int:
     """Return `amount * part / whole`, rounded half up to a multiple of `step`; 0 if whole is 0."""
     return (2 * amount * part + whole * step) // (2 * whole * step) * step if whole else 0
 

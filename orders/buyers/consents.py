@@ -171,7 +171,7 @@ def _grant(
     added = inherited_limits(succession, replaced, now=now)
     used_up = dict.fromkeys(used_up_limits(added), 1)
     limits: dict[str, Any] = added | used_up | {MONTHLY: limit}
-    _stop_counting(succession.taken_back(replaced), towards=succession.others)
+    _stop_counting(succession.reclaimed(replaced), towards=succession.others)
     consent.replaces = replaced.id if replaced else KEEP_OTHERS
     if replaced:
         apply_change(replaced, REVOKE, claim, now=now)

@@ -21,7 +21,7 @@ def inherited_limits(
     A merchant cannot raise a budget's limits, so its own revocation ends them.
     """
     current = succession.current
-    sources = [*succession.continued(replaced), *succession.taken_back(replaced)[:1]]
+    sources = [*succession.continued(replaced), *succession.reclaimed(replaced)[:1]]
     lowest: dict[str, int] = {}
     own_use = _lifetime_use(current, now=now) if current else {}
     for source in filter(None, [current, *sources]):

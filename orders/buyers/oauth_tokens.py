@@ -31,7 +31,7 @@ def prune_oauth(*, now: datetime) -> None:
     _unused_clients().filter(updated__lt=now - UNUSED_CLIENT_LIFETIME).delete()
 
 
-def make_room_for_client() -> None:
+def evict_unused_clients() -> None:
     """Delete the oldest unused clients. Refusing new ones would let a flood block registration."""
     ids = _unused_clients().order_by("-id").values_list("id", flat=True)
     if oldest := list(ids[MAX_UNUSED_CLIENTS - 1 :]):

@@ -61,7 +61,7 @@ class Succession:
             ended = [row for row in ended if not self._is_separate(row)]
         return [*ended, *filter(None, [replaced])]
 
-    def taken_back(self, replaced: Mandate | None) -> list[Mandate]:
+    def reclaimed(self, replaced: Mandate | None) -> list[Mandate]:
         """Return this assistant's earlier budgets that count towards another assistant's."""
         kept = [] if self.current else [other for other in self.others if other != replaced]
         return [
@@ -77,7 +77,7 @@ class Succession:
 
     def predecessors(self, replaced: Mandate | None) -> list[str]:
         """Return the ids of the budgets whose spending counts towards the connection's."""
-        ids = _lineage(self.continued(replaced)) | {row.id for row in self.taken_back(replaced)}
+        ids = _lineage(self.continued(replaced)) | {row.id for row in self.reclaimed(replaced)}
         return sorted(ids.union(self.current.predecessors if self.current else ()))
 
     def paused_by_merchant(self, replaced: Mandate | None) -> list[Mandate]:

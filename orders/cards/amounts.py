@@ -16,25 +16,25 @@ class Share(NamedTuple):
 
 
 def amount_held(
-    seen: ProviderAuthorization, *, captured: int, released: int = 0, is_overdue: bool
+    snapshot: ProviderAuthorization, *, captured: int, released: int = 0, is_overdue: bool
 ) -> int:
     """Return how much the seller can still be expected to capture.
 
     An expired authorisation can be captured late, and a closed one may not list its capture yet.
     Both keep their hold until the capture appears or is overdue. `released` was reversed earlier.
     """
-    approved = sum(decision.amount for decision in seen.decisions if decision.approved)
+    approved = sum(decision.amount for decision in snapshot.decisions if decision.approved)
     approved = max(approved - released, 0)
-    if not seen.decisions and seen.approved:
-        approved = seen.amount
-    if seen.status == "closed" and not (captured or is_overdue):
+    if not snapshot.decisions and snapshot.approved:
+        approved = snapshot.amount
+    if snapshot.status == "closed" and not (captured or is_overdue):
         return approved
-    if seen.status == "expired" and not is_overdue:
-        return max(min(seen.amount or approved, approved - captured), 0)
-    if seen.status != "pending":
+    if snapshot.status == "expired" and not is_overdue:
+        return max(min(snapshot.amount or approved, approved - captured), 0)
+    if snapshot.status != "pending":
         return 0
     # After a partial capture `amount` may be the total or the remainder. This bounds both.
-    return max(min(seen.amount, approved - captured), 0)
+    return max(min(snapshot.amount, approved - captured), 0)
 
 
 def shares(

@@ -123,7 +123,7 @@ def _record(
     now: datetime,
 ) -> str:
     """Store a decision without a hold, unless one exists. Return the stored decision."""
-    locks.limit_waiting(LOCK_TIMEOUT)
+    locks.set_lock_timeout(LOCK_TIMEOUT)
     authorization = lock_authorization(card, request.reference, now=now)
     if earlier := authorization.entries.get(request.sequence):
         is_approved = earlier.response and earlier.approved and card.status == Card.Status.ACTIVE

@@ -16,19 +16,19 @@ from orders.models.operations import CARD_WRITES
 from orders.payments import look_up
 from orders.payments.sync.provider_changes import PaymentUnreadable
 
-NOT_OURS = "no card of ours"
+UNKNOWN_CARD = "no card of ours"
 
 
 def apply_event(merchant: Merchant, handler: str, notice: ProviderEventData, *, actor: str) -> str:
     """Sync the event's resource, and describe the effect. Raises `PaymentUnreadable` to retry."""
     if not merchant.cards.filter(handler=handler).exists():
-        return NOT_OURS
+        return UNKNOWN_CARD
     try:
         card = _read(merchant, handler, notice, actor=actor)
     except ProviderUnreadable as error:
         raise PaymentUnreadable(str(error)) from error
     if card is None:
-        return NOT_OURS
+        return UNKNOWN_CARD
     converge(card.id)
     card.refresh_from_db()
     if card.are_limits_due(database_now()):

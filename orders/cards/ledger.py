@@ -68,27 +68,28 @@ def read_authorization(
 
 
 def record_transaction(
-    merchant: Merchant, handler: str, seen: ProviderTransaction, *, actor: str
+    merchant: Merchant, handler: str, snapshot: ProviderTransaction, *, actor: str
 ) -> Card | None:
     """Record a capture or refund, and return its card; None if the card is not ours.
 
     Raises:
         ProviderUnreadable
     """
-    card = _card_of(merchant, handler, seen)
+    card = _card_of(merchant, handler, snapshot)
     if card is None:
         return None
-    if seen.is_refund:
-        if seen.authorization:  # Its capture must be known first, and events arrive in any order.
-            read_authorization(merchant, handler, seen.authorization, actor=actor)
+    if snapshot.is_refund:
+        # Its capture must be known first, and events arrive in any order.
+        if snapshot.authorization:
+            read_authorization(merchant, handler, snapshot.authorization, actor=actor)
         with transaction.atomic(durable=True):
             locked, now = lock_card(card.id), database_now()
-            for refund in _store(locked, [seen], now=now):
+            for refund in _store(locked, [snapshot], now=now):
                 postings.restore(locked, refund, now=now)
-    elif seen.authorization:
-        read_authorization(merchant, handler, seen.authorization, capture=seen, actor=actor)
-    elif _record_force_capture(card.id, seen, actor=actor):
-        postings.record_unapproved(card, seen.reference, actor=actor)
+    elif snapshot.authorization:
+        read_authorization(merchant, handler, snapshot.authorization, capture=snapshot, actor=actor)
+    elif _record_force_capture(card.id, snapshot, actor=actor):
+        postings.record_unapproved(card, snapshot.reference, actor=actor)
     return card
 
 

@@ -53,8 +53,8 @@ def sync_card(card_id: str, *, actor: str, read_only: bool = False) -> None:
     """
     for _ in range(MAX_READS):
         card = Card.objects.select_related("merchant").get(id=card_id)
-        is_over = not card.reference or card.provider_state == CardState.CANCELED
-        if is_over or card_status.open_writes(card_id):
+        is_inactive = not card.reference or card.provider_state == CardState.CANCELED
+        if is_inactive or card_status.open_writes(card_id):
             return
         issuer = issuer_for(handler_for(card.handler, card.merchant))
         connection.close()
@@ -126,7 +126,7 @@ def _lease_card() -> tuple[str, Callable[[], None]] | None:
     card = cards.filter(next_sync_at__lte=now).order_by("next_sync_at").first()
     if card is None:
         return None
-    lease = min(card_status.MAX_RETRY, card_status.limits_wait(card, now=now))
+    lease = min(card_status.MAX_RETRY, card_status.limits_check_delay(card, now=now))
     Card.objects.filter(id=card.id).update(next_sync_at=now + lease)
     return card.id, partial(_visit_card, card)
 

@@ -17,7 +17,7 @@ from orders.checkouts.guest_holds import with_guest_limit
 from orders.checkouts.offers import Offer, accept_offer, new_quoter, read_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter
 from orders.checkouts.repeats import RepeatedPurchase, check_repeat, keep_email
-from orders.checkouts.saved_payment import BuyerRequired, why_unapproved
+from orders.checkouts.saved_payment import BuyerRequired, unapproved_reason
 from orders.checkouts.seen_totals import TotalSnapshot, mark_seen
 from orders.checkouts.terms import check_expected_total
 from orders.checkouts.unlocked_checkout import read_unlocked_checkout
@@ -177,7 +177,7 @@ class Charge(Completion):
         actor, mandate = context.claim.actor, context.mandate
         if mandate and (stopped := why_unusable(mandate, now=context.key.snapshot_at)):
             return stopped
-        reason = why_unapproved(
+        reason = unapproved_reason(
             checkout, self._consent_id(context), actor=actor, mandate=mandate, buyer=self.buyer
         )
         return BuyerRequired(reason) if reason else None
@@ -199,7 +199,7 @@ class Charge(Completion):
         Raises:
             NeedsRecovery, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
             CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid,
-            MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady, NotYourCart,
+            MandateRequired, MandateNotOwned, OutOfStock, CheckoutNotReady, CartNotOwned,
             RateLimited, RepeatedPurchase
         """
         if snapshot.needs_recovery:
@@ -244,7 +244,7 @@ class Charge(Completion):
         """A retry repeats the first attempt's request, which may not have asked for a challenge."""
         sent = earlier.handler_request if earlier else {}
         has_proof = self.payment.is_signed_in or not sent or "needs_challenge" in sent
-        return self.payment.is_buyers_own and has_proof
+        return self.payment.is_buyer_verified and has_proof
 
     def _plan(
         self, snapshot: ChargeSnapshot, holds: Rows, *, needs_challenge: bool = False

@@ -155,8 +155,8 @@ def _repeats(message: Message, error: Message) -> bool:
     if message.code in ("address_required", error.code):
         return True
     names = (name.replace("_", " ") for name in _NAMED_FIELD.findall(error.message))
-    is_about_them = any(re.search(rf"\b{name}\b", message.message) for name in names)
-    return message.code == "address_undeliverable" and is_about_them
+    mentions_fields = any(re.search(rf"\b{name}\b", message.message) for name in names)
+    return message.code == "address_undeliverable" and mentions_fields
 
 
 def _pickup_errors(cart: Cart, quote: Quote, messages: Sequence[Message]) -> list[Message]:

@@ -60,7 +60,7 @@ def with_guest_limit(offer: Offer, checkout: CheckoutSession, payment: Payment) 
     free = offer.available | free_uses
     held, own = _held_by_guests(checkout, list(wanted), payment.browser.ip_address)
     for sku, quantity in wanted.items():
-        if reason := _why_too_many(names[sku], quantity, own[sku], held[sku], free[sku]):
+        if reason := _over_limit_reason(names[sku], quantity, own[sku], held[sku], free[sku]):
             error = GuestHoldExceeded(cart_text("payment_not_sent", reason=reason))
             return replace(offer, blocking_error=error)
     return offer
@@ -73,7 +73,7 @@ def _is_limited(checkout: CheckoutSession, handler: str) -> bool:
     return implements(handler_for(handler, checkout.merchant), "cancel_charge")
 
 
-def _why_too_many(name: str, quantity: int, own: int, held: int, free: int) -> str:
+def _over_limit_reason(name: str, quantity: int, own: int, held: int, free: int) -> str:
     """Guests hold `held` units, of which this guest holds `own`. `free` are available."""
     ordinary, stock = settings.SARVEX_GUEST_HOLD_LIMIT, held + free
     limit = max(ordinary, min(2 * ordinary, stock // 2), int(stock * LARGE_SHARE))
@@ -104,8 +104,8 @@ def _held_by_guests(
         checkout__operations__handler_request__account__isnull=True,
     ).values_list("sku", "quantity", "checkout__operations__handler_request__browser__ip_address")
     held, own = Counter[str](), Counter[str]()
-    for sku, quantity, address in holds:
+    for sku, quantity, holder_ip in holds:
         held[sku] += quantity
-        if address and subscriber_network(address) == subscriber_network(ip_address):
+        if holder_ip and subscriber_network(holder_ip) == subscriber_network(ip_address):
             own[sku] += quantity
     return held, own

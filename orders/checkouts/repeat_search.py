@@ -38,7 +38,7 @@ class Search:
     email: str = ""  # among the actor's purchases
     is_anonymous: bool = False  # the actor's carts that had the same details, and no email
     any_item: bool = False
-    is_refused: bool = False  # otherwise, only the email's newest orders are read
+    rejects_repeats: bool = False  # otherwise, only the email's newest orders are read
 
     def read(self, *, lock: bool) -> list[Candidate]:
         """Return the latest first. With `lock`, the buyer's other payments wait for the commit."""
@@ -68,7 +68,7 @@ class Search:
                 {fields[item]: item, "quantity": quantities[item]} for item in sorted(fields)
             ],
             "any_item": self.any_item,
-            "exhaustive": self.is_refused,
+            "exhaustive": self.rejects_repeats,
             "lock": lock,
         }
         return orjson.dumps({name: value for name, value in search.items() if value}).decode()

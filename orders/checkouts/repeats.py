@@ -153,7 +153,7 @@ def check_repeat(
     search = _search(checkout, purchaser, actor=actor, buyer=buyer or {}, now=now)
     if search is None:
         return ""
-    must_confirm = search.is_refused or search.account_id or purchaser.is_on_page
+    must_confirm = search.rejects_repeats or search.account_id or purchaser.is_on_page
     if not (must_confirm or purchaser.repeat_of) or search.require_none():
         return ""
     repeat = _repeat(search, purchaser, lock=True)
@@ -215,7 +215,7 @@ def _search(
     email = _agents_email(checkout, buyer if is_api else None) if is_by_key else ""
     lacks_email = is_by_key and is_api and not (email or checkout.buyer.get("email"))
     is_anonymous = lacks_email and (checkout.pricing is not None or is_named)
-    may_refuse = bool(email) and not is_numbered and (buyer is not None or purchaser.is_on_page)
+    may_reject = bool(email) and not is_numbered and (buyer is not None or purchaser.is_on_page)
     if not (account_id or email or is_anonymous or purchaser.checkout_ids):
         return None
     return Search(
@@ -227,7 +227,7 @@ def _search(
         email=email,
         is_anonymous=is_anonymous,
         any_item=purchaser.has_budget,
-        is_refused=may_refuse and checkout.merchant.refuses_repeats,
+        rejects_repeats=may_reject and checkout.merchant.refuses_repeats,
     )
 
 

@@ -78,7 +78,7 @@ def read_saved_payment(checkout: CheckoutSession, actor: str) -> SavedPayment:
     )
 
 
-def why_unapproved(
+def unapproved_reason(
     checkout: CheckoutSession,
     consent_id: str,
     *,
@@ -97,10 +97,10 @@ def why_unapproved(
         return PENDING if is_pending else CHANGED if consent_id else NO_BUDGET
     if not is_in_current_mode(approval.consent, checkout.merchant):
         return CHANGED
-    return why_undeliverable(checkout, approval, actor=actor, buyer=buyer)
+    return undeliverable_reason(checkout, approval, actor=actor, buyer=buyer)
 
 
-def why_undeliverable(
+def undeliverable_reason(
     checkout: CheckoutSession, approval: Approval, *, actor: str, buyer: dict[str, Any] | None
 ) -> str:
     """Return why the buyer has not approved the checkout's email or address, or ""."""

@@ -34,7 +34,7 @@ from orders.checkouts.seen_totals import mark_seen, seen_totals
 from orders.core import access, audit_entries
 from orders.core.checkouts import current_checkout_document, read_checkout, with_buyer_url
 from orders.core.responses import CheckoutResponder, success_response
-from orders.core.rules.checkout_rules import NotYourCart, require_open
+from orders.core.rules.checkout_rules import CartNotOwned, require_open
 from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import Invalid, NotFound, ServiceError
 from orders.models import CheckoutSession, Merchant
@@ -147,7 +147,7 @@ def update_checkout(
         NotFound: also for another agent's checkout.
         Invalid: the merchant set the prices, or as for `create_store_checkout`.
         CheckoutAlreadyCompleted, CheckoutInProgress, CheckoutCanceled, CheckoutExpired,
-        ClosedAfterRestore, NotYourCart, StoreNotReached, KeyReused
+        ClosedAfterRestore, CartNotOwned, StoreNotReached, KeyReused
     """
     requested, quoter = changes, _quoter()
 
@@ -218,10 +218,10 @@ def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
         raise Invalid(
             "The merchant set this checkout's prices, so it cannot be changed. Create a new one."
         )
-    if checkout.belongs_to_other_agent_than(claim.actor):
+    if checkout.belongs_to_other_agent(claim.actor):
         raise NotFound("No such checkout.")
-    if checkout.is_merchants_own and claim.actor.startswith("agent:"):
-        raise NotYourCart(
+    if checkout.is_merchant_owned and claim.actor.startswith("agent:"):
+        raise CartNotOwned(
             "This checkout is for the merchant's own order or customer, so only an API key with"
             " the merchant role can change it."
         )

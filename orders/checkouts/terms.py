@@ -67,7 +67,7 @@ def decide_terms(
     if request.payment and request.payment.handler == SAVED:
         checkout = checkout or access.checkout(principal, claim.subject)
         return _with_saved_method(request, checkout, actor=principal.actor)
-    if request.payment and request.payment.is_buyers_own:
+    if request.payment and request.payment.is_buyer_verified:
         return replace(request, mandate_id="")
     return request
 

@@ -66,7 +66,7 @@ def visible_checkout(row: CheckoutSession | None, *, actor: str) -> CheckoutSess
 def _is_private(row: CheckoutSession, actor: str) -> bool:
     if connection_id_of(actor) or is_guest(actor):  # anyone can become one of these
         return (row.pricing or {}).get("agent") != actor
-    if not row.belongs_to_other_agent_than(actor) or (row.pricing or {}).get("is_shared"):
+    if not row.belongs_to_other_agent(actor) or (row.pricing or {}).get("is_shared"):
         return False
     # Version 0.3.0 let an agent pay for another's cart, and its retry must find that payment.
     return not row.operations.filter(actor=actor).exists()

@@ -26,7 +26,7 @@ class Payment:
     return_url: str = ""
     browser: Browser | None = None  # only from the buyer's page
     # The buyer is signed in, or the provider confirmed an entry on that page. No mandate applies.
-    is_buyers_own: bool = False
+    is_buyer_verified: bool = False
     # The buyer who connected the link's assistant is signed in.
     is_signed_in: bool = False
     is_default_address: bool | None = None  # the buyer's choice, if the page asked

@@ -39,7 +39,7 @@ CHECKOUT, MERCHANT, OPERATION, PLANNED_ORDER = ":checkout", ":merchant", ":opera
 HANDLER, MANDATE = ":handler", ":mandate"
 
 
-def limit_waiting(timeout: timedelta | None) -> None:
+def set_lock_timeout(timeout: timedelta | None) -> None:
     """Set `lock_timeout` for the current transaction. None leaves it unchanged."""
     if timeout is None:
         return

@@ -50,12 +50,12 @@ def rows_after(rows: QuerySet[Row], place: Sequence[str], order: tuple[str, ...]
             for name, text in zip(names, place, strict=True)
         ]
     lookup = "lt" if order[0].startswith("-") else "gt"
-    past = Q(**{f"{names[0]}__{lookup}": values[0]})
+    after_cursor = Q(**{f"{names[0]}__{lookup}": values[0]})
     if len(names) == 1:
-        return rows.filter(past)
+        return rows.filter(after_cursor)
     # The first condition bounds the index scan. The second breaks ties at the boundary.
     return rows.filter(**{f"{names[0]}__{lookup}e": values[0]}).filter(
-        past | Q(**{f"{names[1]}__{lookup}": values[1]})
+        after_cursor | Q(**{f"{names[1]}__{lookup}": values[1]})
     )
 
 

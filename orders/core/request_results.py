@@ -206,8 +206,8 @@ class RequestResult:
             return message
         if order.status == Order.Status.CANCELLED:
             return _("The order is cancelled.")
-        if paid_back := order.amount_refunded + order.amount_refunded_offline:
-            total = local_amount(paid_back, order.currency)
+        if refunded := order.amount_refunded + order.amount_refunded_offline:
+            total = local_amount(refunded, order.currency)
             others = _("Other refunds of this order come to %(total)s.") % {"total": total}
             return f"{message} {others}"
         return " ".join([message, _("The merchant must try again.")])

@@ -31,7 +31,7 @@ class KeyUse(NamedTuple):
         return self.outcome == "mismatch" or self.outcome.startswith("refused:")
 
 
-class Sent(Protocol):
+class SentRequest(Protocol):
     """An idempotency record, a logged request or a timeline entry."""
 
     @property
@@ -65,7 +65,7 @@ def uses_of(sent_key: str, *, merchants: Sequence[str] | None, actor: str = "") 
     return [KeyUse(*row) for row in first[:MAX_USES].union(later[:MAX_USES], all=True)]
 
 
-def sender_fields(request: Sent) -> dict[str, str]:
+def sender_fields(request: SentRequest) -> dict[str, str]:
     """Return the request's `sent_key` and `platform`, where it has them."""
     fields = {"sent_key": request.sent_key, "platform": request.platform}
     return {name: value for name, value in fields.items() if value}

@@ -58,8 +58,8 @@ def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[
     )
     yield "coupon holds", 0 if redactor.only_email else holds.delete()[0]
     references = {operation.reference for operation in purchases.operations} - {""}
-    about = Q(payment__in=references) | Q(reference__in=references | customers)
-    events = locked(ProviderEvent.objects.filter(about, merchant=purchases.merchant_id))
+    condition = Q(payment__in=references) | Q(reference__in=references | customers)
+    events = locked(ProviderEvent.objects.filter(condition, merchant=purchases.merchant_id))
     yield "provider events", rewrite(events, lambda row: _provider_event(row, redactor))
 
 

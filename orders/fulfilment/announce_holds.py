@@ -42,13 +42,13 @@ def announce_holds(*, time_limit: timedelta) -> None:
 
 def _candidates() -> set[str]:
     rows = OPEN.filter(noted_holds__isnull=False).values_list("pk", "noted_holds")
-    noted = {(order_id, code) for order_id, codes in rows for code in codes}
+    recorded = {(order_id, code) for order_id, codes in rows for code in codes}
     pairs = known_repeats().values_list("subject", KT("evidence__order_ids__0"))
     expected = {(order_id, Code.LIKELY_DUPLICATE) for pair in pairs for order_id in pair}
     expected |= set(hold_sources(OPEN))
     # A failed refund stays among the sources after it has been repaid.
-    failed = {order_id for order_id, code in noted if code == Code.REFUND_FAILED}
-    return failed | {order_id for order_id, _ in noted ^ expected}
+    failed = {order_id for order_id, code in recorded if code == Code.REFUND_FAILED}
+    return failed | {order_id for order_id, _ in recorded ^ expected}
 
 
 @transaction.atomic(durable=True)

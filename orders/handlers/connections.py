@@ -72,12 +72,12 @@ def send_deadline(limit: timedelta) -> Iterator[None]:
 
 
 @contextmanager
-def response_deadline(seconds: float, *, most: float = math.inf) -> Iterator[None]:
+def response_deadline(seconds: float, *, max_bytes: float = math.inf) -> Iterator[None]:
     """Abort any response in this block that is not complete within `seconds`.
 
-    `most` limits each response's size in bytes. It includes headers, which can be unbounded too.
+    `max_bytes` limits each response's size. It includes headers, which can be unbounded too.
     """
-    _thread_local.response_until, _thread_local.max_bytes = time.monotonic() + seconds, most
+    _thread_local.response_until, _thread_local.max_bytes = time.monotonic() + seconds, max_bytes
     try:
         yield
     finally:

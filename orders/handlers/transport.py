@@ -46,13 +46,13 @@ class ProviderSession(requests.Session):
         self.cookies.set_policy(DefaultCookiePolicy(allowed_domains=[]))
         for scheme in ("http://", "https://"):
             self.mount(scheme, DeadlineAdapter(pool_maxsize=MAX_POOL_SIZE))
-        self._address = url
+        self._base_url = url
         self._proxies = requests.utils.get_environ_proxies(url)
 
     @property
     def _clock(self) -> RemoteClock:
         # Not kept: the cache can replace a clock, and handlers must see the one that is set here.
-        return clock_at(self._address)
+        return clock_at(self._base_url)
 
     def send(self, request: requests.PreparedRequest, **options: Any) -> requests.Response:
         """Send a request once and read the whole response. Raises `requests.RequestException`."""
@@ -63,7 +63,7 @@ class ProviderSession(requests.Session):
 
     def ask_time(self, path: str) -> None:
         """Set the provider's clock from an unauthenticated request that gets a JSON response."""
-        request = self.prepare_request(requests.Request("GET", f"{self._address}{path}"))
+        request = self.prepare_request(requests.Request("GET", f"{self._base_url}{path}"))
         try:
             self._send(request, seconds=CONNECT_TIMEOUT)
         except requests.RequestException as error:
@@ -88,7 +88,7 @@ class ProviderSession(requests.Session):
         responded_at = response_date(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
         if responded_at is not None and "json" in response.headers.get("Content-Type", ""):
-            self._clock.observe(responded_at, asked_at=sent_at)
+            self._clock.observe(responded_at, sent_at=sent_at)
         return response
 
 

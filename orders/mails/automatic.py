@@ -44,11 +44,11 @@ def write_due_mail(event: OutboxEvent) -> None:
     except Exception:
         # One order's failure must not delay the emails of the others.
         log.exception("mail_batch_failed", event_id=event.event_id)
-    _write_alone(event)
+    _write_single(event)
 
 
 @transaction.atomic(durable=True)
-def _write_alone(event: OutboxEvent) -> None:
+def _write_single(event: OutboxEvent) -> None:
     kind = event.payload["kind"]
     if kind == Kind.CARD_FROZEN:
         _write_card_notice(event)

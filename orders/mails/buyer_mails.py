@@ -28,10 +28,10 @@ from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
 Kind = Mail.Kind
 STORE_WAIT = timedelta(minutes=10)
 # An email's content and deduplication key. A buyer gets one email per key.
-Due = tuple[MailContent, str]
+DueMail = tuple[MailContent, str]
 
 
-def buyer_mail(payload: dict[str, Any], order: Order) -> Due | None:
+def buyer_mail(payload: dict[str, Any], order: Order) -> DueMail | None:
     """Return the email that is due for a locked order, if there is one."""
     if not order.buyer.get("email"):  # erased since the event
         return None
@@ -53,7 +53,7 @@ def awaits_store(payload: dict[str, Any], order: Order) -> bool:
     if payload["kind"] != Kind.SHIPMENT or "correction" in payload:
         return False
     last = parcels_of(order)[-1]
-    if last["id"] != payload["parcel_id"] or not _completes(order, last):
+    if last["id"] != payload["parcel_id"] or not _is_final_parcel(order, last):
         return False
     shipped_at = last["shipped_at"]
     is_recent = shipped_at and datetime.fromisoformat(shipped_at) > timezone.now() - STORE_WAIT
@@ -61,7 +61,7 @@ def awaits_store(payload: dict[str, Any], order: Order) -> bool:
     return bool(is_recent and _connector_flag(order, "announces_parcels") and unsynced.exists())
 
 
-def _due(payload: dict[str, Any], order: Order) -> Due | None:
+def _due(payload: dict[str, Any], order: Order) -> DueMail | None:
     kind = payload["kind"]
     if kind == Kind.ORDER_PLACED:
         is_open = order.payment_status == Order.Payment.AUTHORIZED
@@ -85,7 +85,7 @@ def _due(payload: dict[str, Any], order: Order) -> Due | None:
     return _dashboard_refund(order, order.external_movements.get(id=payload["movement_id"]))
 
 
-def _withdrawal_link(order: Order) -> Due | None:
+def _withdrawal_link(order: Order) -> DueMail | None:
     """A store's own emails lack the link. An authorised order's confirmation has the same key."""
     cause, sells_to_eu = f"placed:{order.id}", stored_profile(order.merchant).get("sells_to_eu")
     if not withdrawal_path(order, sells_to_eu):
@@ -93,7 +93,7 @@ def _withdrawal_link(order: Order) -> Due | None:
     return order_updates.placed_in_store(order), cause
 
 
-def _request(order: Order, payload: dict[str, Any]) -> Due | None:
+def _request(order: Order, payload: dict[str, Any]) -> DueMail | None:
     request = order.requests.get(id=payload["request_id"])
     if "needs_buyer" in payload:
         content = request_updates.address_to_confirm(request)
@@ -112,7 +112,7 @@ def _connector_flag(order: Order, name: str) -> bool:
     return bool(path and getattr(import_string(path), name, False))
 
 
-def _shipment(order: Order, parcel_id: str) -> Due | None:
+def _shipment(order: Order, parcel_id: str) -> DueMail | None:
     parcels = parcels_of(order)
     parcel = next((parcel for parcel in parcels if parcel["id"] == parcel_id), None)
     if parcel is None:
@@ -128,15 +128,17 @@ def _is_announced(order: Order, parcel: Parcel) -> bool:
     if _connector_flag(order, "announces_parcels"):
         return StoreOrder.objects.filter(order=order, announced_parcel=parcel["id"]).exists()
     # Any other store reports the completed order, but without Sarvex's tracking.
-    return _completes(order, parcel) and not (parcel["tracking_number"] or parcel["tracking_url"])
+    return _is_final_parcel(order, parcel) and not (
+        parcel["tracking_number"] or parcel["tracking_url"]
+    )
 
 
-def _completes(order: Order, parcel: Parcel) -> bool:
+def _is_final_parcel(order: Order, parcel: Parcel) -> bool:
     is_last = order.status == Order.Status.SHIPPED and parcel == parcels_of(order)[-1]
     return is_last and "replaces" not in parcel
 
 
-def _new_tracking(order: Order, payload: dict[str, Any]) -> Due | None:
+def _new_tracking(order: Order, payload: dict[str, Any]) -> DueMail | None:
     """A number that was corrected again is not sent: the later correction has its own email."""
     for parcel in shipments_of(order):
         is_current = parcel["tracking_number"] == payload["tracking_number"]
@@ -145,7 +147,7 @@ def _new_tracking(order: Order, payload: dict[str, Any]) -> Due | None:
     return None
 
 
-def _refund(order: Order, refund: Operation) -> Due | None:
+def _refund(order: Order, refund: Operation) -> DueMail | None:
     """A restore that lost the refund has also lost the record of its email, so none is sent."""
     if refund.reversed_at or refund.recovers_lost_operation:
         return None
@@ -154,7 +156,7 @@ def _refund(order: Order, refund: Operation) -> Due | None:
     return content, _refund_cause(order, refund.reference or refund.root_id)
 
 
-def _dashboard_refund(order: Order, refund: ExternalMovement) -> Due | None:
+def _dashboard_refund(order: Order, refund: ExternalMovement) -> DueMail | None:
     is_ours = refund.operation_id is not None or refund.operation_name
     if is_ours or refund.status != ExternalMovement.Status.SUCCEEDED:
         return None
@@ -163,7 +165,7 @@ def _dashboard_refund(order: Order, refund: ExternalMovement) -> Due | None:
     return content, _refund_cause(order, refund.reference)
 
 
-def _reversal(payload: dict[str, Any], order: Order) -> Due | None:
+def _reversal(payload: dict[str, Any], order: Order) -> DueMail | None:
     """Correct an earlier refund email from Sarvex or the store. Stores report no failures."""
     refund: Operation | ExternalMovement
     if "operation_id" in payload:
@@ -193,7 +195,7 @@ def _items_of(order: Order, reference: str) -> ItemRefund | None:
     return {**entries[0], "lines": lines, "shipping_amount": shipping, "shipping_parts": parts}
 
 
-def _removal(order: Order, items_id: str) -> Due | None:
+def _removal(order: Order, items_id: str) -> DueMail | None:
     for entry in order.item_refunds or ():
         if entry["id"] == items_id and entry["status"] != BOUNCED:
             return order_updates.items_removed(order, entry), f"removal:{order.id}:{items_id}"

@@ -87,7 +87,7 @@ def manager_emails(merchant_id: str) -> list[str]:
     managers = User.objects.filter(
         membership__merchant=merchant_id, membership__role=Member.Role.MANAGER, is_active=True
     )
-    return _addresses(managers)
+    return _emails(managers)
 
 
 def name_of(order: Order) -> str:
@@ -104,7 +104,7 @@ def _request_mail(
 ) -> Rows:
     return write_mail(
         replace(content, is_test=request.order.livemode is False),
-        recipients=_addresses(users),
+        recipients=_emails(users),
         merchant=request.merchant,
         checkout_id=request.order.checkout_id,
         requested_by=by,
@@ -120,7 +120,7 @@ def _request_page(request: RefundRequest) -> str:
     return link(reverse("admin:orders_refundrequest_change", args=[request.id]))
 
 
-def _addresses(users: Iterable[User]) -> list[str]:
+def _emails(users: Iterable[User]) -> list[str]:
     """Return distinct email addresses, because two users can share one."""
     return list(dict.fromkeys(user.email for user in users if user.email))
 

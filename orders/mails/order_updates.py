@@ -85,9 +85,9 @@ def shipped(order: Order, parcel: Parcel) -> MailContent:
         contents = "replacement"
     elif not parcel["line_items"]:
         contents = "box"
-    is_posted = parcel["carrier"] or parcel["tracking_number"] or parcel["tracking_url"]
+    has_tracking = parcel["carrier"] or parcel["tracking_number"] or parcel["tracking_url"]
     has_address = (order.shipping_address or {}).get("line1")
-    state = "shipped" if is_posted or has_address else "fulfilled"
+    state = "shipped" if has_tracking or has_address else "fulfilled"
     if is_pickup(order, parcel):
         state = "collected"
     subject = _fill(_(_PARCEL_SUBJECTS[state][contents]), order)

@@ -62,5 +62,5 @@ def accept_invitation(invitation: Invitation, user: User, *, now: datetime) -> N
     audit(invitation, "accept_invitation", actor=actor_for(user), now=now)
     if invitation.role == Member.Role.MANAGER:
         # From now on only managers add users, so staff's other links must stop working.
-        spare = invitation.merchant.invitations.filter(invited_by__startswith="staff:")
-        revoke_pending(spare, actor=actor_for(user), now=now)
+        staff_invitations = invitation.merchant.invitations.filter(invited_by__startswith="staff:")
+        revoke_pending(staff_invitations, actor=actor_for(user), now=now)

@@ -38,9 +38,13 @@ def encrypt_values(values: Mapping[str, str]) -> dict[str, str]:
     return {name: encrypt(value) for name, value in values.items() if value}
 
 
-def write_row(merchant_id: str, handler: str, sealed: Mapping[str, str]) -> None:
+def write_row(merchant_id: str, handler: str, encrypted: Mapping[str, str]) -> None:
     """Store encrypted values. The caller holds the merchant's lock and saves the merchant first."""
-    values = {"sealed": sealed, "updated_at": Now(), **({} if sealed else {"is_disabled": False})}
+    values = {
+        "sealed": encrypted,
+        "updated_at": Now(),
+        **({} if encrypted else {"is_disabled": False}),
+    }
     ProviderCredential.objects.update_or_create(
         merchant_id=merchant_id, handler=handler, defaults=values
     )

@@ -29,13 +29,13 @@ class NoSuchUser(Exception):
 class EndedAccess:
     """The prefixes of the API keys to report after closing an account.
 
-    The user created the `revoked` and `kept` keys, and the latter still work. `of_unknown_origin`
+    The user created the `revoked` and `kept` keys, and the latter still work. `without_creator`
     lists the merchant's active keys without a recorded creator.
     """
 
     revoked: list[str]
     kept: list[str]
-    of_unknown_origin: list[str]
+    without_creator: list[str]
 
 
 @transaction.atomic(durable=True)
@@ -83,5 +83,5 @@ def close_account(username: str, *, keep_keys: bool, actor: str, now: datetime) 
     return EndedAccess(
         revoked=[] if keep_keys else prefixes,
         kept=prefixes if keep_keys else [],
-        of_unknown_origin=list(keys.filter(created_by="").values_list("prefix", flat=True)),
+        without_creator=list(keys.filter(created_by="").values_list("prefix", flat=True)),
     )

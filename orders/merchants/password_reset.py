@@ -76,8 +76,8 @@ def _count_request(email: str, ip_address: str, now: datetime) -> None:
     """Commit the request before counting, so that concurrent requests see each other."""
     requests = PasswordResetRequest.objects
     requests.filter(created_at__lte=now - RATE_WINDOW).delete()
-    address = spellings(email)[0].lower()
-    email_hash = salted_hmac("sarvex.password-reset", address, algorithm="sha256").hexdigest()
+    normalised = spellings(email)[0].lower()
+    email_hash = salted_hmac("sarvex.password-reset", normalised, algorithm="sha256").hexdigest()
     request = requests.create(email_hash=email_hash, ip_address=ip_address, created_at=now)
     if (
         requests.filter(email_hash=email_hash).count() > MAX_PER_EMAIL

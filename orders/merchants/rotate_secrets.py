@@ -39,7 +39,7 @@ class Rotation:
     unreadable: list[str] = field(default_factory=list)
     audit_log_needs_former_key: bool = False
     sign_ins: int = 0
-    sign_ins_end_at: datetime | None = None
+    sessions_expire_at: datetime | None = None
 
     @property
     def is_complete(self) -> bool:
@@ -136,5 +136,5 @@ def _count_old_sessions(rotation: Rotation) -> None:
             )
         except signing.BadSignature:
             rotation.sign_ins += 1
-            ends = [session.expire_date, rotation.sign_ins_end_at or session.expire_date]
-            rotation.sign_ins_end_at = max(ends)
+            ends = [session.expire_date, rotation.sessions_expire_at or session.expire_date]
+            rotation.sessions_expire_at = max(ends)

@@ -31,7 +31,7 @@ from orders.refunds.set_refund_limit import change_limit, check_limit, notify_if
 
 SECRET_KEY, WEBHOOK_SECRET = "stripe_secret_key", "stripe_webhook_secret"
 STRIPE_FIELDS = {SECRET_KEY: "secret_key", WEBHOOK_SECRET: "webhook_secret"}
-BEGINNINGS = {SECRET_KEY: ("sk_", "rk_"), WEBHOOK_SECRET: ("whsec_",)}  # a released name
+SECRET_PREFIXES = {SECRET_KEY: ("sk_", "rk_"), WEBHOOK_SECRET: ("whsec_",)}  # public API
 CONFIRMATIONS, RECEIPTS = "confirmations", "receipts"
 BUYER_UPDATES, NEW_ORDER_EMAILS = "buyer_updates", "new_order_emails"
 # Boolean settings: the merchant's field, and the choices for false and true.

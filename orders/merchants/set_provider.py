@@ -96,14 +96,14 @@ def set_provider(
     return accounts
 
 
-def warnings_of(doubt: NeedsConfirmation, handler: str) -> list[str]:
+def warnings_of(error: NeedsConfirmation, handler: str) -> list[str]:
     """Return the warnings to show before the user confirms."""
-    label, accounts = label_of(handler), doubt.accounts
+    label, accounts = label_of(handler), error.accounts
     warnings = list(accounts.key_check.problems)
-    if isinstance(doubt, NotConfirmed):
+    if isinstance(error, NotConfirmed):
         warnings.insert(0, f"{label} did not confirm these credentials or identify their account.")
     may_switch = accounts.present not in ("", accounts.next)
-    if may_switch or isinstance(doubt, MayBeAnotherAccount):
+    if may_switch or isinstance(error, MayBeAnotherAccount):
         unknown = "an unknown account"
         warnings.append(
             f"The merchant has used {accounts.present or unknown} at {label}. The new credentials"

@@ -195,8 +195,8 @@ class CheckoutSession(QuickTransitions, QuickInit):
     @property
     def exclusive_order_id(self) -> str | None:
         """The merchant order id, if the merchant allows only one checkout to pay for it."""
-        takes_many = self.merchant.order_payments == Merchant.OrderPayments.MANY
-        return None if takes_many else self.merchant_order_id
+        allows_many = self.merchant.order_payments == Merchant.OrderPayments.MANY
+        return None if allows_many else self.merchant_order_id
 
     @property
     def merchant_order_digest(self) -> str:
@@ -227,11 +227,11 @@ class CheckoutSession(QuickTransitions, QuickInit):
         return self.pricing["store_id"] if self.pricing else None
 
     @property
-    def is_merchants_own(self) -> bool:
+    def is_merchant_owned(self) -> bool:
         """Whether it is for the merchant's own order or customer, so no agent may change it."""
         return bool(self.merchant_order_id or self.provider_customers)
 
-    def belongs_to_other_agent_than(self, actor: str) -> bool:
+    def belongs_to_other_agent(self, actor: str) -> bool:
         """Whether `actor` is an agent, and another one has created or changed the cart."""
         agent = self.pricing["agent"] if self.pricing else ""
         return actor.startswith("agent:") and agent not in ("", actor)

@@ -461,9 +461,9 @@ class Operation(QuickTransitions, QuickInit):
         `created_at` only breaks ties, because it comes from the accepting server's clock and those
         clocks differ.
         """
-        moved_nothing = Q(status__in=[cls.Status.FAILED, cls.Status.CANCELLED])
-        is_live = ~moved_nothing & Q(released_at=None)
-        is_late = moved_nothing & ~Q(contradicted_by="") & Q(contradiction_ended_at=None)
+        is_unsuccessful = Q(status__in=[cls.Status.FAILED, cls.Status.CANCELLED])
+        is_live = ~is_unsuccessful & Q(released_at=None)
+        is_late = is_unsuccessful & ~Q(contradicted_by="") & Q(contradiction_ended_at=None)
         rank = Case(When(is_live, then=0), When(is_late, then=1), default=2)
         charges = cls.objects.filter(checkout=checkout, type=cls.Type.CHARGE)
         return charges.order_by(rank, "-created_at", "-id")

@@ -142,7 +142,7 @@ class Payout(models.Model):
         return reference_digest(self.beneficiary.destination, self.reference)
 
     @classmethod
-    def left_from_testing(cls) -> QuerySet[Payout]:
+    def leftover_test_payouts(cls) -> QuerySet[Payout]:
         """Return the payouts that were sent in test mode, of merchants that are now live.
 
         A queued payout is not one, because it will be sent with the credentials of that moment.
@@ -157,10 +157,10 @@ class Payout(models.Model):
     @classmethod
     def holding_references(cls) -> QuerySet[Payout]:
         """Return the open and paid payouts, without a live merchant's test payouts."""
-        is_test = Exists(cls.left_from_testing().filter(id=OuterRef("id")))
+        is_test = Exists(cls.leftover_test_payouts().filter(id=OuterRef("id")))
         return cls.objects.filter(HOLDS_REFERENCE, ~is_test)
 
-    def rivals(self) -> QuerySet[Payout]:
+    def duplicates(self) -> QuerySet[Payout]:
         """Return the other open or paid payouts that this one would duplicate.
 
         They have its beneficiary and exact reference, or its destination, amount and normalised
@@ -197,14 +197,14 @@ class Payout(models.Model):
         ids = [
             orphan.id
             for orphan in held.filter(amount=self.amount, currency=self.currency)
-            if orphan.went_to(self.beneficiary.destination)
+            if orphan.was_sent_to(self.beneficiary.destination)
             and normalise(orphan.reference) == normalise(self.reference)
         ]
         return held.filter(Q(id__in=ids) | Q(reference_digest=self.reference_digest))
 
     def is_reference_taken(self) -> bool:
         """Whether sending it now could pay its reference twice."""
-        return self.rivals().exists() or self.orphans().exists()
+        return self.duplicates().exists() or self.orphans().exists()
 
 
 class OrphanPayout(models.Model):
@@ -244,7 +244,7 @@ class OrphanPayout(models.Model):
         """Return the orphans that no payout has adopted."""
         return cls.objects.filter(payout=None)
 
-    def went_to(self, destination: str) -> bool:
+    def was_sent_to(self, destination: str) -> bool:
         """The digest also identifies a phone number that the provider shows in another form."""
         digest = reference_digest(destination, self.reference)
         return destination == self.destination or digest == self.reference_digest

@@ -21,32 +21,32 @@ def encrypt(secret: str) -> str:
     return _keys()[0].encrypt(secret.encode()).decode() if secret else ""
 
 
-def decrypt(sealed: str) -> str:
+def decrypt(encrypted: str) -> str:
     """Decrypt a secret with any configured key. Raises `SecretUnreadable` if none works."""
-    return _decrypt_cached(sealed, _keys()) if sealed else ""
+    return _decrypt_cached(encrypted, _keys()) if encrypted else ""
 
 
-def rotate(sealed: str) -> str:
+def rotate(encrypted: str) -> str:
     """Encrypt a stored secret again with the newest key, keeping its `encrypted_at`.
 
     Raises:
         SecretUnreadable
     """
-    return MultiFernet(_keys()).rotate(sealed).decode() if decrypt(sealed) else ""
+    return MultiFernet(_keys()).rotate(encrypted).decode() if decrypt(encrypted) else ""
 
 
-def encrypted_at(sealed: str) -> datetime | None:
+def encrypted_at(encrypted: str) -> datetime | None:
     """Return when a secret was stored, in whole seconds, or None if it is unreadable."""
     try:
-        return datetime.fromtimestamp(MultiFernet(_keys()).extract_timestamp(sealed), UTC)
+        return datetime.fromtimestamp(MultiFernet(_keys()).extract_timestamp(encrypted), UTC)
     except InvalidToken:
         return None
 
 
-def needs_fallback_key(sealed: str) -> bool:
+def needs_fallback_key(encrypted: str) -> bool:
     """Whether the newest key cannot decrypt the secret."""
     try:
-        return bool(sealed) and not _keys()[0].decrypt(sealed.encode())
+        return bool(encrypted) and not _keys()[0].decrypt(encrypted.encode())
     except InvalidToken:
         return True
 

@@ -14,7 +14,7 @@ from orders.models.merchants import merchant_foreign_key
 from orders.models.orders import Order
 from orders.models.secrets import decrypt
 
-FAILURES_BEFORE_PAUSE = 3
+FAILURE_THRESHOLD = 3
 
 
 class Store(models.Model):
@@ -54,7 +54,7 @@ class Store(models.Model):
 
     @property
     def is_failing(self) -> bool:
-        return self.failures >= FAILURES_BEFORE_PAUSE
+        return self.failures >= FAILURE_THRESHOLD
 
     def secrets(self) -> dict[str, str]:
         """Return the decrypted settings. Raises `SecretUnreadable`."""

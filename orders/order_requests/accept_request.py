@@ -38,7 +38,7 @@ from orders.order_requests.records import OrderRequestError, origin_of, recorded
 from orders.payments.accept import move_money
 from orders.payments.effects import balance, refunded_items
 from orders.payments.modify import Modification, Refund, order_of
-from orders.refunds.refund_by_user import MARK, AboveLimit, left_within_limit
+from orders.refunds.refund_by_user import WITHIN_LIMIT_KEY, AboveLimit, left_within_limit
 from orders.refunds.refund_order import hold_refund
 from orders.refunds.refund_request_rules import RefundTotalsSnapshot, reject_unseen_offline_refund
 from orders.refunds.unassigned_rules import double_refund_warning
@@ -90,7 +90,7 @@ def accept_request(
     )
     if action == VOID:
         return move_money(Modification(type=VOID, hold=accept.hold, now=now), own_claim, now=now)
-    marks = {MARK: True} if decision.is_limited else {}
+    marks = {WITHIN_LIMIT_KEY: True} if decision.is_limited else {}
     refund = Refund(hold=accept.hold, request=marks, compares_refunded=True, now=now)
     return move_money(refund, own_claim, now=now)
 
@@ -136,10 +136,10 @@ def _check_deduction(request: OrderRequest, plan: Acceptance, decision: Decision
     order = request.order
     if _must_choose(request, plan, decision):
         amounts = (plan.doubtful, plan.if_deducted, plan.in_full)
-        doubtful, less, full = (format_amount(amount, order.currency) for amount in amounts)
+        doubtful, reduced, full = (format_amount(amount, order.currency) for amount in amounts)
         raise OrderRequestError(
             f"{doubtful} that was refunded or not captured may have been for these items. Choose"
-            f" whether to deduct it (deduct_unassigned): the refund is {less}, or else {full}.",
+            f" whether to deduct it (deduct_unassigned): the refund is {reduced}, or else {full}.",
             order,
             amount_if_deducted=plan.if_deducted,
             amount_in_full=plan.in_full,
@@ -248,7 +248,7 @@ class _Accept:
         if decision.seen:
             reject_unseen_offline_refund(order, decision.seen)
         if decision.is_limited and plan.amount > (
-            left := left_within_limit(order, trying_again=earlier)
+            left := left_within_limit(order, retry_of=earlier)
         ):
             raise AboveLimit(
                 f"{money} is more than the {format_amount(left, order.currency)} that support may"

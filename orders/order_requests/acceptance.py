@@ -27,13 +27,13 @@ from orders.core.rules.request_rules import (
     order_closure,
     units_to_return,
 )
-from orders.core.rules.withdrawal_rules import delivery_owed, leaves_nothing, units_to_send_back
+from orders.core.rules.withdrawal_rules import delivery_owed, is_full_withdrawal, units_to_send_back
 from orders.models import Operation, Order, OrderRequest
 
 Type, Status = OrderRequest.Type, OrderRequest.Status
 
 ANOTHER_REFUND = "Another refund for these items is in progress. Wait for its result."
-CAPTURE_THE_REST = (
+CAPTURE_REMAINDER = (
     "The payment is only authorised. Capture the items that the buyer keeps, which releases the"
     " others and closes this withdrawal."
 )
@@ -117,7 +117,7 @@ def plan_acceptance(
 def _needs_capture(request: OrderRequest) -> bool:
     """A void would also cancel the items that the buyer keeps."""
     is_authorised = request.order.payment_status == Order.Payment.AUTHORIZED
-    return bool(is_authorised and request.withdrawal and not leaves_nothing(request))
+    return bool(is_authorised and request.withdrawal and not is_full_withdrawal(request))
 
 
 def _refund(amount: int, items: ItemChoice) -> Acceptance:
@@ -191,7 +191,7 @@ def _payment_obstacle(request: OrderRequest) -> str:
     if not order.amount_captured and pending_capture_or_void(order):
         return "A capture or void of this payment is in progress. Wait for its result."
     if _needs_capture(request):
-        return CAPTURE_THE_REST
+        return CAPTURE_REMAINDER
     if order_closure(order, request.type) == Closure.DISPUTED:  # only a withdrawal is still open
         return CLOSURE_MESSAGES[Closure.DISPUTED]
     if order.amount_captured and not (order.amount_refundable and _items(request, Options())):

@@ -14,12 +14,12 @@ from orders.order_requests.records import recorded, request_of
 
 
 @transaction.atomic(durable=True)
-def confirm_address(*, order_id: str, request_id: str, is_wanted: bool, origin: Origin) -> None:
+def confirm_address(*, order_id: str, request_id: str, is_confirmed: bool, origin: Origin) -> None:
     """Safe to repeat. It applies to this order only, and approves no address for a budget."""
     request = request_of(locks.order(order_id), request_id)
     if not is_open(request):
         return
-    if not is_wanted:
+    if not is_confirmed:
         withdraw(request, origin=origin)
     elif needs_buyer(request):
         request.confirmed_at = origin.now

@@ -69,7 +69,7 @@ def request(
         RequestFailed
     """
     try:
-        with response_deadline(timeout, most=max_bytes):
+        with response_deadline(timeout, max_bytes=max_bytes):
             parts = checked_url(url)
             options = {"socket_options": socket_options()} if discard_unsent else {}
             send = partial(_send, method, parts, headers, body, options, timeout=timeout, read=read)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from orders.models import Member
 from orders.ui.spending.actions import INCREASE_PERMISSION
 
-EVERY_MEMBER = frozenset({"orders.view_order", "orders.export_lists"})
-SHIPPERS = EVERY_MEMBER | {
+BASE_PERMISSIONS = frozenset({"orders.view_order", "orders.export_lists"})
+SHIPPERS = BASE_PERMISSIONS | {
     "orders.capture_order",  # an authorised order cannot ship until it is captured
     "orders.confirm_order",
     "orders.ship_order",
@@ -35,7 +35,7 @@ MANAGERS = SHIPPERS | {
     INCREASE_PERMISSION,
 }
 PERMISSIONS: dict[str, frozenset[str]] = {
-    Member.Role.VIEWER: EVERY_MEMBER,
+    Member.Role.VIEWER: BASE_PERMISSIONS,
     Member.Role.SHIPPER: SHIPPERS,
     Member.Role.MANAGER: MANAGERS,
 }

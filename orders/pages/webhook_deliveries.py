@@ -32,14 +32,14 @@ UNDELIVERED = "undelivered"
 
 
 def delivery_log(
-    endpoint: WebhookEndpoint, clock: Clock, asked: Mapping[str, str]
+    endpoint: WebhookEndpoint, clock: Clock, params: Mapping[str, str]
 ) -> dict[str, Any]:
     """Return a page of an endpoint's deliveries, newest first, optionally only undelivered ones.
 
     Raises:
         BadRequest: the cursor is invalid.
     """
-    only_undelivered, older = asked.get("only") == UNDELIVERED, asked.get("older", "")
+    only_undelivered, older = params.get("only") == UNDELIVERED, params.get("older", "")
     # Filter by merchant too, to use its index, which has this order. The other index covers only
     # undelivered rows.
     rows = WebhookDelivery.objects.filter(merchant=endpoint.merchant_id, endpoint=endpoint)
@@ -60,7 +60,7 @@ def delivery_log(
         "deliveries": [_row(delivery, clock) for delivery in deliveries],
         "only_undelivered": only_undelivered,
         "is_first": not older,
-        "older": urlencode({"only": asked.get("only", ""), "older": next_cursor[0]})
+        "older": urlencode({"only": params.get("only", ""), "older": next_cursor[0]})
         if next_cursor
         else "",
     }

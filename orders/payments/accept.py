@@ -138,7 +138,7 @@ def accept(
                     operation=operation, handler=handler, begun_at=begun_at, record=new_key
                 )
             with transaction.atomic(durable=True):
-                locks.limit_waiting(lock_timeout)
+                locks.set_lock_timeout(lock_timeout)
                 context = _acquire_key(claim, operation_id, mandate_id=request.mandate_id)
                 if isinstance(context, ClaimedKey):
                     return context

@@ -83,7 +83,7 @@ class ApprovalNotRequested(NeedsPrerequisite):
         request, claim, now = self.request, self.claim, self.now
         with transaction.atomic(durable=True):
             if request.action == Action.CARD_PAYMENT:
-                locks.limit_waiting(CARD_LOCK_TIMEOUT)
+                locks.set_lock_timeout(CARD_LOCK_TIMEOUT)
             locks.mandate(merchant_id=claim.merchant, mandate_id=self.mandate.id)
             if _lock_newest(request, claim, now=now) != self.used_intent:
                 return

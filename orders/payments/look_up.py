@@ -180,11 +180,11 @@ def fetch_outcome(operation: Operation, reference: str = "") -> Outcome:
 
 
 def look_up_request_for(
-    operation: Operation, reference: str = "", *, with_itself: bool = True
+    operation: Operation, reference: str = "", *, include_self: bool = True
 ) -> LookUpRequest:
     """Build the request with which a handler finds an operation at its provider.
 
-    With `with_itself=False`, the search covers only earlier attempts under the same key.
+    With `include_self=False`, the search covers only earlier attempts under the same key.
     """
     at, now, checkout = Stopwatch.now(), database_now(), operation.checkout
     return LookUpRequest(
@@ -192,7 +192,7 @@ def look_up_request_for(
         reference=operation.reference or reference,
         amount=operation.amount,
         currency=operation.currency,
-        spans=absences.spans_of(operation, with_itself=with_itself),
+        spans=absences.spans_of(operation, include_self=include_self),
         sent_at=operation.provider_sent_at,
         payment=operation.handler_request.get("payment", ""),
         request_digits=lost_requests.operation_digest(operation),

@@ -15,7 +15,7 @@ from orders.base.id_formats import ORDER_ID
 from orders.core.api_objects.provider_documents import OrphanChargeDocument
 from orders.core.locks import CheckoutToPay
 from orders.core.responses import success_response
-from orders.core.rules.checkout_rules import CheckoutInProgress, paid_and_lost
+from orders.core.rules.checkout_rules import CheckoutInProgress, lost_payment_error
 from orders.core.spending.lost_spends import release_lost
 from orders.errors import Invalid, NotFound, ServiceError, ServiceUnavailable, first_or_404
 from orders.handlers.registry import handler_for
@@ -45,7 +45,7 @@ def no_such_checkout(claim: Claim) -> ServiceError:
     """Return the error for a missing checkout, which never existed or was lost after being paid."""
     charges = OrphanCharge.named(claim.merchant, {claim.subject})
     orphan = next((charge for charge in charges if charge.is_held), None)
-    return paid_and_lost(orphan.reference) if orphan else NotFound("No such checkout.")
+    return lost_payment_error(orphan.reference) if orphan else NotFound("No such checkout.")
 
 
 def may_be_paid_already(context: AttemptContext, locked: CheckoutToPay) -> bool:
@@ -96,7 +96,7 @@ def lost_charge(
     is_for_another = orphan.checkout_session_id not in ("", checkout.id)
     if is_for_another and orphan.is_held and _is_lost(orphan.checkout_session_id):
         # The client has recreated the lost checkout and reused the key: it is the same purchase.
-        raise paid_and_lost(orphan.reference)
+        raise lost_payment_error(orphan.reference)
     if orphan.released_at or is_for_another:
         raise keys.KeyReused(
             "This idempotency key paid for a different checkout or for an abandoned purchase. Use"

@@ -52,7 +52,7 @@ UNREACHABLE = Outcome(
     code="unreachable",
     message="The provider could not be reached.",
 )
-GONE = Outcome(
+NO_LONGER_FOUND = Outcome(
     result=Result.UNKNOWN,
     code="not_seen_any_more",
     message=(
@@ -60,7 +60,7 @@ GONE = Outcome(
         " be resubmitted."
     ),
 )
-SPENT = Outcome(
+KEY_UNUSABLE = Outcome(
     result=Result.DECLINED,
     code=KEY_SPENT,
     message=(
@@ -139,14 +139,14 @@ def _earlier_outcome(operation: Operation, handler: Handler) -> Outcome | None:
     same request would move money again. Each earlier attempt was proven to have had no effect when
     it ended; this look-up catches one that took effect later anyway.
     """
-    request = look_up.look_up_request_for(operation, with_itself=False)
+    request = look_up.look_up_request_for(operation, include_self=False)
     if not operation.reference and _is_key_retained(request, handler):
         return None
     connection.close()
     outcome = look_up.query_provider(operation, request)
     if outcome.result is not Result.NOT_SENT:
         return outcome
-    return GONE if operation.reference else None
+    return NO_LONGER_FOUND if operation.reference else None
 
 
 def _is_key_retained(request: LookUpRequest, handler: Handler) -> bool:
@@ -173,7 +173,7 @@ def _resolve_replayed_error(operation: Operation, error: Outcome) -> Outcome:
     connection.close()
     outcome = look_up.query_provider(operation, request)
     if outcome.result is Result.NOT_SENT:
-        outcome = SPENT if has_waited else error
+        outcome = KEY_UNUSABLE if has_waited else error
     return replace(outcome, may_complete_late=True)
 
 

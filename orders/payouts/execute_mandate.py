@@ -11,7 +11,7 @@ from orders.core import audit_entries
 from orders.core.api_objects.payout_documents import payout_changed
 from orders.core.rules.mandate_rules import (
     MandateError,
-    MandateNotYours,
+    MandateNotOwned,
     Spend,
     check_mandate_scope,
     may_use,
@@ -50,7 +50,7 @@ class ExecutionSnapshot:
     context: AttemptContext
     mandate: Mandate
     payout: Payout
-    rival: Payout | None = None
+    duplicate: Payout | None = None
     orphans: list[OrphanPayout] = field(default_factory=list)
 
 
@@ -68,7 +68,7 @@ class Execution:
         """Lock the destination, to serialise its payouts across mandates."""
         mandate, earlier = context.mandate, context.earlier
         if mandate is None or not may_use(mandate, context.claim.actor):
-            raise MandateNotYours
+            raise MandateNotOwned
         # Before the beneficiary is read: an agent must not learn which other ids exist.
         spend = Spend(beneficiary=self.beneficiary_id)
         check_mandate_scope(mandate, spend, currency=mandate.currency, handler="")
@@ -78,7 +78,7 @@ class Execution:
         lock_destination(beneficiary)
         if beneficiary.merchant.is_live:
             # Before this payout is written, or `one_live_payout_per_reference` would reject it.
-            tests = Payout.left_from_testing().filter(beneficiary=beneficiary)
+            tests = Payout.leftover_test_payouts().filter(beneficiary=beneficiary)
             tests.filter(reference=self.reference).update(is_superseded=True)
         if earlier is not None:
             payout = lock_payout(earlier.subject_id)
@@ -98,7 +98,7 @@ class Execution:
             context=context,
             mandate=mandate,
             payout=payout,
-            rival=payout.rivals().select_related("mandate").order_by("id").first(),
+            duplicate=payout.duplicates().select_related("mandate").order_by("id").first(),
             orphans=list(payout.orphans().order_by("id")),
         )
 
@@ -107,7 +107,7 @@ class Execution:
         context, payout, earlier = snapshot.context, snapshot.payout, snapshot.context.earlier
         if earlier is not None and earlier.contradicted_by:
             return payout_plan(payout, context, earlier=earlier, now=self.now)
-        for orphan in [] if snapshot.rival else snapshot.orphans:
+        for orphan in [] if snapshot.duplicate else snapshot.orphans:
             if (orphan.amount, orphan.currency) == (payout.amount, payout.currency):
                 track_changes(orphan).payout = payout
                 lost = _lost_attempt(orphan)
@@ -207,7 +207,7 @@ def _lost_attempt(orphan: OrphanPayout) -> Operation:
 
 def _reject_used_reference(snapshot: ExecutionSnapshot) -> None:
     """Name the payout that holds the reference, with details only if the caller can read it."""
-    if duplicate := snapshot.rival:
+    if duplicate := snapshot.duplicate:
         is_same = duplicate.beneficiary_id == snapshot.payout.beneficiary_id
         recipient = "this beneficiary" if is_same else "the same destination"
         spelling = (

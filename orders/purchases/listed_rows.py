@@ -8,11 +8,11 @@ from typing import Any
 from orders.models import CheckoutSession, Merchant, Operation, Order
 from orders.models.compiled import column_list, fetch, next_object
 
-Listed = type[Order | Operation | CheckoutSession]
+ListedModel = type[Order | Operation | CheckoutSession]
 _DEFERRED = ("search",)
 
 
-def load_purchase_rows(model: Listed, ids: list[str]) -> list[Any]:
+def load_purchase_rows(model: ListedModel, ids: list[str]) -> list[Any]:
     """Return orders or charges with their checkout and merchant, or checkouts, in any order."""
     rows, merchants = [], {}
     for values in map(iter, fetch(_statement(model), [ids])):
@@ -27,7 +27,7 @@ def load_purchase_rows(model: Listed, ids: list[str]) -> list[Any]:
 
 
 @cache
-def _statement(model: Listed) -> str:
+def _statement(model: ListedModel) -> str:
     columns, joins = column_list(model, "listed", defer=_DEFERRED), ""
     if model is not CheckoutSession:
         columns += f", {column_list(CheckoutSession, 'checkout', defer=_DEFERRED)}"

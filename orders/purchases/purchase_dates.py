@@ -111,8 +111,8 @@ def dated_disputes() -> QuerySet[ExternalMovement]:
     disputes = ExternalMovement.objects.filter(
         kind=ExternalMovement.Kind.DISPUTE, amount__gt=0
     ).annotate(opened_at=Coalesce("withdrawn_at", Subquery(first.values("attempted_at")[:1])))
-    took_money = Q(status__in=[External.OPEN, External.LOST]) | Q(opened_at__isnull=False)
-    return disputes.filter(took_money).annotate(at=Coalesce("opened_at", "created_at"))
+    was_withdrawn = Q(status__in=[External.OPEN, External.LOST]) | Q(opened_at__isnull=False)
+    return disputes.filter(was_withdrawn).annotate(at=Coalesce("opened_at", "created_at"))
 
 
 # Payments, refunds and their reversals have the same dates as in `orders.reports.ledger`.

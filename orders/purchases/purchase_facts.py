@@ -308,12 +308,12 @@ def _unknown(operations: Sequence[Operation], *, amount: int = 0) -> dict[str, A
 def _error_charge(charges: Sequence[Operation]) -> dict[str, Any]:
     """Return the newest payment made in error, unless another charge is still unresolved."""
     in_error = error_charges_among(charges)
-    is_overshadowed = any(
+    has_more_severe = any(
         (not charge.is_final or (charge.contradicted_by and not charge.contradiction_ended_at))
         and charge.mismatch_amount is None
         for charge in charges
     )
-    if not in_error or is_overshadowed:
+    if not in_error or has_more_severe:
         return {}
     held = [charge for charge in in_error if not charge.is_returned]
     return {

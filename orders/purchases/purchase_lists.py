@@ -183,16 +183,16 @@ def _load(keys: list[Any]) -> list[Any]:
 
 
 def count_queue(
-    queue: WorkQueue, *, merchants: Sequence[str] | None, is_staff: bool, at_most: int
+    queue: WorkQueue, *, merchants: Sequence[str] | None, is_staff: bool, max_count: int
 ) -> Count:
     """Count the purchases in a work queue, up to a bound."""
-    limit = at_most + 1
+    limit = max_count + 1
     if queue.reaches and queue.reaches(merchants, limit=limit):
-        return _capped(limit, at_most)
+        return _capped(limit, max_count)
     if queue.checkout_ids:
         ids = list(queue.checkout_ids(merchants, is_staff))
         number = count_of(_among_checkouts, None, limit=limit, ids=ids) if ids else 0
-        return _capped(number, at_most)
+        return _capped(number, max_count)
     filters = PurchaseFilters(merchants=merchants, is_staff=is_staff, queue=queue)
     number = count_orders_in(
         *queue.flags, merchants=merchants, limit=limit, for_shipping=filters.is_for_shipping
@@ -200,7 +200,7 @@ def count_queue(
     others = (
         rows.order_by()[:limit].count() for rows in (*_payment_attempts(filters), *_lost(filters))
     )
-    return _capped(number + sum(others), at_most)
+    return _capped(number + sum(others), max_count)
 
 
 def _among_checkouts(_merchants: None) -> QuerySet[Any, Any]:

@@ -53,7 +53,7 @@ from orders.purchases.refunded_duplicates import (
     reversals_of,
 )
 
-ALONE, LIKELY_DUPLICATES, INCONCLUSIVE = "alone", "likely_duplicates", "cannot_tell"
+NO_DUPLICATES, LIKELY_DUPLICATES, INCONCLUSIVE = "alone", "likely_duplicates", "cannot_tell"
 MAX_ROWS = 500
 
 
@@ -203,7 +203,7 @@ def _newest(rows: QuerySet[Operation]) -> list[Operation]:
 def buyer_verdict(order: Order) -> BuyerVerdict:
     """Check the buyer's other orders for the same items and price within 24 hours."""
     if order.is_free or order.merchant.excludes(order.livemode):
-        return BuyerVerdict(verdict=ALONE, sentence="")
+        return BuyerVerdict(verdict=NO_DUPLICATES, sentence="")
     same_number = refunded_for_same_order(order)
     if not (same_number or can_be_compared(order)):
         return BuyerVerdict(
@@ -239,10 +239,12 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
         return BuyerVerdict(verdict=INCONCLUSIVE, sentence=sentence)
     if not similar and candidates:
         sentence = f"The matching {order_names(candidates[:1])} counts as a separate purchase."
-        return BuyerVerdict(verdict=ALONE, sentence=f"{sentence} {separate[candidates[0].id]}")
+        return BuyerVerdict(
+            verdict=NO_DUPLICATES, sentence=f"{sentence} {separate[candidates[0].id]}"
+        )
     if not similar:
         sentence = f"No other order by {buyer} has the same items for {money} within 24 hours."
-        return BuyerVerdict(verdict=ALONE, sentence=sentence)
+        return BuyerVerdict(verdict=NO_DUPLICATES, sentence=sentence)
     if not duplicates:
         sentence = (
             f"The matching {order_names(similar)} was marked as not a duplicate:"
@@ -250,7 +252,7 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
             else f"The matching {order_names(similar)} were marked as not duplicates:"
         )
         reason = intended[similar[0].checkout_id].reason
-        return BuyerVerdict(verdict=ALONE, sentence=f"{sentence} {reason}", similar=similar)
+        return BuyerVerdict(verdict=NO_DUPLICATES, sentence=f"{sentence} {reason}", similar=similar)
     orders = sorted([order, *duplicates], key=lambda each: (each.created_at, each.id))
     active = [each for each in orders if each.id not in reversals]
     if len(active) > 1 and order.id not in reversals:
@@ -265,7 +267,7 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
         )
     is_finished = len(active) < 2 and not set(reversals.values()) & set(UNFINISHED)
     return BuyerVerdict(
-        verdict=ALONE if is_finished else LIKELY_DUPLICATES,
+        verdict=NO_DUPLICATES if is_finished else LIKELY_DUPLICATES,
         sentence=describe_reversals(orders, reversals),
         detail=position_of(order, orders),
         is_reversed=True,

@@ -16,7 +16,7 @@ from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import (
     LIKELY_DUPLICATE,
     LOOKBACK,
-    STORE_ORDER_DOUBLED,
+    STORE_ORDER_DUPLICATED,
     TWO_PAYMENTS,
     UNSYNCED,
 )
@@ -84,8 +84,8 @@ def _likely_duplicates(merchants: Sequence[str] | None, is_staff: bool) -> set[s
     if rare_ids([StatusFlag.CHARGED_TWICE], merchants) == []:
         return ids
     orders = of_merchants(Order.objects.all(), merchants)
-    twice = orders_in(orders, [StatusFlag.CHARGED_TWICE], merchants=merchants)
-    return ids | set(twice.values_list("checkout_id", flat=True))
+    charged_twice = orders_in(orders, [StatusFlag.CHARGED_TWICE], merchants=merchants)
+    return ids | set(charged_twice.values_list("checkout_id", flat=True))
 
 
 def _follow_ups(merchants: Merchants, is_staff: bool) -> set[str]:
@@ -137,9 +137,9 @@ def _store_problem_checkouts(merchants: Merchants) -> Ids:
     unsynced = StoreOrder.unsynced().exclude(is_recent).exclude(pk__in=closed.values("subject"))
     if merchants is not None:
         unsynced = unsynced.filter(store__merchant__in=merchants)
-    findings = of_merchants(Finding.still_open(), merchants).filter(kind=STORE_ORDER_DOUBLED)
-    doubled = Order.objects.filter(pk__in=findings.values("subject")).values_list("checkout")
-    return unsynced.values_list("order__checkout").union(doubled)[:MAX_COLLECTED_IDS]
+    findings = of_merchants(Finding.still_open(), merchants).filter(kind=STORE_ORDER_DUPLICATED)
+    duplicated = Order.objects.filter(pk__in=findings.values("subject")).values_list("checkout")
+    return unsynced.values_list("order__checkout").union(duplicated)[:MAX_COLLECTED_IDS]
 
 
 def _requested(merchants: Merchants, is_staff: bool) -> set[str]:

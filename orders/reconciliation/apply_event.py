@@ -18,11 +18,11 @@ from orders.payments.outcomes.late_outcomes import can_have_order, outcome_of
 from orders.payments.settle import settle
 from orders.payments.sync import fraud_warnings
 from orders.payments.sync.provider_changes import (
-    NOTHING_NEW,
+    NO_CHANGES,
     PaymentUnreadable,
-    follow_contradiction,
     read_and_sync,
     read_payment,
+    sync_contradiction,
 )
 from orders.payouts import events as payout_events
 from orders.reconciliation.lagging_reads import require_reversal
@@ -56,7 +56,7 @@ def apply_event(
         event.operation_id = operation.id
         if order is None and notice.payment and notice.payment == operation.contradicted_by:
             payment = _read(operation, notice.payment)
-            effect = follow_contradiction(operation.id, payment, now=database_now())
+            effect = sync_contradiction(operation.id, payment, now=database_now())
             require_reversal(notice, payment)
             return effect
         effects.append(_apply_to_operation(operation, notice, actor=actor))
@@ -65,7 +65,7 @@ def apply_event(
     if order is None and operation is None and _may_be_orphan(merchant, notice):
         payment = _read(event, notice.payment)
         finding = reconcile_payment(merchant, event.handler, payment, actor=actor)
-        return f"its operation is lost: {finding.kind if finding else NOTHING_NEW}"
+        return f"its operation is lost: {finding.kind if finding else NO_CHANGES}"
     if order is None and operation is not None and notice.reverses:
         effects.append(_apply_reversal_without_order(operation, notice, actor=actor))
     if order is not None and _needs_sync(order, notice):

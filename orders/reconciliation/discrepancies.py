@@ -39,7 +39,7 @@ class ReconciliationCounts:
     for_a_person: int = 0
     not_compared: int = 0
 
-    def count(self, difference: Discrepancy) -> None:
-        self.repaired += difference.repaired
-        self.for_a_person += not difference.repaired
-        self.not_compared += difference.kind == NOT_RECONCILED
+    def count(self, discrepancy: Discrepancy) -> None:
+        self.repaired += discrepancy.repaired
+        self.for_a_person += not discrepancy.repaired
+        self.not_compared += discrepancy.kind == NOT_RECONCILED

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from orders.anomalies.anomaly_kinds import EXTRA_COPIES, STORE_ORDER_DOUBLED, STORE_ORDER_UNKNOWN
+from orders.anomalies.anomaly_kinds import EXTRA_COPIES, STORE_ORDER_DUPLICATED, STORE_ORDER_UNKNOWN
 from orders.base import storable
 from orders.models import Finding, Store, StoreOrder
 from orders.stores.compare import is_closed
@@ -21,7 +21,9 @@ def recorded(store: Store) -> dict[tuple[str, str], Finding]:
     return {(finding.kind, finding.evidence["claimed_order_id"]): finding for finding in findings}
 
 
-def doubled(row: StoreOrder, order: OrderSnapshot, live: list[StoredOrder]) -> Finding | None:
+def duplicate_finding(
+    row: StoreOrder, order: OrderSnapshot, live: list[StoredOrder]
+) -> Finding | None:
     """Return a finding if the store has more live copies than the order needs.
 
     If only a duplicate is left of an order that needs one, the sync state reports that.
@@ -31,7 +33,7 @@ def doubled(row: StoreOrder, order: OrderSnapshot, live: list[StoredOrder]) -> F
         return None
     return Finding(
         merchant_id=row.order.merchant_id,
-        kind=STORE_ORDER_DOUBLED,
+        kind=STORE_ORDER_DUPLICATED,
         subject=row.order_id,
         detail=(
             f"Order {row.order.merchant_order_id or row.order_id} is in the store more than once."

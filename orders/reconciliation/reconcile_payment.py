@@ -16,10 +16,10 @@ from orders.payments.outcomes.late_outcomes import can_have_order, outcome_of
 from orders.payments.restore.hold_orphan import hold_orphan
 from orders.payments.settle import settle
 from orders.payments.sync.provider_changes import (
-    NOTHING_NEW,
+    NO_CHANGES,
     PaymentUnreadable,
-    follow_contradiction,
     read_payment,
+    sync_contradiction,
     sync_payment,
 )
 from orders.reconciliation.discrepancies import Discrepancy
@@ -151,7 +151,7 @@ def _contradiction(
 ) -> Discrepancy | None:
     is_known = payment.reference == operation.contradicted_by
     if is_known:
-        follow_contradiction(operation.id, payment, now=database_now())
+        sync_contradiction(operation.id, payment, now=database_now())
     if payment.status not in MONEY:
         return None
     succeeded = operation.status == Operation.Status.SUCCEEDED
@@ -193,10 +193,10 @@ def reconcile_older_payment(
         merchant=merchant, payment_handler=handler, payment_reference=reference
     ).first()
     if order is None:
-        return _follow_older(merchant, handler, reference, actor=actor)
+        return _sync_older_charge(merchant, handler, reference, actor=actor)
     change = sync_payment(order.id, actor=actor, request_id="")
     order.refresh_from_db()
-    if change == NOTHING_NEW and not order.provider_differs:
+    if change == NO_CHANGES and not order.provider_differs:
         return None
     return Discrepancy(
         kind=ORDER_DIFFERED,
@@ -208,7 +208,7 @@ def reconcile_older_payment(
     )
 
 
-def _follow_older(
+def _sync_older_charge(
     merchant: Merchant, handler: str, reference: str, *, actor: str
 ) -> Discrepancy | None:
     """Track refunds, and failed refunds, of an older charge that has no order."""
@@ -222,5 +222,5 @@ def _follow_older(
         return None
     payment = read_payment(merchant, handler, reference)
     for operation in operations:
-        follow_contradiction(operation.id, payment, now=database_now())
+        sync_contradiction(operation.id, payment, now=database_now())
     return _orphan(merchant, handler, payment, actor=actor) if orphans else None

@@ -13,7 +13,7 @@ from functools import partial
 import structlog
 from django.db.models import F
 
-from orders.anomalies.anomaly_kinds import NOT_AT_THE_PROVIDER, NOT_RECONCILED, ORDER_DIFFERED
+from orders.anomalies.anomaly_kinds import MISSING_AT_PROVIDER, NOT_RECONCILED, ORDER_DIFFERED
 from orders.base.keywords import renamed
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
@@ -130,7 +130,7 @@ def _missing(
     for operation in charges.order_by("submitted_at").iterator():
         if operation.reference not in references:
             yield Discrepancy(
-                kind=NOT_AT_THE_PROVIDER,
+                kind=MISSING_AT_PROVIDER,
                 reference=operation.reference,
                 operation_id=operation.id,
                 order_id=operation.order_id or "",

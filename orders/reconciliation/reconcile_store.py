@@ -14,7 +14,7 @@ from functools import partial
 
 from django.db import transaction
 
-from orders.anomalies.anomaly_kinds import STORE_ORDER_DOUBLED, STORE_ORDER_UNKNOWN
+from orders.anomalies.anomaly_kinds import STORE_ORDER_DUPLICATED, STORE_ORDER_UNKNOWN
 from orders.anomalies.record import upsert_findings
 from orders.anomalies.store_anomalies import KIND_BY_STATE, describe_order
 from orders.base import storable
@@ -150,8 +150,8 @@ class _Run:
         if self._copies[row.order_id].keys() - {row.stored_id}:
             if row.stored_id:
                 self._copies[row.order_id].setdefault(row.stored_id, None)
-            finding = extra_copies.doubled(row, snapshot, self._read_copies(row.order_id))
-        self._record_copies(STORE_ORDER_DOUBLED, row.order_id, finding)
+            finding = extra_copies.duplicate_finding(row, snapshot, self._read_copies(row.order_id))
+        self._record_copies(STORE_ORDER_DUPLICATED, row.order_id, finding)
 
     def _read_copies(self, order_id: str) -> list[StoredOrder]:
         """Return the order's live copies as they are now."""

@@ -182,8 +182,11 @@ def _look_up_outcome(operation: Operation, verdict: str, reference: str) -> Outc
     provider_reference = reference if verdict == SUCCEEDED else ""
     outcome = look_up.fetch_outcome(operation, provider_reference)
     # If the provider no longer recognises an id that it issued, the account has changed.
-    is_mistaken = outcome.code == NO_SUCH_ID and provider_reference not in ("", operation.reference)
-    if outcome.code == OTHER_PAYMENT or is_mistaken:
+    is_wrong_reference = outcome.code == NO_SUCH_ID and provider_reference not in (
+        "",
+        operation.reference,
+    )
+    if outcome.code == OTHER_PAYMENT or is_wrong_reference:
         raise Invalid(outcome.message, errors={"reference": [outcome.message]})
     if (rejection := verdict_error(operation, verdict, outcome)) is not None:
         raise rejection

@@ -31,7 +31,7 @@ from orders.refunds.refund_request_rules import require_undecided
 from orders.refunds.store_request_rules import reject_outdated
 
 NOTHING_OWED = "No failed refund is owed to the buyer."
-REQUEST_WAITS = "A refund of this order is awaiting approval. Finance must decide it first."
+REQUEST_PENDING = "A refund of this order is awaiting approval. Finance must decide it first."
 
 
 def why_no_offline_refund(order: Order, *, owed: int) -> str:
@@ -39,7 +39,7 @@ def why_no_offline_refund(order: Order, *, owed: int) -> str:
     if not owed:
         return NOTHING_OWED
     is_requested = order.refund_requests.filter(status=RefundRequest.Status.WAITING).exists()
-    return REQUEST_WAITS if is_requested else ""
+    return REQUEST_PENDING if is_requested else ""
 
 
 def record_offline_refund(

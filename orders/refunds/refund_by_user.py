@@ -23,7 +23,7 @@ from orders.refunds.refund_request_rules import (
 )
 
 # Marks a refund that counts towards the support limit.
-MARK = "within_support_limit"
+WITHIN_LIMIT_KEY = "within_support_limit"
 
 
 class AboveLimit(OrderStateError):
@@ -65,32 +65,34 @@ def refund_by_user(
             limited=limited,
             now=now,
         ),
-        request={"reason": reason, **({MARK: True} if limited else {})},
+        request={"reason": reason, **({WITHIN_LIMIT_KEY: True} if limited else {})},
         compares_refunded=True,
         now=now,
     )
     return move_money(refund, claim, now=now)
 
 
-def left_within_limit(order: Order, *, trying_again: Operation | None = None) -> int:
+def left_within_limit(order: Order, *, retry_of: Operation | None = None) -> int:
     """Return the amount that support may still refund without approval, in minor units.
 
     It is zero if the merchant has no limit in the order's currency. The refund that is being
-    retried (`trying_again`) is not counted.
+    retried (`retry_of`) is not counted.
     """
     limit = order.merchant.support_refund_limits.get(order.currency, 0)
     if not limit:
         return 0
     refunds = Operation.objects.filter(
-        order_id=order.id, type=Operation.Type.REFUND, **{f"handler_request__{MARK}": True}
+        order_id=order.id,
+        type=Operation.Type.REFUND,
+        **{f"handler_request__{WITHIN_LIMIT_KEY}": True},
     )
     without_effect = Q(
         status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED], contradicted_by=""
     )
     # A late success counts too. It shares a `root_id` with its recovery, so it counts once.
     amounts = dict(refunds.exclude(without_effect).values_list("root_id", "amount"))
-    if trying_again is not None:
-        amounts.pop(trying_again.root_id, None)
+    if retry_of is not None:
+        amounts.pop(retry_of.root_id, None)
     return max(0, limit - sum(amounts.values()))
 
 
@@ -111,7 +113,7 @@ def _hold(
     is_recovery = earlier is not None and bool(earlier.contradicted_by)
     if not is_recovery:
         reject_unseen_offline_refund(order, snapshot)
-    left = left_within_limit(order, trying_again=earlier) if limited else order.amount_captured
+    left = left_within_limit(order, retry_of=earlier) if limited else order.amount_captured
     held_amount, rows = hold_refund(
         order,
         earlier,

@@ -19,7 +19,7 @@ from orders.accounting.store_changes import StoreChanges, rounding_of
 from orders.base.digests import Record, digest_of
 from orders.base.shares import spread
 from orders.core.request_results import units_in_open_return
-from orders.core.rules.fee_rules import name_fees
+from orders.core.rules.fee_rules import allocate_fees
 from orders.core.rules.item_rules import ItemChoice, amounts_left, plan_item_refund
 from orders.core.rules.order_rules import AmountRefundedChanged
 from orders.currencies import format_amount, get_currency
@@ -102,9 +102,9 @@ def _hold(
     entered = _item_choice(order, refund)
     items = entered and with_answers(entered, refund.answers)
     if not (earlier and earlier.contradicted_by):
-        if difference := _describe_discrepancy(order, refund):
+        if discrepancy := _describe_discrepancy(order, refund):
             checks = [{"name": "amount_as_expected", "passed": False}]
-            raise AmountRefundedChanged(difference, order=order, preconditions=checks)
+            raise AmountRefundedChanged(discrepancy, order=order, preconditions=checks)
         account = read_account(order)
         questions = list(repeat_questions(order, account, refund.amount))
         if entered and refund.amount < order.amount_refundable:
@@ -112,8 +112,8 @@ def _hold(
             _check_charges(order, account, refund)
             questions += unit_questions(order, account, entered)
             questions += goodwill_questions(order, account, entered)
-        if items and (doubts := list(unassigned_questions(order, account, items))):
-            questions += doubts
+        if items and (unassigned := list(unassigned_questions(order, account, items))):
+            questions += unassigned
             items = replace(items, despite_unassigned=True)
         require_answers(order, questions, refund.answers)
     return hold_refund(order, earlier, amount=refund.amount, expected=None, items=items, now=now)
@@ -203,4 +203,4 @@ def _item_choice(order: Order, refund: StoreRefund) -> ItemChoice | None:
         restock=refund.restock,
         split=split[:-1],
     )
-    return name_fees(order, choice, refund.fees)
+    return allocate_fees(order, choice, refund.fees)

@@ -74,10 +74,10 @@ def unit_questions(order: Order, account: Account, items: ItemChoice) -> Iterato
     for line in account.lines:
         quantity = items.quantities.get(line.index, 0)
         count = quantity - line.bounced
-        fewest = max(count - line.to_ship, items.returned.get(line.index, 0))
+        minimum = max(count - line.to_ship, items.returned.get(line.index, 0))
         choices = {
             f"units:{line.index}:{quantity}:{n}:{count - n}": _units_label(n, count - n)
-            for n in range(fewest, min(count, line.returnable) + 1)
+            for n in range(minimum, min(count, line.returnable) + 1)
         }
         if len(choices) > 1:
             name = line_name(order.line_items[line.index])
@@ -99,14 +99,14 @@ def goodwill_questions(order: Order, account: Account, items: ItemChoice) -> Ite
             continue
         name, money = line_name(order.line_items[index]), format_amount(extra, order.currency)
         if quantity < items.returned.get(index, 0):
-            doubt = f"{name} has an open return."
+            warning = f"{name} has an open return."
         elif 0 < account.unit_price(index) <= account.goodwill[index] + extra + rounding:
-            doubt = f"Refunds of {name} without a quantity would reach the price of a unit."
+            warning = f"Refunds of {name} without a quantity would reach the price of a unit."
         else:
             continue
         yield Question(
-            f"{doubt} If the {money} is for units, enter their quantity. After goodwill, they still"
-            " ship and can be refunded.",
+            f"{warning} If the {money} is for units, enter their quantity. After goodwill, they"
+            " still ship and can be refunded.",
             {f"goodwill:{index}:{extra}": "This is goodwill"},
         )
 
@@ -114,6 +114,6 @@ def goodwill_questions(order: Order, account: Account, items: ItemChoice) -> Ite
 def unassigned_questions(order: Order, account: Account, items: ItemChoice) -> Iterator[Question]:
     """A refund that a restore lost may have had items, so a manager must assign it instead."""
     is_lost = any(refund.is_lost for refund in account.unassigned)
-    if not is_lost and (doubt := double_refund_warning(order, items, is_strict=True)):
+    if not is_lost and (warning := double_refund_warning(order, items, is_strict=True)):
         answer = f"unrelated:{account.amount_unassigned}:{sum(items.split) + items.shipping}"
-        yield Question(doubt, {answer: "That money was for something else"})
+        yield Question(warning, {answer: "That money was for something else"})

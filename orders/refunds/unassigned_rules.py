@@ -8,7 +8,7 @@ from orders.accounting.order_account import OFFLINE, UNCAPTURED, Account, SplitR
 from orders.accounting.owed_units import owed_units
 from orders.accounting.refund_records import read_account
 from orders.base.order_items import ItemRefund, price_of
-from orders.base.shares import portion
+from orders.base.shares import prorate
 from orders.core.failed_refunds import failed_refunds_of
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.core.rules.order_rules import InvalidTransition
@@ -34,14 +34,14 @@ def reject_if_possibly_refunded(order: Order, choice: ItemChoice, *, is_strict: 
     written for earlier releases refund items after goodwill without a confirmation.
     """
     if not choice.despite_unassigned and (
-        doubt := double_refund_warning(order, choice, is_strict=is_strict)
+        warning := double_refund_warning(order, choice, is_strict=is_strict)
     ):
         raise PossiblyRefunded(
-            f"{doubt} Nothing was refunded. Assign that money first, or confirm this refund with"
+            f"{warning} Nothing was refunded. Assign that money first, or confirm this refund with"
             " despite_unassigned.",
             order=order,
             preconditions=[{"name": "nothing_unassigned", "passed": False}],
-            violations=[doubt],
+            violations=[warning],
         )
 
 
@@ -72,10 +72,10 @@ def double_refund_warning(order: Order, choice: ItemChoice, *, is_strict: bool) 
         elif (refund.id == UNCAPTURED and is_unshipped) or is_strict:
             possible.append(refund)
             total += amount
-    doubtful = certain + (possible if total >= cheapest else [])
-    if not (doubtful and cheapest):
+    candidates = certain + (possible if total >= cheapest else [])
+    if not (candidates and cheapest):
         return ""
-    money = ", and ".join(describe_unassigned(refund, order.currency) for refund in doubtful)
+    money = ", and ".join(describe_unassigned(refund, order.currency) for refund in candidates)
     return f"{money}. That money names no items, so it may have been for these."
 
 
@@ -86,8 +86,8 @@ def _fits(amount: int, items: ItemRefund, account: Account) -> bool:
     amounts = {amount - part for part in shipping if amount > part}
     for line in items["lines"]:
         total, ordered = account.ordered[line["index"]].total, account.lines[line["index"]].ordered
-        counts = (min(portion(value, ordered, total), ordered) for value in amounts)
-        prices |= {portion(total, count, ordered) for count in counts}
+        counts = (min(prorate(value, ordered, total), ordered) for value in amounts)
+        prices |= {prorate(total, count, ordered) for count in counts}
     return bool(amounts & prices)
 
 

@@ -12,19 +12,19 @@ from orders.accounting.tax_by_rate import ByRate, OrderRates, Taxed, less, share
 from orders.models import ExternalMovement, Order
 from orders.reports.sales_tax import TaxBalance
 
-TAKEN, RETURNED = -1, 1
+WITHDRAWN, RETURNED = -1, 1
 
 
 def dispute_taxes(
     order: Order, account: Account, rates: OrderRates, disputes: Sequence[Any]
 ) -> Iterator[tuple[str, int, int, ByRate]]:
-    """Yield a dispute's id, `TAKEN` or `RETURNED`, its amount capped at the sale, and its rates.
+    """Yield a dispute's id, `WITHDRAWN` or `RETURNED`, amount (capped at the sale) and rates.
 
     `disputes` are all of the order's `dated_disputes`. A dispute can exceed the unrefunded amount.
     """
     same_currency = [dispute for dispute in disputes if dispute.currency == order.currency]
     won = [dispute for dispute in same_currency if dispute.status == ExternalMovement.Status.WON]
-    events = [(each.at, TAKEN, each) for each in (*account.refunds, *same_currency)]
+    events = [(each.at, WITHDRAWN, each) for each in (*account.refunds, *same_currency)]
     events += [(max(each.updated_at, each.at), RETURNED, each) for each in won]
     total, step = (
         order.amount_captured or order.amount_total,

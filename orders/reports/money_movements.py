@@ -28,7 +28,7 @@ from orders.models import BalanceReading, BalanceTransaction, Merchant, Operatio
 from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
 from orders.reports.exports import LIVEMODE_CELLS, CsvFormat, iter_batches
 from orders.reports.sales_tax import tax_by_transaction
-from orders.reports.supplier_payouts import BANK_PAYOUT, SUPPLIER_PAYOUT, payouts_behind
+from orders.reports.supplier_payouts import BANK_PAYOUT, SUPPLIER_PAYOUT, payouts_by_transaction
 from orders.search.merchant_scope import Merchants, owned_by
 
 OLDEST_FIRST = ("made_at", "id")
@@ -184,7 +184,7 @@ def movement_rows(
         orders = _orders_of(batch)
         taxes = tax_by_transaction(orders)
         sale_taxes = taxes | _taxes_before_conversion(batch, orders)
-        payouts = payouts_behind(batch)
+        payouts = payouts_by_transaction(batch)
         for row in batch:
             order = orders.get((row.merchant_id, row.payment))
             for side in _both_payouts(row) if row.kind == PAYOUT else [row]:

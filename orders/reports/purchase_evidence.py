@@ -182,10 +182,10 @@ def _missing(
     order: Order, requests: list[Requests], audit_entries: list[MutationAttempt], *, now: datetime
 ) -> Iterable[str]:
     """Yield a note for each kind of record that may have been pruned or left out."""
-    kept_since = now - settings.SARVEX_AUDIT_RETENTION
-    if order.checkout.created_at < kept_since:
+    retained_since = now - settings.SARVEX_AUDIT_RETENTION
+    if order.checkout.created_at < retained_since:
         yield (
-            f"Requests, events and audit entries from before {kept_since:%F} were deleted after"
+            f"Requests, events and audit entries from before {retained_since:%F} were deleted after"
             " their retention period."
         )
     if order.checkout.created_at < now - EVENT_RETENTION:

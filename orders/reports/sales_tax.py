@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from orders.accounting.order_account import Account, SplitRefund
 from orders.accounting.refund_records import read_accounts
 from orders.base.inline import Inline
-from orders.base.shares import portion
+from orders.base.shares import prorate
 from orders.models import BalanceTransaction, Order
 
 Kind = BalanceTransaction.Kind
@@ -86,7 +86,7 @@ def tax_by_transaction(
         # The provider's times are whole seconds, so a refund can tie with its payment.
         history.sort(key=lambda row: not _is_payment(row))
         for row, amount, tax in _in_sale_currency(order, history, accounts.get(order.id)):
-            converted = portion(abs(tax), abs(row.gross), abs(amount)) * (-1 if tax < 0 else 1)
+            converted = prorate(abs(tax), abs(row.gross), abs(amount)) * (-1 if tax < 0 else 1)
             taxes[row.id] = tax if in_sale_currency or row.currency == order.currency else converted
     return taxes
 
@@ -116,7 +116,7 @@ def _in_sale_currency(
     for row in history:
         sign, amount = (-1 if row.gross < 0 else 1), row.gross
         if row.currency != order.currency:
-            amount = sign * portion(captured, abs(row.gross), settled) if settled > 0 else 0
+            amount = sign * prorate(captured, abs(row.gross), settled) if settled > 0 else 0
         if row.kind == Kind.REFUND and (refund := _match(row, amount, unmatched[sign], named)):
             unmatched[sign].remove(refund)
             amount, share = sign * refund.amount, sign * refund.tax

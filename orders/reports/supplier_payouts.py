@@ -18,11 +18,11 @@ def supplier_payouts(merchant: Merchant, *, begin: datetime, end: datetime) -> Q
     payouts = Payout.objects.filter(merchant=merchant, created_at__gte=begin, created_at__lt=end)
     payouts = payouts.exclude(status__in=(Status.FAILED, Status.CANCELLED))
     if merchant.is_live:
-        payouts = payouts.exclude(Exists(Payout.left_from_testing().filter(id=OuterRef("id"))))
+        payouts = payouts.exclude(Exists(Payout.leftover_test_payouts().filter(id=OuterRef("id"))))
     return payouts.select_related("beneficiary").order_by("created_at", "id")
 
 
-def payouts_behind(rows: Collection[BalanceTransaction]) -> dict[int, Payout]:
+def payouts_by_transaction(rows: Collection[BalanceTransaction]) -> dict[int, Payout]:
     """Return the supplier payout that each balance transaction belongs to, if any."""
     others = [row for row in rows if row.kind == BalanceTransaction.Kind.OTHER and row.source]
     payouts = Payout.objects.filter(

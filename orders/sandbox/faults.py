@@ -71,7 +71,7 @@ class Fault:
         return self.kind if isinstance(self.kind, list) else [self.kind]
 
     @property
-    def keeps_error(self) -> bool:
+    def stores_error(self) -> bool:
         """Whether an `error_after` response is stored under the idempotency key.
 
         By default, an HTML or custom body simulates a proxy's error, so it is not stored.

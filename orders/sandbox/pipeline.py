@@ -101,7 +101,7 @@ class Pipeline(ABC):
         stored_errors = (
             self._fault_response(fault)
             for fault in self.faults
-            if fault.action == "error_after" and fault.keeps_error
+            if fault.action == "error_after" and fault.stores_error
         )
         self.commit(response, next(stored_errors, None))
         return response

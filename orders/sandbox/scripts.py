@@ -12,8 +12,8 @@ CARD_FIELDS = Path(__file__).with_name("card_fields.js")
 
 def provider_script(source: Path) -> bytes:
     """Return a script in a scope of its own, in which `sandboxCard` is defined."""
-    words = json.dumps({language: _labels(language) for language in LANGUAGES}).encode()
-    parts = (words, CARD_FIELDS.read_bytes(), source.read_bytes())
+    labels = json.dumps({language: _labels(language) for language in LANGUAGES}).encode()
+    parts = (labels, CARD_FIELDS.read_bytes(), source.read_bytes())
     return b"(() => {\nconst WORDS = %b;\n%b\n%b})();\n" % parts
 
 

@@ -19,7 +19,7 @@ from orders.search_words import plain_words
 
 POSTCODE = re.compile(r"(?=.*[0-9])[a-z0-9]{5,10}")
 # Keeps names, prices and email addresses out. Dashes may be typographic or full-width.
-WRITTEN = re.compile(r"[\w \u2010-\u2015\u2212\uff0d-]+")
+RAW_POSTCODE = re.compile(r"[\w \u2010-\u2015\u2212\uff0d-]+")
 MAX_PART_LENGTH = 5
 MAX_POSTCODES = 3  # each costs a search two queries
 
@@ -41,7 +41,7 @@ def _candidates(parts: list[str]) -> Iterator[tuple[str, str]]:
             ):
                 continue
             code = "".join(plain_words(" ".join(candidate)))
-            if WRITTEN.fullmatch(" ".join(candidate)) and POSTCODE.fullmatch(code):
+            if RAW_POSTCODE.fullmatch(" ".join(candidate)) and POSTCODE.fullmatch(code):
                 yield code, " ".join(remaining)
 
 

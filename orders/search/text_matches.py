@@ -78,7 +78,7 @@ class Matches:
 NO_MATCHES = Matches()
 
 
-class HasWords(Func):
+class HasTerms(Func):
     """Whether a row's `search` matches a text search query."""
 
     template = "%(expressions)s"
@@ -199,26 +199,26 @@ def _match_queries(
         if parsed.postcode:
             own &= has_postcode(parsed.postcode)
         total = _has_amount(parsed, "amount_total", "currency")
-        has_words = _has_words(words, new_orders)
+        has_terms = _has_terms(words, new_orders)
         by_merchant = probing(scope.limit) if total else Q()
-        orders |= _selected(Order, own & total & days & has_words, using=by_merchant)
+        orders |= _selected(Order, own & total & days & has_terms, using=by_merchant)
         if parsed.amounts:
-            orders |= _orders_among(_moved_amount(parsed, scope), has_words)
+            orders |= _orders_among(_moved_amount(parsed, scope), has_terms)
             in_error = Q(pk__in=_charged_in_error(parsed, scope).values("checkout"))
-            has_words = _has_words(words, new_checkouts)
-            checkouts |= _selected(CheckoutSession, in_error & WITHOUT_ORDER & has_words)
+            has_terms = _has_terms(words, new_checkouts)
+            checkouts |= _selected(CheckoutSession, in_error & WITHOUT_ORDER & has_terms)
         # Checkout totals are indexed only as search terms.
         totals = " | ".join([f"'{total_term(amount)}'" for amount in parsed.amounts])
         both = " & ".join([f"({part})" for part in (words, totals) if part])
-        has_words = _has_words(both, new_checkouts)
-        indexed = own & has_words if has_words else probing(scope.limit)
+        has_terms = _has_terms(both, new_checkouts)
+        indexed = own & has_terms if has_terms else probing(scope.limit)
         checkouts |= _selected(CheckoutSession, indexed & total & days & WITHOUT_ORDER)
     return Matches(orders=orders, checkouts=checkouts, are_similar=are_similar)
 
 
-def _has_words(words: str, unindexed: Unindexed) -> Q:
+def _has_terms(words: str, unindexed: Unindexed) -> Q:
     """Return the condition that a row matches a text search query, whether indexed or not."""
-    return Q(HasWords(words)) | is_among("pk", unindexed.matching(words)) if words else Q()
+    return Q(HasTerms(words)) | is_among("pk", unindexed.matching(words)) if words else Q()
 
 
 def _has_amount(parsed: ParsedQuery, amount: str, currency: str) -> Q:

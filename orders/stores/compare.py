@@ -53,15 +53,15 @@ def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund
 
     A refund is reduced by what the store shows of it already, and to what is left of the total.
     """
-    matching, missing, room = Matching(order, stored), [], order.refunded
+    matching, missing, refundable = Matching(order, stored), [], order.refunded
     if stored.total is not None and stored.currency == order.currency:
-        room = stored.total - stored.refunded
+        refundable = stored.total - stored.refunded
     # A refund is matched by its current items, but written in its original form.
     for refund, each in zip(order.refunds, matching.refunds, strict=True):
-        if refund.reference not in matching.recorded and (amount := min(each.rest, room)) > 0:
+        if refund.reference not in matching.recorded and (amount := min(each.rest, refundable)) > 0:
             entered = tuple(map(each.on_line, range(len(refund.parts))))
             missing.append(replace(refund, amount=amount, entered=entered))
-            room -= amount
+            refundable -= amount
     return missing
 
 

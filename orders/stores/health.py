@@ -8,7 +8,7 @@ from django.db.models import F
 from django.db.models.functions import Coalesce, Now
 
 from orders.models import Store
-from orders.models.stores import FAILURES_BEFORE_PAUSE
+from orders.models.stores import FAILURE_THRESHOLD
 
 MAX_BACKOFF = 15  # seconds
 
@@ -20,7 +20,7 @@ def record_success(store: Store) -> None:
 
 def record_failure(store: Store, error: str) -> None:
     """Count a failed call. `store` is the row as it was read before the call."""
-    excess = store.failures + 1 - FAILURES_BEFORE_PAUSE
+    excess = store.failures + 1 - FAILURE_THRESHOLD
     backoff = timedelta(seconds=min(2 ** min(excess, 10), MAX_BACKOFF) if excess >= 0 else 0)
     Store.objects.filter(id=store.id).update(
         failures=F("failures") + 1,

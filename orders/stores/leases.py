@@ -13,7 +13,7 @@ from django.db.models.functions import Now
 
 from idempotency.statements import fetch_all
 from orders.models import StoreOrder
-from orders.models.stores import FAILURES_BEFORE_PAUSE
+from orders.models.stores import FAILURE_THRESHOLD
 from orders.stores.records import OrderSnapshot
 from orders.stores.snapshots import shipping_update_of, snapshot_of
 
@@ -72,7 +72,7 @@ class Lease:
 def claim_due(*, limit: int, with_failing: bool, merchant_id: str = "") -> list[Lease]:
     """Lease up to `limit` due orders. A failing store gets one, and only `with_failing`."""
     parameters = {
-        "failing": FAILURES_BEFORE_PAUSE,
+        "failing": FAILURE_THRESHOLD,
         "share": SHARE,
         "merchant": merchant_id,
         "with_failing": with_failing,

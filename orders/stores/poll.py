@@ -19,7 +19,7 @@ from orders.stores.compare import digest, shipping_digest
 from orders.stores.records import Changes, HoldStatus, StoredOrder, StoredStatus
 from orders.stores.registry import connector_for
 from orders.stores.shipped_statuses import with_shipped_status
-from orders.stores.staff_changes import read_unsettled_again
+from orders.stores.staff_changes import resync_unsettled
 from orders.stores.sync import Database
 from orders.stores.transport import time_limit
 
@@ -72,7 +72,7 @@ def _record(store: Store, changes: Changes) -> None:
     ]
     if changed:
         StoreOrder.wake(store.orders.filter(order_id__in=changed))
-    read_unsettled_again(store)
+    resync_unsettled(store)
     has_more = changes.has_more and changes.cursor != store.poll_cursor
     Store.objects.filter(id=store.id).update(
         poll_cursor=changes.cursor, **({"poll_due_at": Now()} if has_more else {})

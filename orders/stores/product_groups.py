@@ -27,7 +27,7 @@ from orders.stores.quotes import ListedProduct
 
 # A group can have the same name as a SKU.
 GROUP_PREFIX = "group:"
-MAX_REMEMBERED = 1000  # groups in a cursor
+MAX_CURSOR_GROUPS = 1000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,7 +71,7 @@ class _Position:
         return cls(batch, int(skip), tuple(listed))
 
     def dump(self) -> str:
-        parts = [self.batch, str(self.skip), *self.listed[-MAX_REMEMBERED:]]
+        parts = [self.batch, str(self.skip), *self.listed[-MAX_CURSOR_GROUPS:]]
         return paging.encode_cursor("groups", parts)
 
 

@@ -112,7 +112,7 @@ class Matching:
             keys = self._keys(each, pool)
             bare = (key for key in keys if line_of(key) is None)
             each.take(pool, [key for key in bare if self._may_be_for_items(each, pool[key])])
-            each.take(pool, keys, self._amount_for_anything(each))
+            each.take(pool, keys, self._unrestricted_amount(each))
             each.take(pool, [BOUNCED])
         self._match_exactly(self.repayments, pool)
 
@@ -146,7 +146,7 @@ class Matching:
                 return True
         return False
 
-    def _amount_for_anything(self, repayment: Repayment) -> int:
+    def _unrestricted_amount(self, repayment: Repayment) -> int:
         """Return how much of a repayment counts towards the entries, whatever they are for."""
         refund, known = repayment.refund, self._order.known_changes
         if repayment is self.offline:  # only money that was paid after the entries were made

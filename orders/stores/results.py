@@ -29,7 +29,7 @@ from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
 from orders.stores.retry_schedule import AFTER_REJECTION, backoff
 from orders.stores.shipments import apply_shipment
 from orders.stores.snapshots import is_shipped_short, snapshot_of
-from orders.stores.staff_changes import follow_staff_changes
+from orders.stores.staff_changes import sync_staff_changes
 
 State = StoreOrder.State
 
@@ -56,7 +56,7 @@ def record_copy(
         _apply_store_changes(order, row, stored)
         if row.holds and order.shipping_address != snapshot.shipping_address:
             is_current = False  # the store's address may have ended a hold
-    follow_staff_changes(order, snapshot, stored, origin=_origin())
+    sync_staff_changes(order, snapshot, stored, origin=_origin())
     if stored is None or stored.is_paid or stored.status != StoredStatus.OPEN:
         _end_holds(order)
     if stored is not None:
@@ -114,7 +114,7 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
     if is_own and stored is not None:
         _apply_store_changes(order, lease.row, stored)
     if is_own:
-        follow_staff_changes(order, snapshot_of(order), stored, origin=_origin())
+        sync_staff_changes(order, snapshot_of(order), stored, origin=_origin())
     health.record_success(lease.row.store)
 
 

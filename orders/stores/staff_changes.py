@@ -9,7 +9,7 @@ from django.db.models.functions import Now
 
 from idempotency.rows import write
 from orders.accounting.store_changes import StoreChanges, amount_unpaid, on_line
-from orders.base.shares import portion
+from orders.base.shares import prorate
 from orders.core.audit_entries import Origin
 from orders.core.events import order_updated
 from orders.core.noted_holds import update_refund_request_holds
@@ -26,10 +26,10 @@ from orders.stores.snapshots import snapshot_of
 from orders.stores.staff_entries import lowered_by, staff_entries
 from orders.stores.staff_requests import update_request
 
-READ_AGAIN_AFTER = timedelta(minutes=5)
+RESYNC_AFTER = timedelta(minutes=5)
 
 
-def follow_staff_changes(
+def sync_staff_changes(
     order: Order, snapshot: OrderSnapshot, stored: StoredOrder | None, *, origin: Origin
 ) -> None:
     """Update the locked order's changes, request and holds, and tell its managers of new ones.
@@ -70,13 +70,13 @@ def has_changed_again(row: StoreOrder) -> bool:
     return has_changed or bool(outdated_refunds(snapshot, stored))
 
 
-def read_unsettled_again(store: Store) -> None:
+def resync_unsettled(store: Store) -> None:
     """Schedule syncs for open changes. WooCommerce does not list an order for a deleted refund."""
     rows = StoreOrder.unsynced().filter(
         store=store,
         state=StoreOrder.State.DIFFERS,
         due_at=None,
-        synced_at__lt=Now() - READ_AGAIN_AFTER,
+        synced_at__lt=Now() - RESYNC_AFTER,
         order__store_changes__isnull=False,
         order__updated_at__gt=Now() - MAX_UNSENT_AGE,
     )
@@ -115,7 +115,7 @@ def _changes_in(order: OrderSnapshot, stored: StoredOrder) -> StoreChanges:
 def _mistaken_units(known: StoreChanges, mistakes: dict[str, int]) -> dict[int, int]:
     """A mistake ends with its entry, or once a later refund has taken the entry's place."""
     return {
-        index: portion(count, left, on_line(known.mistakes, index))
+        index: prorate(count, left, on_line(known.mistakes, index))
         for index, count in known.mistaken_units.items()
         if (left := on_line(mistakes, index))
     }

@@ -20,7 +20,7 @@ from orders.accounting.store_changes import (
 from orders.core import audit_entries
 from orders.core.audit_entries import Origin
 from orders.core.request_results import units_in_open_return
-from orders.core.rules.fee_rules import name_fees
+from orders.core.rules.fee_rules import allocate_fees
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import STORE, new_refund_request_id
@@ -131,7 +131,7 @@ def _items(order: Order, stored: StoredOrder | None, amount: int) -> ItemChoice 
     rest = amount - _value(order, items)
     shipping = min(on_line(changes.unpaid, len(account.lines)), account.left[-1], rest)
     if shipping > rounding:
-        items = name_fees(order, replace(items, shipping=shipping), stored.edits.fees)
+        items = allocate_fees(order, replace(items, shipping=shipping), stored.edits.fees)
     value = _value(order, items)
     return replace(items, is_goodwill=amount > value) if value else None
 

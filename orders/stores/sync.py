@@ -75,7 +75,7 @@ def sync_order(lease: Lease, database: Database) -> None:
     try:
         stored = sync.run(connector_for(lease.row.store))
         stored = stored and sync.with_details(stored)
-        lacks_note = stored is not None and not sync.leave_notes(stored)
+        lacks_note = stored is not None and not sync.write_notes(stored)
         database(partial(results.record_copy, lease, sync.order, stored, lacks_note=lacks_note))
     except writes.LeaseLost:
         log.warning("store_lease_lost", order=lease.row.order_id)
@@ -200,7 +200,7 @@ class _Sync:
         if is_behind and isinstance(connector, HoldsUpdates):
             send = partial(connector.record_holds, self.order, stored, update)
             stored = self._write(f"holds {update.reference}", send)
-        self._has_holds_note = self._leave_note(stored, holds_note(self.order, update))
+        self._has_holds_note = self._write_note(stored, holds_note(self.order, update))
         return stored
 
     def _update_items(self, stored: StoredOrder) -> StoredOrder:
@@ -221,14 +221,14 @@ class _Sync:
         send = partial(connector.record_shipping, self.order, stored, update)
         return self._write(f"shipping {update.reference}", send)
 
-    def leave_notes(self, stored: StoredOrder) -> bool:
+    def write_notes(self, stored: StoredOrder) -> bool:
         """Return False if a note is unwritten. A note's failure must not hide the sync's result."""
         notes = notes_for(self.order, stored)
         if stored.status != StoredStatus.DELETED and isinstance(self._connector, OrderNotes):
             notes += self._database(partial(return_notes, self._lease.row.order, self.order.url))
-        return self._has_holds_note and all(self._leave_note(stored, note) for note in notes)
+        return self._has_holds_note and all(self._write_note(stored, note) for note in notes)
 
-    def _leave_note(self, stored: StoredOrder, note: Note) -> bool:
+    def _write_note(self, stored: StoredOrder, note: Note) -> bool:
         connector, row = self._connector, self._lease.row
         if not isinstance(connector, OrderNotes):
             return True
@@ -261,14 +261,14 @@ class _Sync:
             raise WriteMayBeRunning
         # The limit starts before the announcement, so no request outlasts the announced time.
         with time_limit(writes.time_limit().total_seconds()):
-            self._database(partial(writes.announce, self._lease, name, self.stored))
+            self._database(partial(writes.record_intent, self._lease, name, self.stored))
             try:
                 result = send()
             except WriteUnconfirmed:
                 self._database(partial(writes.record_unconfirmed, self._lease))
                 raise
             except (StoreUnavailable, WriteRejected):
-                self._database(partial(writes.withdraw, self._lease))
+                self._database(partial(writes.clear_intent, self._lease))
                 raise
         self._lease.row.unconfirmed_write = ""
         if isinstance(result, StoredOrder):

@@ -24,7 +24,7 @@ def time_limit() -> timedelta:
     return limit
 
 
-def announce(lease: Lease, name: str, stored: StoredOrder | None) -> None:
+def record_intent(lease: Lease, name: str, stored: StoredOrder | None) -> None:
     """Commit the intent to write. Raises `LeaseLost` or `WriteRejected`.
 
     A live merchant's store must not ship test orders. A test order without a copy stops syncing.
@@ -50,7 +50,7 @@ def record_unconfirmed(lease: Lease) -> None:
     lease.own_row.update(unconfirmed_until=Now() + settings.SARVEX_STALE_AFTER)
 
 
-def withdraw(lease: Lease) -> None:
+def clear_intent(lease: Lease) -> None:
     """Record that the announced write did nothing."""
     lease.own_row.update(
         unconfirmed_write="", unconfirmed_until=None, may_exist_since=lease.row.may_exist_since

@@ -18,7 +18,7 @@ from orders.models import Operation, Order
 from orders.payments import look_up, submit
 from orders.payments.movements.base import provider_origin
 from orders.payments.outcomes.double_charges import update_charged_twice
-from orders.payments.sync.provider_changes import follow_contradiction, read_payment, sync_payment
+from orders.payments.sync.provider_changes import read_payment, sync_contradiction, sync_payment
 from orders.payouts import follow_up as payouts
 
 log = structlog.get_logger(__name__)
@@ -101,7 +101,7 @@ def _check_extra_payment(operation: Operation) -> None:
     """Read a payment that can have no order: it may have been released while it was recorded."""
     payment = read_payment(operation.merchant, operation.handler, operation.contradicted_by)
     now = database_now()
-    follow_contradiction(operation.id, payment, now=now)
+    sync_contradiction(operation.id, payment, now=now)
     # The checkout's order may be newer than the extra payment.
     update_charged_twice(operation.subject_id, origin=provider_origin(operation, now=now))
 

@@ -221,13 +221,13 @@ def _send(request: HttpRequest, viewer: Viewer, form: ExportForm) -> HttpRespons
     merchant = viewer.merchant or data["merchant"]
     zone = ZoneInfo(merchant.time_zone) if merchant else viewer.clock.zone
     first, last = form.days()
-    spelling = CsvFormat(zone=zone, has_decimal_comma=data["numbers"] == COMMA)
+    csv_format = CsvFormat(zone=zone, has_decimal_comma=data["numbers"] == COMMA)
     scope = ExportScope(
         merchant=merchant,
         merchant_ids=[merchant.id] if merchant else viewer.merchant_ids,
         begin=start_of_day(first, zone),
         end=start_of_day(last + timedelta(days=1), zone),
-        csv_format=spelling,
+        csv_format=csv_format,
     )
     merchant_id = merchant.id if merchant else ""
     filters = {"merchant": merchant_id, "since": f"{first}", "until": f"{last}"}
@@ -239,7 +239,7 @@ def _send(request: HttpRequest, viewer: Viewer, form: ExportForm) -> HttpRespons
         label="-".join(filter(None, [data["file"], merchant_id, f"{first}", f"{last}"])),
         merchant_id=merchant_id,
         filters={name: value for name, value in filters.items() if value},
-        csv_format=spelling,
+        csv_format=csv_format,
     )
 
 

@@ -114,16 +114,16 @@ def _send(
     synced_until = known_until([merchant.id])
     if synced_until is None or synced_until < start_of_day(next_month(month), zone):
         read_balance(merchant, time_limit=SYNC_TIMEOUT)
-    spelling = CsvFormat(zone=zone, has_decimal_comma=request.POST.get("numbers") == COMMA)
+    csv_format = CsvFormat(zone=zone, has_decimal_comma=request.POST.get("numbers") == COMMA)
     return send_file(
         request,
-        month_rows(month_report(merchant, month, now=now), csv_format=spelling),
+        month_rows(month_report(merchant, month, now=now), csv_format=csv_format),
         actor=viewer.actor,
         name="month-end",
         label=f"month-end-{merchant.id}-{month:%Y-%m}",
         merchant_id=merchant.id,
         filters={"merchant": merchant.id, "month": f"{month:%Y-%m}"},
-        csv_format=spelling,
+        csv_format=csv_format,
     )
 
 

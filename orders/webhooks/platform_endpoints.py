@@ -123,14 +123,14 @@ def _update(
     endpoint = lock_endpoint(merchant_id, endpoint_id)
     if not secret and _is_current(endpoint, subscription):
         return endpoint
-    is_repeat = endpoint.url == subscription.url and _has_secret(endpoint, secret)
-    may_work_now = bool(secret) or endpoint.url != subscription.url
+    is_unchanged = endpoint.url == subscription.url and _has_secret(endpoint, secret)
+    may_resume = bool(secret) or endpoint.url != subscription.url
     endpoint.url, endpoint.format_options = subscription.url, dict(subscription.options)
     endpoint.shared_secret_sealed = encrypt(secret)
     endpoint.save(update_fields=["url", "format_options", "shared_secret_sealed"])
-    if not may_work_now:
+    if not may_resume:
         return endpoint
-    if secret and not is_repeat:
+    if secret and not is_unchanged:
         notify_endpoint("changed", endpoint, actor=actor, now=now)
     audit_endpoint("update_webhook_endpoint", endpoint, actor=actor, now=now)
     reasons = WebhookEndpoint.DisabledReason

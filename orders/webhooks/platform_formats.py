@@ -31,12 +31,14 @@ class WebhookFormat(Protocol):
         """Return the signed headers for `delivery.body`, with lower-case names."""
 
 
-def format_named(name: str) -> WebhookFormat:
+def get_webhook_format(name: str) -> WebhookFormat:
     webhook_format: WebhookFormat = import_string(settings.WEBHOOK_FORMATS[name])()
     return webhook_format
 
 
 def shared_secret_platforms() -> dict[str, str]:
     """Return the platform label of each format that merchants register, by the format's name."""
-    labels = {name: format_named(name).shared_secret_platform for name in settings.WEBHOOK_FORMATS}
+    labels = {
+        name: get_webhook_format(name).shared_secret_platform for name in settings.WEBHOOK_FORMATS
+    }
     return {name: label for name, label in labels.items() if label}

@@ -18,7 +18,7 @@ from orders.core.events import ORDER_CREATED
 from orders.models import Order, WebhookDelivery
 from orders.models.secrets import SecretUnreadable
 from orders.webhooks.claims import leased
-from orders.webhooks.platform_formats import NotSendable, WebhookFormat, format_named
+from orders.webhooks.platform_formats import NotSendable, WebhookFormat, get_webhook_format
 
 log = structlog.get_logger(__name__)
 
@@ -32,7 +32,7 @@ def prepare(delivery: WebhookDelivery, *, now: datetime) -> dict[str, str] | Non
         NotSendable
     """
     try:
-        webhook_format = format_named(delivery.endpoint.format)
+        webhook_format = get_webhook_format(delivery.endpoint.format)
         if not _ensure_body(delivery, webhook_format):
             return None
         return webhook_format.headers(delivery, now=now)

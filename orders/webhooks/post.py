@@ -36,7 +36,7 @@ class Outcome:
 
 def post(url: str, body: bytes, headers: Mapping[str, str]) -> Outcome:
     """Send a body to a URL, once. Redirects are not followed, and proxies are not used."""
-    began = time.monotonic()
+    started_at = time.monotonic()
     status, text, error, delay = None, b"", "", timedelta(0)
     try:
         response = request(
@@ -57,7 +57,7 @@ def post(url: str, body: bytes, headers: Mapping[str, str]) -> Outcome:
         body=text.decode("utf-8", "replace").replace("\0", "\ufffd"),
         error=error,
         retry_after=delay,
-        duration_ms=round((time.monotonic() - began) * 1000),
+        duration_ms=round((time.monotonic() - started_at) * 1000),
     )
 
 

@@ -190,9 +190,9 @@ def notify_endpoint(action: str, endpoint: WebhookEndpoint, *, actor: str, now: 
 
 
 def audit_endpoint(
-    verb: str, endpoint: WebhookEndpoint, *, actor: str, now: datetime, **details: str
+    action: str, endpoint: WebhookEndpoint, *, actor: str, now: datetime, **details: str
 ) -> None:
     facts = {"webhook_endpoint_id": endpoint.id, **details}
     record(
-        [change_entry(verb, actor=actor, now=now, facts=facts, merchant_id=endpoint.merchant_id)]
+        [change_entry(action, actor=actor, now=now, facts=facts, merchant_id=endpoint.merchant_id)]
     )

@@ -22,7 +22,7 @@ _DOUBLE_QUOTED = re.compile(r'"((?:\\.|[^"\\])*)"(?:\s*#.*)?')
 _NAMED_ADDRESS = re.compile(r'("[^"]*"\s*<[^<>]+>)(?:\s+#.*)?')
 _QUOTES = tuple("'\"\u2018\u2019\u201c\u201d\u201e")
 # Whitespace, and invisible characters left by copying from a web page or joining two files.
-_MARGINS = re.compile(r"^[\s\ufeff\u200b]+|[\s\ufeff\u200b]+$")
+_OUTER_WHITESPACE = re.compile(r"^[\s\ufeff\u200b]+|[\s\ufeff\u200b]+$")
 _UNREADABLE = re.compile(r"[\x00\ufffd]")
 _OUR_NAMES = re.compile(r"(?i)SARVEX_\w+|SECRET_KEY\w*|DATABASE_URL|REDIS_URL|ALLOWED_HOSTS")
 
@@ -42,7 +42,7 @@ def parse(content: bytes) -> dict[str, Assignment]:
     """
     assignments = {}
     for number, text in enumerate(re.split(r"\r\n|\r|\n", _decode(content)), start=1):
-        line = _MARGINS.sub("", text)
+        line = _OUTER_WHITESPACE.sub("", text)
         if not line or line.startswith("#"):
             continue
         match = _ASSIGNMENT.fullmatch(line)

@@ -6,7 +6,7 @@ import atexit
 import gc
 
 
-def collect_less_often() -> None:
+def raise_gc_threshold() -> None:
     """Raise the collection threshold. Call this before Django's setup.
 
     Building queries allocates many short-lived objects. At Python's default threshold of 700,

@@ -19,7 +19,7 @@ from django.db.migrations import Migration
 from django.db.migrations.loader import MigrationLoader
 from psycopg import sql
 
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 from sarvex.database.table_locks import tables_to_lock
 
 OWN_APPS = ("audit", "idempotency", "orders")
@@ -60,7 +60,7 @@ def main() -> None:
     if not squawk.exists():
         sys.exit('squawk is not installed: "make lint" installs the locked requirements')
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
-    collect_less_often()
+    raise_gc_threshold()
     django.setup()
     scripts = statements_of_migrations()
     if problems := list(_lock_problems(scripts)):

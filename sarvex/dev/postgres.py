@@ -99,17 +99,17 @@ def _initialise(paths: ServerPaths, programs: Path) -> None:
     """Run initdb in a temporary folder and rename it, so that the data is never incomplete."""
     for leftover in paths.root.glob("postgres.new-*"):
         shutil.rmtree(leftover)  # from an interrupted start; the lock rules out a current one
-    draft = paths.root / f"postgres.new-{secrets.token_hex(4)}"
-    draft.mkdir(mode=0o700)
+    temp_dir = paths.root / f"postgres.new-{secrets.token_hex(4)}"
+    temp_dir.mkdir(mode=0o700)
     passwords = {OWNER: secrets.token_urlsafe(24), ROLE: secrets.token_urlsafe(24)}
-    password_file = draft.with_suffix(".password")
+    password_file = temp_dir.with_suffix(".password")
     password_file.touch(mode=0o600)
     password_file.write_text(passwords[OWNER], encoding="ascii")
-    for path in (draft, password_file):
+    for path in (temp_dir, password_file):
         paths.account.own(path)
     command: list[str | Path] = [
         programs / "initdb",
-        f"--pgdata={draft}",
+        f"--pgdata={temp_dir}",
         f"--username={OWNER}",
         f"--pwfile={password_file}",
         "--auth=scram-sha-256",
@@ -122,10 +122,10 @@ def _initialise(paths: ServerPaths, programs: Path) -> None:
         spawning.run(command, paths.account, _log(paths), failure="initdb failed")
     finally:
         password_file.unlink()
-    passwords_path = draft / "sarvex-passwords.json"
+    passwords_path = temp_dir / "sarvex-passwords.json"
     passwords_path.touch(mode=0o600)
     passwords_path.write_text(json.dumps(passwords), encoding="ascii")
-    draft.rename(paths.postgres_data)
+    temp_dir.rename(paths.postgres_data)
 
 
 def _start_postmaster(paths: ServerPaths, programs: Path, *, tethered: bool) -> RunningPostgres:
@@ -142,7 +142,7 @@ def _start_postmaster(paths: ServerPaths, programs: Path, *, tethered: bool) -> 
             command,
             paths.account,
             _log(paths),
-            dies_with_us=signal.SIGINT if tethered else None,
+            parent_death_signal=signal.SIGINT if tethered else None,
         )
         server = RunningPostgres(child.pid, port)
         while child.poll() is None:

@@ -83,13 +83,13 @@ def _copied(package: Path, root: Path) -> Path:
     copy = root / f"{package.name}-{hashlib.sha256(mark.encode()).hexdigest()[:12]}"
     if copy.exists():
         return copy
-    draft = Path(tempfile.mkdtemp(prefix="copy.", dir=root))
+    temp_dir = Path(tempfile.mkdtemp(prefix="copy.", dir=root))
     for source in (package, libraries):
         if source.exists():
             unneeded = shutil.ignore_patterns("__pycache__", "*.a")
-            shutil.copytree(source, draft / source.name, ignore=unneeded)
-    for path in (draft, *draft.rglob("*")):
+            shutil.copytree(source, temp_dir / source.name, ignore=unneeded)
+    for path in (temp_dir, *temp_dir.rglob("*")):
         mode = path.stat().st_mode
         path.chmod(0o755 if stat.S_ISDIR(mode) or mode & 0o100 else 0o644)
-    draft.rename(copy)
+    temp_dir.rename(copy)
     return copy

@@ -27,7 +27,7 @@ from sarvex.dev.private import write_private
 from sarvex.dev.procfile import DEVELOPMENT, commands_of
 from sarvex.dev.server_paths import server_paths
 from sarvex.dev.supervisor import MARK, Supervisor, terminate_marked
-from sarvex.dev.tether import follow_parent
+from sarvex.dev.tether import set_parent_death_signal
 from sarvex.installation import IMPORT_ROOT, run_command, working_folder
 
 READY_TIMEOUT = 300.0  # seconds of waiting for a process, before its logs are pointed out
@@ -36,7 +36,7 @@ MAX_STARTUP_CRASHES = 4  # crashes in a row before the stack was ever ready
 
 def main() -> None:
     """Run the stack for `make run`, and stop it if make is killed."""
-    follow_parent(signal.SIGTERM)
+    set_parent_death_signal(signal.SIGTERM)
     run_stack(sys.argv[1:], prog="python -m sarvex.dev.run")
 
 
@@ -221,11 +221,11 @@ class Stack:
         if not self.simulated:
             commands.pop("sandbox", None)
         elif self.has_demo and "sandbox" in commands:
-            demonstration = self._demo()
+            demo_state = self._demo()
             events = f"{self.address}/handlers/stripe/{demo.MERCHANT}/events"
             commands["sandbox"] += ["--webhook-url", events]
-            commands["sandbox"] += ["--webhook-secret", demonstration.stripe_webhook_secret]
-            commands["sandbox"] += ["--demo-key", demonstration.stripe_secret_key]
+            commands["sandbox"] += ["--webhook-secret", demo_state.stripe_webhook_secret]
+            commands["sandbox"] += ["--demo-key", demo_state.stripe_secret_key]
         self._print_detail(f"starting {', '.join(commands)}")
         self.supervisor.start(
             {name: commands.pop(name) for name in ("sandbox", "web") if name in commands}
@@ -286,13 +286,13 @@ class Stack:
             if order_id := self._demo().cart_order:
                 self._print_detail(f"the cart's order is at {self.address}/orders/{order_id}")
 
-    def _show_details(self, demonstration: demo.Demo) -> None:
+    def _show_details(self, demo_state: demo.Demo) -> None:
         show(f"\n  catalogue      TEE-M and more, discount code {demo.DISCOUNT_CODE}")
         show(f"  simulators     {', '.join(self.simulated) or 'none'}")
         show(f"  test cards     {self.address}/admin/docs/start/sandbox.md\n")
-        demo.show_mcp(demonstration, self.address)
-        if "stripe" in self.simulated and demonstration.woo.credentials:
-            demo.show_woo(demonstration.woo)
+        demo.show_mcp(demo_state, self.address)
+        if "stripe" in self.simulated and demo_state.woo.credentials:
+            demo.show_woo(demo_state.woo)
 
     def _run_demo(self, module: str, activity: str) -> None:
         if self.ending.is_set():

@@ -66,26 +66,26 @@ def main() -> None:
 def _seed(home: Path) -> None:
     from orders.models import Merchant  # needs Django's setup
 
-    demonstration = demo.read(home)
-    assert demonstration is not None, "`make run` saves the demo state first"
-    if demonstration.complete and not Merchant.objects.filter(id=MERCHANT).exists():
+    demo_state = demo.read(home)
+    assert demo_state is not None, "`make run` saves the demo state first"
+    if demo_state.complete and not Merchant.objects.filter(id=MERCHANT).exists():
         demo.path_in(home).unlink()  # the database has been replaced
         return
     try:
-        if not demonstration.complete:
-            demonstration.api_keys = _merchant_keys(MERCHANT, "Demo shop", demonstration)
-            demo.write(home, demonstration)
-            _create_users(demonstration)
-            demonstration.complete = True
-            demo.write(home, demonstration)
-        _connect(demonstration, sys.argv[1:])
-        _seed_stores(home, demonstration, with_shop="stripe" in sys.argv[1:])
-        if "stripe" in demonstration.handlers:
-            _prepare_samples(home, demonstration)
-            _prepare_errand(home, demonstration)
+        if not demo_state.complete:
+            demo_state.api_keys = _merchant_keys(MERCHANT, "Demo shop", demo_state)
+            demo.write(home, demo_state)
+            _create_users(demo_state)
+            demo_state.complete = True
+            demo.write(home, demo_state)
+        _connect(demo_state, sys.argv[1:])
+        _seed_stores(home, demo_state, with_shop="stripe" in sys.argv[1:])
+        if "stripe" in demo_state.handlers:
+            _prepare_samples(home, demo_state)
+            _prepare_errand(home, demo_state)
     except CommandError as error:
         sys.exit(str(error))
-    demo.write(home, demonstration)
+    demo.write(home, demo_state)
 
 
 def _sandbox() -> SandboxControl:
@@ -96,22 +96,22 @@ def _service_url() -> str:
     return f"http://127.0.0.1:{os.environ['PORT']}"
 
 
-def _connect(demonstration: Demo, handlers: list[str]) -> None:
+def _connect(demo_state: Demo, handlers: list[str]) -> None:
     # Both import models.
     from sarvex.dev.demos.demo_agents import seed_agent_settings, seed_public_keys
     from sarvex.dev.demos.demo_providers import connect, prepare_spending
 
     sandbox, service_url = _sandbox(), _service_url()
-    demonstration.handlers = [
+    demo_state.handlers = [
         handler for handler in handlers if connect(sandbox, handler, service_url=service_url)
     ]
-    if "stripe" in demonstration.handlers:
-        prepare_spending(sandbox, demonstration, service_url=service_url)
-    seed_agent_settings(simulates_stripe="stripe" in demonstration.handlers)
-    seed_public_keys(sandbox, demonstration.handlers)
+    if "stripe" in demo_state.handlers:
+        prepare_spending(sandbox, demo_state, service_url=service_url)
+    seed_agent_settings(simulates_stripe="stripe" in demo_state.handlers)
+    seed_public_keys(sandbox, demo_state.handlers)
 
 
-def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:
+def _seed_stores(home: Path, demo_state: Demo, *, with_shop: bool) -> None:
     """Each part is created once, also in a home from before stores existed."""
     # Both import models.
     from orders.models import Merchant
@@ -123,56 +123,56 @@ def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:
     )
 
     merchant = Merchant.objects.get(id=MERCHANT)
-    demonstration.has_remote_store = merchant.store is not None
+    demo_state.has_remote_store = merchant.store is not None
     # The samples need today's products, also where an earlier release began the demo.
-    begins_samples = not demonstration.has_samples and not demonstration.gallery.api_keys
-    if not demonstration.has_catalogue or (begins_samples and "stripe" in demonstration.handlers):
+    begins_samples = not demo_state.has_samples and not demo_state.gallery.api_keys
+    if not demo_state.has_catalogue or (begins_samples and "stripe" in demo_state.handlers):
         if not merchant.is_live and not any(getattr(merchant, name) for name in CONTACT_DETAILS):
             call_command("set_merchant", MERCHANT, **CONTACT_DETAILS, stdout=StringIO())
         seed_catalogue()
-        demonstration.has_catalogue = True
+        demo_state.has_catalogue = True
     seed_details()
     seed_pictures(os.environ.get("SARVEX_URL") or _service_url())
     if not with_shop:
         return
-    woo = demonstration.woo
+    woo = demo_state.woo
     if not woo.api_keys:
-        demo.write(home, demonstration)  # the secrets, before they are used
+        demo.write(home, demo_state)  # the secrets, before they are used
         _create_shop(WOO_MERCHANT, "Demo WooCommerce shop", WOO_MEMBER, woo)
-        demo.write(home, demonstration)
+        demo.write(home, demo_state)
     connect_shop(_sandbox(), woo, service_url=_service_url())
 
 
-def _prepare_samples(home: Path, demonstration: Demo) -> None:
+def _prepare_samples(home: Path, demo_state: Demo) -> None:
     """Create the gallery's merchant, unless an earlier release has added its own samples."""
     # All import models.
     from orders.models import Merchant
     from orders.reconciliation.read_balances import read_balance
     from sarvex.dev.demos.demo_providers import connect_stripe
 
-    gallery = demonstration.gallery
-    if not gallery.api_keys and not demonstration.has_samples:
-        demo.write(home, demonstration)  # the secrets, before they are used
+    gallery = demo_state.gallery
+    if not gallery.api_keys and not demo_state.has_samples:
+        demo.write(home, demo_state)  # the secrets, before they are used
         _create_shop(demo.GALLERY_MERCHANT, "Gallery of failures", demo.GALLERY_MEMBER, gallery)
-        demo.write(home, demonstration)
+        demo.write(home, demo_state)
     if gallery.api_keys:
         connect_stripe(_sandbox(), demo.GALLERY_MERCHANT, gallery, service_url=_service_url())
-    if len(demonstration.handlers) == len(settings.API_BASE_SETTINGS):  # all are simulators
+    if len(demo_state.handlers) == len(settings.API_BASE_SETTINGS):  # all are simulators
         # After a long break, the dashboard would warn of a late sync until the worker's next turn.
         read_balance(Merchant.objects.get(id=MERCHANT), time_limit=timedelta(seconds=30))
 
 
-def _prepare_errand(home: Path, demonstration: Demo) -> None:
+def _prepare_errand(home: Path, demo_state: Demo) -> None:
     """Each start needs a new buyer: for the previous one, all fifty carts would be repeats."""
     # Both import models.
     from sarvex.dev.demos.assistant_seeding import connect_new_buyer, open_to_buyers
     from sarvex.dev.demos.demo_providers import connect_stripe
 
-    shop, merchant_id = demonstration.errand, demo.ERRAND_MERCHANT
+    shop, merchant_id = demo_state.errand, demo.ERRAND_MERCHANT
     if not shop.api_keys:
-        demo.write(home, demonstration)  # the secrets, before they are used
+        demo.write(home, demo_state)  # the secrets, before they are used
         shop.api_keys = _merchant_keys(merchant_id, "Errand demo", shop)
-        demo.write(home, demonstration)
+        demo.write(home, demo_state)
     connect_stripe(_sandbox(), merchant_id, shop, service_url=_service_url())
     open_to_buyers(merchant_id, SKUS)
     shop.assistant = connect_new_buyer(merchant_id)
@@ -185,12 +185,12 @@ def _create_shop(merchant_id: str, name: str, manager: str, shop: WooDemo | Gall
 
 
 def _merchant_keys(
-    merchant_id: str, name: str, demonstration: Demo | WooDemo | Gallery | ErrandShop
+    merchant_id: str, name: str, demo_state: Demo | WooDemo | Gallery | ErrandShop
 ) -> dict[str, str]:
     """Create the merchant; one that an interrupted seeding created gets new keys."""
     options = [f"--name={name}", "--currency=usd", "--skip-key-check"]
-    options += [f"--stripe-secret-key={demonstration.stripe_secret_key}"]
-    options += [f"--stripe-webhook-secret={demonstration.stripe_webhook_secret}"]
+    options += [f"--stripe-secret-key={demo_state.stripe_secret_key}"]
+    options += [f"--stripe-webhook-secret={demo_state.stripe_webhook_secret}"]
     try:
         keys: dict[str, str] = _json("create_merchant", merchant_id, *options)["api_keys"]
     except CommandError as error:
@@ -205,15 +205,15 @@ def _merchant_keys(
     return keys
 
 
-def _create_users(demonstration: Demo) -> None:
+def _create_users(demo_state: Demo) -> None:
     for username, role in MEMBERS.items():
         _create(
             "create_member",
             [MERCHANT, username, f"--role={role}"],
-            demonstration.passwords[username],
+            demo_state.passwords[username],
         )
     for username, group in STAFF.items():
-        _create("create_staff", [username, f"--group={group}"], demonstration.passwords[username])
+        _create("create_staff", [username, f"--group={group}"], demo_state.passwords[username])
 
 
 def _create(command: str, arguments: list[str], password: str) -> None:

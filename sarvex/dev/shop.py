@@ -84,10 +84,10 @@ def register(api: Api, url: str) -> str:
 
 
 def main(port: int) -> None:
-    demonstration = demo.read(Path(os.environ["SARVEX_HOME"]))
-    assert demonstration is not None, "the demo merchant has been seeded"
-    api = Api(f"http://127.0.0.1:{os.environ['PORT']}", demonstration.api_keys["merchant"])
-    Shop.agent = Api(api.base, demonstration.api_keys["agent"])
+    demo_state = demo.read(Path(os.environ["SARVEX_HOME"]))
+    assert demo_state is not None, "the demo merchant has been seeded"
+    api = Api(f"http://127.0.0.1:{os.environ['PORT']}", demo_state.api_keys["merchant"])
+    Shop.agent = Api(api.base, demo_state.api_keys["agent"])
     try:
         Shop.secret = register(api, f"http://127.0.0.1:{port}{PATH}")
     except DemoError as failure:

@@ -27,7 +27,7 @@ def start(
     account: Account,
     log: Path,
     *,
-    dies_with_us: signal.Signals | None,
+    parent_death_signal: signal.Signals | None,
 ) -> subprocess.Popen[bytes]:
     """Start a server in its own session, so that it does not receive the terminal's Ctrl-C."""
     output = logs.open_log(log)
@@ -39,7 +39,7 @@ def start(
             stderr=output,
             env=environment(),
             start_new_session=True,
-            preexec_fn=tethered(dies_with_us) if dies_with_us else None,
+            preexec_fn=tethered(parent_death_signal) if parent_death_signal else None,
             **account.spawn_arguments(),
         )
     finally:

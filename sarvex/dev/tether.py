@@ -29,7 +29,7 @@ def tethered(number: signal.Signals) -> Callable[[], None]:
     return in_child
 
 
-def follow_parent(number: signal.Signals) -> None:
+def set_parent_death_signal(number: signal.Signals) -> None:
     """Ask the kernel for the signal `number` when the parent process exits."""
     parent = os.getppid()
     if _libc is not None:

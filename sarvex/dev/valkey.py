@@ -59,7 +59,7 @@ def start(places: ServerPaths, *, tethered: bool) -> RunningValkey:
             [program, _configuration(places, port, password)],
             places.account,
             _log(places),
-            dies_with_us=signal.SIGTERM if tethered else None,
+            parent_death_signal=signal.SIGTERM if tethered else None,
         )
         server = RunningValkey(child.pid, port, password)
         while child.poll() is None and time.monotonic() < deadline:

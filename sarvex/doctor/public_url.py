@@ -30,8 +30,8 @@ TIMEOUT = 10  # seconds
 MAX_RESPONSE_SIZE = 16 * 1024
 HELP = "docs/operators/deployment.md#reverse-proxy"
 # Reserved for documentation (RFC 5737), and repeated to reach past any number of proxies.
-FORGED_ADDRESS = "192.0.2.1"
-FORGED_CHAIN = ", ".join([FORGED_ADDRESS] * 10)
+FORGED_IP = "192.0.2.1"
+FORGED_CHAIN = ", ".join([FORGED_IP] * 10)
 
 
 class ProbeFailed(Exception):
@@ -167,7 +167,7 @@ def _check_forged_headers(baseline: Report) -> list[Finding]:
 
 def _chosen_by_client(baseline: Report, forged: Report) -> str:
     changes = {
-        "its IP address": forged["client"] == FORGED_ADDRESS,
+        "its IP address": forged["client"] == FORGED_IP,
         "the scheme": forged["scheme"] != baseline["scheme"],
         "the host": forged["host"] != baseline["host"],
     }

@@ -12,13 +12,13 @@ from django.db.migrations.exceptions import MigrationSchemaMissing
 from django.db.utils import OperationalError, ProgrammingError
 from psycopg.errors import InsufficientPrivilege
 
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 from sarvex.installation import run_command
 
 
 def execute(argv: list[str]) -> None:
     """Run the command. Invalid settings, no database or a missing privilege exit with one line."""
-    collect_less_often()
+    raise_gc_threshold()
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
     try:
         # A command has one thread: a pool would only delay a connection error.

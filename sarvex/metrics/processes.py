@@ -64,13 +64,13 @@ def _merge(paths: list[Path], *, to: Path) -> None:
     for path in (to, *paths) if to.exists() else paths:
         for series, value, _, _ in MmapedDict.read_all_values_from_file(str(path)):
             totals[series] = totals.get(series, 0.0) + value
-    draft = to.with_suffix(".new")
-    draft.unlink(missing_ok=True)
-    file = CountsFile(draft)
+    temp_path = to.with_suffix(".new")
+    temp_path.unlink(missing_ok=True)
+    file = CountsFile(temp_path)
     for series, value in totals.items():
         file.write_value(series, value, 0.0)
     file.close()
-    draft.replace(to)
+    temp_path.replace(to)
 
 
 def _is_alive(pid: int) -> bool:

@@ -11,9 +11,9 @@ import django
 from celery import signals
 
 from sarvex.celery import app
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 
-collect_less_often()
+raise_gc_threshold()
 django.setup()
 
 from tests.crashes import points  # noqa: E402 (Django must be set up first)

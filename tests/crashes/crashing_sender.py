@@ -9,11 +9,11 @@ from django.conf import settings
 from django.core.management import call_command, load_command_class
 from django.utils.module_loading import import_string
 
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 from tests.crashes.respawn import respawn
 
 if __name__ == "__main__":
-    collect_less_often()
+    raise_gc_threshold()
     django.setup()
     command = load_command_class("orders", "deliver_webhooks")
     for path in (*settings.STORE_CONNECTORS.values(), f"{settings.ROOT_URLCONF}.urlpatterns"):

@@ -7,7 +7,7 @@ import signal
 import time
 from collections.abc import Callable
 
-from sarvex.dev.tether import follow_parent
+from sarvex.dev.tether import set_parent_death_signal
 
 RESTART_DELAY = 0.1  # seconds, so that a server that cannot start does not use a whole core
 
@@ -21,7 +21,7 @@ def respawn(serve: Callable[[], None]) -> None:
     while True:
         server = os.fork()
         if not server:
-            follow_parent(signal.SIGTERM)
+            set_parent_death_signal(signal.SIGTERM)
             serve()
             os._exit(0)
         os.waitpid(server, 0)

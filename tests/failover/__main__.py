@@ -13,7 +13,7 @@ from pathlib import Path
 from sarvex.dev import servers
 from sarvex.dev.console import print_status, show
 from sarvex.dev.errors import DevError
-from sarvex.dev.tether import follow_parent
+from sarvex.dev.tether import set_parent_death_signal
 from tests.failover.checks import CHECKS
 from tests.failover.profiles import FULL, SHORT
 from tests.failover.records import Records
@@ -44,7 +44,7 @@ def main() -> None:
         profile = replace(profile, schema=arguments.schema.read_text("utf-8"))
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda received, _: sys.exit(128 + received))
-    follow_parent(signal.SIGTERM)
+    set_parent_death_signal(signal.SIGTERM)
     home = arguments.home.absolute() / "failover"
     home.parent.mkdir(parents=True, exist_ok=True)
     with home.with_suffix(".lock").open("w") as lock:

@@ -11,7 +11,7 @@ from io import StringIO
 import django
 from django.core.management import CommandError, call_command
 
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 from tests.failover.nodes import MERCHANT, STRIPE_KEY, STRIPE_WEBHOOK_SECRET
 
 
@@ -53,6 +53,6 @@ def audit() -> object:
 
 if __name__ == "__main__":
     os.environ["DJANGO_SETTINGS_MODULE"] = "sarvex.settings"
-    collect_less_often()
+    raise_gc_threshold()
     django.setup()
     print(json.dumps({"prepare": prepare, "audit": audit}[sys.argv[1]]()))

@@ -92,7 +92,7 @@ class Rig:
     def start_server(self, name: str, *command: str | Path) -> None:
         """Start a program as the servers' account, with none of the caller's settings."""
         self._processes[name] = spawning.start(
-            command, self.places.account, self.log(name), dies_with_us=signal.SIGTERM
+            command, self.places.account, self.log(name), parent_death_signal=signal.SIGTERM
         )
 
     def start(self, name: str, *command: str, cwd: Path, env: dict[str, str]) -> None:

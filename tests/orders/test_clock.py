@@ -23,7 +23,7 @@ class TestARemoteClock:
     def test_advances_from_the_last_response(self) -> None:
         clock = RemoteClock()
 
-        clock.observe(NOON, asked_at=ago(monotonic=60, wall=60))
+        clock.observe(NOON, sent_at=ago(monotonic=60, wall=60))
 
         now = clock.now()
         assert now is not None
@@ -36,7 +36,7 @@ class TestARemoteClock:
     ) -> None:
         clock = RemoteClock()
 
-        clock.observe(NOON, asked_at=ago(monotonic=monotonic, wall=wall))
+        clock.observe(NOON, sent_at=ago(monotonic=monotonic, wall=wall))
 
         assert clock.now() is None
         assert clock.needs_sync

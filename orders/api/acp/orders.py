@@ -48,7 +48,7 @@ def _references(quantities: Mapping[int, int]) -> list[dict[str, Any]]:
 
 
 def _status(placed: PlacedOrder) -> str:
-    if placed.is_called_off:
+    if placed.is_cancelled:
         return "canceled"
     if placed.order.capture_failed and placed.order.status != Order.Status.SHIPPED:
         return "manual_review"
@@ -82,13 +82,13 @@ def _fulfillments(placed: PlacedOrder) -> list[dict[str, Any]]:
         shared["description"] = description
     parts = [_shipped(*entry) for entry in enumerate(placed.shipments, start=1)]
     if (unshipped := _unshipped(placed)) and (address or method != "shipping"):
-        status = "canceled" if placed.is_called_off else "pending"
+        status = "canceled" if placed.is_cancelled else "pending"
         parts.append({"status": status, "line_items": _references(unshipped)})
     return [{"id": f"ful_{number}", **shared, **part} for number, part in enumerate(parts, start=1)]
 
 
 def _unshipped(placed: PlacedOrder) -> dict[int, int]:
-    if placed.is_called_off:
+    if placed.is_cancelled:
         counts = [units.ordered - units.shipped for units in units_of(placed.order)]
     else:
         counts = [units.current - units.fulfilled for units in placed.lines]

@@ -26,7 +26,7 @@ NAMESPACE = "acp"
 
 def kept_fields(checkout: CheckoutSession, *, actor: str) -> Fields:
     """Return the fields stored by earlier ACP requests, unless another agent sent them."""
-    if checkout.belongs_to_other_agent_than(actor):
+    if checkout.belongs_to_other_agent(actor):
         return {}
     kept: Fields = (checkout.client_data or {}).get(NAMESPACE, {})
     return kept

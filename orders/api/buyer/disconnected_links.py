@@ -36,7 +36,9 @@ def unless_disconnected(view: Callable[..., HttpResponse]) -> Callable[..., Http
     return guarded
 
 
-def ask_for_buyer(request: HttpRequest, actor: str, *, next_path: str) -> HttpResponse | None:
+def sign_in_if_disconnected(
+    request: HttpRequest, actor: str, *, next_path: str
+) -> HttpResponse | None:
     """Return a sign-in response if the actor is disconnected and its buyer is not signed in."""
     if not (connection_id := connection_id_of(actor)):
         return None
@@ -61,4 +63,6 @@ def _guard(request: HttpRequest, link: BuyerLink, *, next_path: str) -> HttpResp
         return None
     choose_language(request, checkout.merchant, checkout)
     actor = (checkout.pricing or {}).get("agent", "")
-    return ask_for_buyer(request, actor, next_path=next_path) if link.is_for(actor) else None
+    return (
+        sign_in_if_disconnected(request, actor, next_path=next_path) if link.is_for(actor) else None
+    )

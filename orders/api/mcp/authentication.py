@@ -11,7 +11,7 @@ from orders.api.mcp_server.jsonrpc import as_rpc_error
 from orders.api.oauth.tokens import challenge, has_access_token, principal_of_token
 from orders.api.protocols.platforms import require_enabled_platform
 from orders.api.protocols.shops import find_shop, merchant_of_host
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.base.actor_names import GUESTS
 from orders.core.access import Principal
 from orders.errors import Unauthenticated
@@ -55,7 +55,7 @@ def _principal(request: HttpRequest) -> Principal:
     if not has_credentials and (shop := find_shop(_merchant_id(request))):
         if shop.accepts_guests:
             return guest(shop.id, f"agent:{token_hex(12)}{GUESTS}")
-        if takes_sign_ins(shop.id):  # OAuth begins with this, so it does not count as a failure
+        if is_sign_in_enabled(shop.id):  # OAuth begins with this, so it does not count as a failure
             raise Unauthenticated("Sign in with OAuth, or send an API key as a bearer token.")
     principal = principal_of(request)
     if _merchant_in_path(request) not in (None, principal.merchant_id):

@@ -94,14 +94,14 @@ def budget_for(caller: Caller, document: dict[str, Any]) -> Budget:
         return Budget(next_step=DECLINED if is_declined else _advice(stopped))
     approval = saved.approval
     if mandate is None or approval is None or approval.consent.ended_at:
-        reason = saved_payment.why_unapproved(
+        reason = saved_payment.unapproved_reason(
             checkout, saved.payment.consent_id, actor=actor, mandate=mandate, buyer=None
         )
         return Budget(next_step=_advice(BuyerRequired(reason)))
     consent = approval.consent
     if (consent.handler, consent.livemode) not in shop_of(checkout.merchant_id).modes.items():
         return Budget(next_step=_advice(BuyerRequired(saved_payment.CHANGED)))
-    reason = saved_payment.why_undeliverable(checkout, approval, actor=actor, buyer=None)
+    reason = saved_payment.undeliverable_reason(checkout, approval, actor=actor, buyer=None)
     usage = read_usage(mandate.id, now=caller.now)
     handler = {
         "handler": SAVED,

@@ -22,7 +22,7 @@ from orders.api.mcp_server.servers import ToolCall, ToolResult
 from orders.api.problems import response_for
 from orders.api.protocols import guest_limits
 from orders.api.protocols.shops import shop_of
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.core.access import Principal
 
@@ -55,7 +55,7 @@ def is_offered(tool: str, principal: Principal) -> bool:
     if tool == COMPLETE and not shop_of(merchant_id).offers_completion:
         return False
     if is_guest(actor):
-        return tool in GUEST_TOOLS or takes_sign_ins(merchant_id)
+        return tool in GUEST_TOOLS or is_sign_in_enabled(merchant_id)
     if tool == "sign_in":
         return bool(connection_id_of(actor)) and shop_of(merchant_id).accepts_guests
     return True

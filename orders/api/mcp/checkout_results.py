@@ -83,7 +83,7 @@ def payment_advice(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
     errors = [message for message in checkout.get("messages", ()) if message["type"] == "error"]
     is_free = not (errors or checkout["amount_total"])
     page_can_fix = all(error["field"].startswith(("shipping_", "buyer.")) for error in errors)
-    has_page = page_can_fix and checkout["buyer_url"] and (is_free or shop.takes_buyer_payments)
+    has_page = page_can_fix and checkout["buyer_url"] and (is_free or shop.accepts_buyer_payments)
     if errors:
         steps = [advice.NOT_READY, advice.NO_TOKEN_ADVICE if has_page else ""]
     elif not completes:

@@ -7,7 +7,7 @@ from django.http import HttpRequest
 from orders.api.mcp import advice
 from orders.api.mcp.checkout_results import can_complete, payment_handlers
 from orders.api.protocols.shops import Shop
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.api.public_url import optional_public_url
 from orders.base.actor_names import connection_id_of, is_guest
 
@@ -36,9 +36,9 @@ instructions."""
 
 
 def instructions_for(request: HttpRequest, shop: Shop, *, actor: str) -> str:
-    has_orders = not is_guest(actor) or takes_sign_ins(shop.id)
+    has_orders = not is_guest(actor) or is_sign_in_enabled(shop.id)
     start = START.format(name=shop.name) + (f" {ORDERS}" if has_orders else "")
-    has_page = shop.takes_buyer_payments and optional_public_url(request)
+    has_page = shop.accepts_buyer_payments and optional_public_url(request)
     if not can_complete(shop, actor):
         return "\n\n".join([start, advice.GIVE_LINK if has_page else advice.CANNOT_PAY, END])
     if connection_id_of(actor) and has_page:

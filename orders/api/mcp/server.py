@@ -19,7 +19,7 @@ from orders.api.mcp.tools import TOOLS
 from orders.api.mcp_server.servers import Server, Tool
 from orders.api.protocols import guest_limits
 from orders.api.protocols.shops import shop_of
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.base.actor_names import is_guest
 from orders.core.access import Principal
 
@@ -52,7 +52,9 @@ def _instructions(request: HttpRequest) -> str:
     text = instructions_for(request, shop_of(principal.merchant_id), actor=principal.actor)
     if not is_guest(principal.actor):
         return text
-    advice = sign_ins.INVITATION if takes_sign_ins(principal.merchant_id) else sign_ins.NO_SIGN_IN
+    advice = (
+        sign_ins.INVITATION if is_sign_in_enabled(principal.merchant_id) else sign_ins.NO_SIGN_IN
+    )
     return f"{text}\n\n{sign_ins.AS_GUEST} {advice}"
 
 
@@ -75,7 +77,7 @@ def _security_schemes(tool: str, principal: Principal) -> list[dict[str, Any]]:
         return schemes
     if tool in GUEST_TOOLS and shop_of(principal.merchant_id).accepts_guests:
         schemes.append({"type": "noauth"})
-    if takes_sign_ins(principal.merchant_id):
+    if is_sign_in_enabled(principal.merchant_id):
         schemes.append({"type": "oauth2", "scopes": [settings.OAUTH_SCOPE]})
     return schemes
 

@@ -14,7 +14,7 @@ from orders.api.mcp_server.jsonrpc import SERVER_ERROR, RpcError
 from orders.api.mcp_server.servers import ToolCall, ToolResult
 from orders.api.oauth.tokens import challenge
 from orders.api.protocols.shops import shop_of
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.core.access import Principal
 from orders.errors import Unauthenticated
@@ -76,7 +76,7 @@ def earlier_orders_note(tool: str, result: dict[str, Any], *, sender: Caller) ->
     if not (tool == "list_orders" or (tool in ORDER_TOOLS and code == "not_found")):
         return ""
     if is_guest(principal.actor):
-        return FOR_EARLIER_ORDER if takes_sign_ins(principal.merchant_id) else NO_SIGN_IN
+        return FOR_EARLIER_ORDER if is_sign_in_enabled(principal.merchant_id) else NO_SIGN_IN
     return sharing_advice(sender) if connection_id_of(principal.actor) else ""
 
 
@@ -84,7 +84,7 @@ def account_note(tool: str, result: dict[str, Any], *, sender: Principal) -> str
     """Return the sign-in advice to append to a next step."""
     is_open = "payment_handlers" in result and result["next_step"] != NEEDS_REVIEW_ON_PAGE
     if is_guest(sender.actor):
-        return CAN_SIGN_IN if is_open and takes_sign_ins(sender.merchant_id) else ""
+        return CAN_SIGN_IN if is_open and is_sign_in_enabled(sender.merchant_id) else ""
     if not connection_id_of(sender.actor):
         return ""
     may_miss = tool == "list_orders" or result.get("error", {}).get("code") == "not_found"

@@ -32,7 +32,7 @@ from orders.api.oauth.clients import is_on_device, receiver_of
 from orders.api.oauth.parameters import InvalidParameter, known_parameters, lacks_https
 from orders.api.problems import response_for
 from orders.api.protocols.shops import only_merchant
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.api.public_url import optional_public_url
 from orders.buyers.budgets import owned_by
 from orders.buyers.connections import connect
@@ -110,7 +110,7 @@ def _authorize(request: HttpRequest, default_merchant_id: str) -> HttpResponse:
     merchant = _merchant(parameters.get("resource", ""), default_merchant_id, issuer=issuer)
     buyer = sessions.signed_in_buyer(request, merchant.id) if merchant else None
     choose_account_language(request, merchant, buyer)
-    if merchant and not takes_sign_ins(merchant.id):
+    if merchant and not is_sign_in_enabled(merchant.id):
         message = NO_ACCOUNTS if settings.SENDS_MAIL else NO_MAIL
         return _error_page(message, status=403, **shop_context(merchant))
     authorization, error = _validate(request, parameters, issuer=issuer)

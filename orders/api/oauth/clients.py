@@ -16,7 +16,7 @@ from oauth2_provider import cimd
 from orders.api import bodies
 from orders.base.actor_names import INVISIBLE_CHARS
 from orders.base.client_address import rate_limit_ip
-from orders.buyers.oauth_tokens import make_room_for_client
+from orders.buyers.oauth_tokens import evict_unused_clients
 from orders.core.rate_counters import RATE_LIMITED, Limit, RateCounter
 from orders.outbound import guarded_http
 
@@ -159,5 +159,5 @@ class GuardedFetcher:
         if response.status != 200:
             raise cimd.CIMDError(f"The client ID returned HTTP {response.status}.")
         metadata = read_metadata(response.body)
-        make_room_for_client()
+        evict_unused_clients()
         return metadata, cimd._effective_max_age(response.headers.get("Cache-Control"))  # noqa: SLF001

@@ -20,9 +20,9 @@ from orders.api.bodies import read_raw, set_body
 from orders.api.oauth import clients, resources
 from orders.api.oauth.parameters import InvalidParameter, known_parameters, lacks_https
 from orders.api.protocols.shops import merchant_of_host, merchant_of_public_url, shop_of
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.api.public_url import optional_public_url
-from orders.buyers.oauth_tokens import make_room_for_client
+from orders.buyers.oauth_tokens import evict_unused_clients
 from orders.errors import ServiceError
 from orders.models import Merchant, OAuthCode
 
@@ -72,7 +72,7 @@ def resource_metadata(request: HttpRequest, path: str = "") -> HttpResponse:
     slash = "/" if path and request.path.endswith("/") else ""
     resource = f"{resources.origin_of(request)}{path or '/mcp'}{slash}"
     merchant_id = resources.merchant_of_resource(resource, issuer=issuer)
-    if not (issuer and merchant_id and takes_sign_ins(merchant_id)):
+    if not (issuer and merchant_id and is_sign_in_enabled(merchant_id)):
         raise Http404
     document = {
         "resource": resource,
@@ -126,7 +126,7 @@ def register(request: HttpRequest) -> HttpResponse:
         metadata = clients.read_metadata(raw)
     except clients.InvalidMetadata as error:
         return _error(error.code, str(error))
-    make_room_for_client()
+    evict_unused_clients()
     set_body(request, orjson.dumps(metadata))
     request.user = AnonymousUser()
     response = registration.DynamicClientRegistrationView.as_view()(request)

@@ -12,7 +12,7 @@ from django.utils import timezone
 
 from orders.api import authentication, rate_limits
 from orders.api.oauth.resources import metadata_url
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.core.access import Principal
 from orders.core.spending.mandate_requirement import is_required
 from orders.errors import Unauthenticated
@@ -52,7 +52,7 @@ def challenge(request: HttpRequest, merchant_id: str | None) -> str:
     value = 'Bearer realm="sarvex"'
     if has_access_token(request):
         value += ', error="invalid_token", error_description="The access token is not valid."'
-    if merchant_id and takes_sign_ins(merchant_id) and (url := metadata_url(request)):
+    if merchant_id and is_sign_in_enabled(merchant_id) and (url := metadata_url(request)):
         value += f', resource_metadata="{url}", scope="{settings.OAUTH_SCOPE}"'
     return value
 

@@ -28,7 +28,7 @@ from orders.core.api_objects.order_documents import order_document
 from orders.core.purchase_status.flags import StatusFlag
 from orders.core.rules.mandate_rules import (
     MandateError,
-    MandateNotYours,
+    MandateNotOwned,
     MandateRequired,
     Spend,
     check_mandate_limits,
@@ -285,7 +285,7 @@ def _mandate_problems() -> dict[str, tuple[str, dict[str, Any]]]:
         {"skus": ["CAP"]},
         {"max_per_day": 5000},
     ]
-    errors: list[ServiceError] = [MandateRequired(), MandateNotYours()]
+    errors: list[ServiceError] = [MandateRequired(), MandateNotOwned()]
     for terms in cases:
         mandate = Mandate(id=_MANDATE_ID, agent="default", currency="usd", **terms)
         try:

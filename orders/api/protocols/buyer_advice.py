@@ -17,7 +17,7 @@ from orders.checkouts.repeats import RepeatedPurchase
 from orders.core import access
 from orders.core.access import Principal
 from orders.core.buyers.buyer_links import buyer_url, short_buyer_url
-from orders.core.rules.checkout_rules import NotYourCart, require_own_cart
+from orders.core.rules.checkout_rules import CartNotOwned, require_own_cart
 from orders.errors import Invalid, NotFound
 
 # A cause is an error code of the REST API, or this.
@@ -75,12 +75,12 @@ def buyer_advice(
         shop = shop_of(principal.merchant_id)
         # Without a verified entry, the page would pay under the same mandate.
         is_limited = cause in MANDATE_LIMITS and not connection_id_of(principal.actor)
-        can_pay = shop.verifies_buyer_entry if is_limited else shop.takes_buyer_payments
+        can_pay = shop.verifies_buyer_entry if is_limited else shop.accepts_buyer_payments
         if not can_pay and cause != NO_TOKEN:
             return None
         checkout = access.checkout(principal, checkout_id)
         require_own_cart(checkout, actor=principal.actor)
-    except (NotFound, NotYourCart, OperationalError, InterfaceError):
+    except (NotFound, CartNotOwned, OperationalError, InterfaceError):
         return None
     base_url = optional_public_url(request)
     is_needed = checkout.amount_total or cause == RepeatedPurchase.code
@@ -95,6 +95,6 @@ def buyer_advice(
 
 def decline_message(session: Session, shop: Shop | None) -> str:
     """Return the session's payment error, followed by the link if the buyer can pay there."""
-    if shop and shop.takes_buyer_payments and session.status == Status.OPEN:
+    if shop and shop.accepts_buyer_payments and session.status == Status.OPEN:
         return f"{session.payment_error} {ALTERNATIVE.format(url=session.buyer_url)}"
     return session.payment_error

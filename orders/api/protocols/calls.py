@@ -80,7 +80,7 @@ class Call:
 
         It has no `client_data` if the checkout is another agent's.
         """
-        if checkout.belongs_to_other_agent_than(self.principal.actor):
+        if checkout.belongs_to_other_agent(self.principal.actor):
             checkout = copy(checkout)
             checkout.client_data = None
         defaults = {"status": checkout.status_at(self.now), "buyer": checkout.buyer}

@@ -96,7 +96,7 @@ class PlacedOrder:
     adjustments: list[Adjustment]
 
     @property
-    def is_called_off(self) -> bool:
+    def is_cancelled(self) -> bool:
         """Whether the order was cancelled or refunded before it was fully shipped."""
         return self.order.status in (Order.Status.CANCELLED, Order.Status.REFUNDED)
 
@@ -116,7 +116,7 @@ class PlacedOrder:
     @property
     def line_status(self) -> str:
         is_shipped = self.order.status == Order.Status.SHIPPED
-        return LineProgress(not self.is_called_off, is_shipped).status
+        return LineProgress(not self.is_cancelled, is_shipped).status
 
     @property
     def tracking(self) -> dict[str, str]:

@@ -49,7 +49,7 @@ class FromPage:
     seen: TotalSnapshot
     browser: Browser
     purchaser: Purchaser
-    is_buyers_own: bool = False
+    is_buyer_verified: bool = False
     is_signed_in: bool = False
     is_default_address: bool | None = None
     consent: Consent | None = None  # to save the method or, with `is_saved`, to use it
@@ -59,7 +59,7 @@ class FromPage:
         return replace(
             payment,
             browser=self.browser,
-            is_buyers_own=self.is_buyers_own,
+            is_buyer_verified=self.is_buyer_verified,
             is_signed_in=self.is_signed_in,
             is_default_address=self.is_default_address,
             consent_id=self.consent.id if self.consent else "",

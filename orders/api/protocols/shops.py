@@ -28,7 +28,7 @@ class Shop:
     handlers: Mapping[str, PaymentSettings]
     # Configured but not offered. The core rejects a payment at one, unless it has been made.
     withheld: tuple[str, ...] = ()
-    takes_buyer_payments: bool = False  # an offered handler has a form on the buyer's page
+    accepts_buyer_payments: bool = False  # an offered handler has a form on the buyer's page
     verifies_buyer_entry: bool = False  # the buyer can pay there without the agent's mandate
     accepts_guests: bool = False
     offers_completion: bool = True  # Sarvex's MCP server has `complete_checkout`
@@ -100,7 +100,7 @@ def _read_shop(merchant_id: str) -> Shop:
         links=stored.links,
         handlers={name: values for name, values in configured.items() if name in offered},
         withheld=tuple(name for name in configured if name not in offered),
-        takes_buyer_payments=bool(forms),
+        accepts_buyer_payments=bool(forms),
         verifies_buyer_entry=any(form.verifies_entry for form in forms),
         accepts_guests=stored.accepts_guests,
         offers_completion=stored.offers_completion,

@@ -10,7 +10,7 @@ from orders.models import Merchant
 _accepts_buyers: ExpiringCache[str, bool] = ExpiringCache()
 
 
-def takes_sign_ins(merchant_id: str) -> bool:
+def is_sign_in_enabled(merchant_id: str) -> bool:
     """Whether the merchant exists, accepts buyers, and codes can be mailed. Seconds old at most."""
     return settings.SENDS_MAIL and _accepts_buyers.load(merchant_id, _read)
 

@@ -50,8 +50,10 @@ class DecideAuthorization(APIView):
         except Http404:
             raise
         except ForgedEvent as error:
-            address = get_client_ip(django_request(request))
-            log.warning("event_refused", merchant=merchant_id, reason=error.reason, address=address)
+            ip_address = get_client_ip(django_request(request))
+            log.warning(
+                "event_refused", merchant=merchant_id, reason=error.reason, address=ip_address
+            )
             raise Invalid(str(error)) from error
         except UnreadableRequest as error:
             log.warning("authorization_unreadable", merchant=merchant_id, error=str(error))

@@ -132,16 +132,16 @@ def cart_messages(session: Session) -> list[dict[str, Any]]:
     return messages
 
 
-def error_messages(refusal: ServiceError, session: Session | None = None) -> list[dict[str, Any]]:
+def error_messages(failure: ServiceError, session: Session | None = None) -> list[dict[str, Any]]:
     """Return an error for each field that was rejected, unless the session already has it."""
-    code, by_field = CODES.get(refusal.code, refusal.code), refusal.extra_fields.get("errors", {})
+    code, by_field = CODES.get(failure.code, failure.code), failure.extra_fields.get("errors", {})
     if code == "payment_failed" or any(field.startswith("payment") for field in by_field):
-        return [error(code, refusal.detail, INSTRUMENTS)]
+        return [error(code, failure.detail, INSTRUMENTS)]
     if code == "repeated_purchase":
-        advice = REPEAT_ADVICE.format_map(refusal.extra_fields)
-        return [error(code, f"{refusal.detail} {advice}", severity=REVIEW)]
+        advice = REPEAT_ADVICE.format_map(failure.extra_fields)
+        return [error(code, f"{failure.detail} {advice}", severity=REVIEW)]
     if not by_field:
-        return [error(code, CONTENTS.get(code, refusal.detail))]
+        return [error(code, CONTENTS.get(code, failure.detail))]
     shipping = shipping_of(session.checkout) if session else Shipping()
     known = {message.message for message in session.messages} if session else set()
     return [

@@ -210,7 +210,7 @@ def find_cart(call: Call, cart_id: str) -> CheckoutSession:
     """Return a cart's checkout in any status, so that a retry reaches its replay."""
     with checkouts.unless_lost(call, cart_id):
         checkout = access.checkout(call.principal, _resource_id(cart_id))
-    if checkout.pricing is None or checkout.belongs_to_other_agent_than(call.principal.actor):
+    if checkout.pricing is None or checkout.belongs_to_other_agent(call.principal.actor):
         raise NotFound("No such cart.")
     return checkout
 

@@ -165,12 +165,12 @@ class Email(Messages, serializers.CharField):
     default_error_messages = {"invalid": "Must be an email address, such as ada@example.com."}
 
     def to_internal_value(self, data: Any) -> str:
-        address = super().to_internal_value(data)
+        email = super().to_internal_value(data)
         try:
-            validate_email(address)
+            validate_email(email)
         except ValidationError:
             self.fail("invalid")
-        return address
+        return email
 
 
 class ReturnUrl(Text):

@@ -21,15 +21,17 @@ def order_names(orders: Sequence[Order]) -> str:
     return f"orders {', '.join(first)} and {last}" if first else f"order {last}"
 
 
-def duplicate_warning(twins: Sequence[Order]) -> str:
+def duplicate_warning(duplicates: Sequence[Order]) -> str:
     """Return the warning for an order with these likely duplicates."""
-    shipped = [order for order in twins if parcels_of(order)]
+    shipped = [order for order in duplicates if parcels_of(order)]
     if not shipped:
-        return f"Possible duplicate of {order_names(twins)}."
+        return f"Possible duplicate of {order_names(duplicates)}."
     verb = "has" if len(shipped) == 1 else "have"
-    if len(shipped) == len(twins):
-        return f"Possible duplicate of {order_names(twins)}, which {verb} already shipped."
-    return f"Possible duplicate of {order_names(twins)}; {len(shipped)} {verb} already shipped."
+    if len(shipped) == len(duplicates):
+        return f"Possible duplicate of {order_names(duplicates)}, which {verb} already shipped."
+    return (
+        f"Possible duplicate of {order_names(duplicates)}; {len(shipped)} {verb} already shipped."
+    )
 
 
 def fraud_warning(kind: str, provider: str) -> str:
@@ -42,7 +44,7 @@ def fraud_warning(kind: str, provider: str) -> str:
     )
 
 
-def top_up(provider: str, money: str) -> str:
+def top_up_warning(provider: str, money: str) -> str:
     """Return the advice for a refund that the merchant's balance does not cover."""
     return f"Top up your {provider} balance: the refund of {money} is held until it is covered."
 
@@ -65,7 +67,7 @@ def warnings_of(facts: PurchaseFacts) -> list[str]:
         )
     if facts.amount_unfunded:
         money = format_amount(facts.amount_unfunded, facts.currency)
-        warnings.append(top_up(facts.provider, money))
+        warnings.append(top_up_warning(facts.provider, money))
     is_too_late = facts.flags & {StatusFlag.REFUNDED, StatusFlag.CANCELLED} or facts.amount_disputed
     if facts.fraud_warning and not is_too_late:
         warnings.append(fraud_warning(facts.fraud_warning, facts.provider))

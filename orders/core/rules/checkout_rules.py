@@ -68,7 +68,7 @@ class CheckoutNotReady(ServiceError):
     code = "checkout_not_ready"
 
 
-class NotYourCart(ServiceError):
+class CartNotOwned(ServiceError):
     """Another agent or the merchant controls the checkout's contents."""
 
     code = "forbidden"
@@ -172,7 +172,7 @@ def paid_before_change(payment: str) -> PaidAndCanceled:
     )
 
 
-def paid_and_lost(payment: str) -> CheckoutInProgress:
+def lost_payment_error(payment: str) -> CheckoutInProgress:
     """Return the error for a payment that exists at the provider but was lost from the database."""
     return CheckoutInProgress(
         f"The provider has payment {payment} for this purchase, but its record was lost from the"
@@ -189,9 +189,9 @@ def _render_operation(actor: str, operation: Operation) -> dict[str, Any]:
 
 
 def require_own_cart(checkout: CheckoutSession, *, actor: str) -> None:
-    """Raise `NotYourCart` if another agent may have changed the cart that the caller is paying."""
-    if checkout.version > 1 and checkout.belongs_to_other_agent_than(actor):
-        raise NotYourCart(
+    """Raise `CartNotOwned` if another agent may have changed the cart that the caller is paying."""
+    if checkout.version > 1 and checkout.belongs_to_other_agent(actor):
+        raise CartNotOwned(
             "Another agent has changed this checkout, so only that agent or the merchant can"
             " complete it. Nothing was charged."
         )

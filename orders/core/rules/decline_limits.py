@@ -141,8 +141,8 @@ def _agent_counter(merchant_id: str, actor: str) -> tuple[str, Limit] | None:
 
 def _buyer_limit() -> Limit:
     per_agent = settings.SARVEX_AGENT_DECLINE_LIMIT
-    per_address = settings.SARVEX_CHECKOUT_DECLINE_LIMIT * CHECKOUTS_PER_IP
-    return _per_window(min(per_agent, per_address or per_agent))
+    per_ip = settings.SARVEX_CHECKOUT_DECLINE_LIMIT * CHECKOUTS_PER_IP
+    return _per_window(min(per_agent, per_ip or per_agent))
 
 
 def _per_window(amount: int) -> Limit:

@@ -26,7 +26,7 @@ def with_fees(order: Order, choice: ItemChoice, indexes: Iterable[int]) -> ItemC
     return replace(choice, shipping=total, shipping_parts=parts, adds_shipping_tax=False)
 
 
-def name_fees(order: Order, choice: ItemChoice, amounts: Mapping[str, int]) -> ItemChoice:
+def allocate_fees(order: Order, choice: ItemChoice, amounts: Mapping[str, int]) -> ItemChoice:
     """Split a choice's shipping by the `amounts` that a store's staff entered for each fee's name.
 
     The rest goes to the shipping option, and only then to other fees.

@@ -17,7 +17,7 @@ from orders.accounting.order_account import Account, account_of
 from orders.accounting.order_units import Units, parcels_of, units_of
 from orders.accounting.paid_amounts import Paid, paid_amounts, shipping_parts
 from orders.base.order_items import PENDING, ItemRefund, RefundedLine, price_of
-from orders.base.shares import portion
+from orders.base.shares import prorate
 from orders.core.rules.order_rules import InvalidTransition, RefundExceedsCaptured
 from orders.currencies import format_amount
 from orders.errors import Invalid
@@ -230,7 +230,7 @@ def amount_to_capture(order: Order, items: ItemChoice, amount: int | None) -> in
         for index, quantity in omitted.quantities.items()
     )
     provider_step = amounts_of(order.payment_handler).step(order.currency)
-    price = order.amount_total - portion(released, 1, 1, provider_step)
+    price = order.amount_total - prorate(released, 1, 1, provider_step)
     if not price:
         message = "These items cost nothing, so there is nothing to capture."
         raise Invalid(message, errors={"line_items": [message]})
@@ -247,7 +247,7 @@ def value_of(order: Order, refund: ItemRefund) -> int:
     """
     step = amounts_of(order.payment_handler).step(order.currency)
     before = order.amount_total - sum(amounts_left(order))
-    return portion(before + price_of(refund), 1, 1, step) - portion(before, 1, 1, step)
+    return prorate(before + price_of(refund), 1, 1, step) - prorate(before, 1, 1, step)
 
 
 def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> int | None:
@@ -290,7 +290,7 @@ def chosen_parts(order: Order, choice: ItemChoice, left: list[int] | None = None
             whole = paid[index]
             parts[index] = _shipping(replace(choice, shipping=wanted), whole, left[index], step)
             price = whole.total - whole.tax * choice.adds_shipping_tax
-            wanted -= portion(left[index], price, whole.total, step)
+            wanted -= prorate(left[index], price, whole.total, step)
     return parts
 
 
@@ -313,7 +313,7 @@ def _require_shipping(order: Order, choice: ItemChoice, account: Account) -> Non
 
 
 def _price(left: int, quantity: int, refundable: int, step: int) -> int:
-    return left if quantity == refundable else min(portion(left, quantity, refundable, step), left)
+    return left if quantity == refundable else min(prorate(left, quantity, refundable, step), left)
 
 
 def _line(units: Units, quantity: int, amount: int, choice: ItemChoice) -> RefundedLine:
@@ -332,8 +332,8 @@ def _shipping(choice: ItemChoice, paid: Paid, left: int, step: int) -> int:
     if not (choice.adds_shipping_tax and 0 < paid.tax < paid.total):
         return min(choice.shipping, left)
     net = paid.total - paid.tax
-    is_last = choice.shipping >= portion(left, net, paid.total, step)
-    return left if is_last else min(portion(choice.shipping, paid.total, net, step), left)
+    is_last = choice.shipping >= prorate(left, net, paid.total, step)
+    return left if is_last else min(prorate(choice.shipping, paid.total, net, step), left)
 
 
 def _has_shipped(order: Order, action: str, violation: str) -> InvalidTransition:

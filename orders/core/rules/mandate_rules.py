@@ -65,7 +65,7 @@ class MandateRequired(MandateError):
         )
 
 
-class MandateNotYours(MandateError):
+class MandateNotOwned(MandateError):
     code = "mandate_not_yours"
 
     def __init__(self) -> None:
@@ -113,7 +113,7 @@ def check_mandate_present(mandate_id: str, mandate: Mandate | None, *, is_requir
     if is_required and not mandate_id:
         raise MandateRequired
     if mandate_id and mandate is None:
-        raise MandateNotYours
+        raise MandateNotOwned
 
 
 def may_use(mandate: Mandate, actor: str) -> bool:
@@ -140,7 +140,7 @@ def why_unusable(mandate: Mandate, *, now: datetime) -> MandateError | None:
 def usable_mandate(mandate: Mandate | None, *, actor: str, now: datetime) -> Mandate:
     """Return the mandate if the actor can use it now. Raises `MandateError`."""
     if mandate is None or not may_use(mandate, actor):
-        raise MandateNotYours
+        raise MandateNotOwned
     if error := why_unusable(mandate, now=now):
         raise error
     return mandate

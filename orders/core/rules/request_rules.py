@@ -121,8 +121,8 @@ def units_to_return(request: OrderRequest) -> dict[int, int]:
     lines, left = units_of(request.order), {}
     for item in request.line_items:
         line = lines[item["index"]]
-        taken_since = max(line.shipped - line.returnable - item["returned_before"], 0)
-        left[line.index] = min(item["quantity"] - taken_since, line.returnable)
+        returned_since = max(line.shipped - line.returnable - item["returned_before"], 0)
+        left[line.index] = min(item["quantity"] - returned_since, line.returnable)
     return {index: quantity for index, quantity in left.items() if quantity > 0}
 
 

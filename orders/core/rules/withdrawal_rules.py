@@ -33,11 +33,11 @@ def units_to_send_back(request: OrderRequest) -> dict[int, int]:
     }
 
 
-def leaves_nothing(request: OrderRequest) -> bool:
+def is_full_withdrawal(request: OrderRequest) -> bool:
     return withdrawn_units(request) == unrefunded_units(request.order)
 
 
 def delivery_owed(request: OrderRequest) -> int:
     """Return the unrefunded shipping and fees, if the buyer keeps nothing after a withdrawal."""
-    is_owed = request.withdrawal and leaves_nothing(request)
+    is_owed = request.withdrawal and is_full_withdrawal(request)
     return account_of(request.order).left[-1] if is_owed else 0

@@ -48,7 +48,7 @@ class Sums(NamedTuple):
     spent: int = 0
 
 
-NOTHING = Sums()
+ZERO_SUMS = Sums()
 
 
 class _Day(NamedTuple):
@@ -64,10 +64,10 @@ class Usage:
     """A mandate's reservations, summed for the periods that contain `at`."""
 
     at: datetime
-    total: Sums = NOTHING
-    day: Sums = NOTHING
-    week: Sums = NOTHING
-    month: Sums = NOTHING
+    total: Sums = ZERO_SUMS
+    day: Sums = ZERO_SUMS
+    week: Sums = ZERO_SUMS
+    month: Sums = ZERO_SUMS
     purchases: int = 0
 
 
@@ -172,7 +172,7 @@ def _limit(mandate: Mandate, name: str, usage: Usage) -> Limit:
         _, end = period.bounds(day_of(usage.at, mandate.time_zone))
         resets_at = datetime.combine(end, time(), ZoneInfo(mandate.time_zone)).astimezone(UTC)
     else:
-        sums = {PURCHASES: (0, usage.purchases), TOTAL: usage.total, PER_PURCHASE: NOTHING}
+        sums = {PURCHASES: (0, usage.purchases), TOTAL: usage.total, PER_PURCHASE: ZERO_SUMS}
         held, spent = sums[name]
     return Limit(type=name, limit=limit, held=held, spent=spent, resets_at=resets_at)
 

@@ -64,13 +64,13 @@ class Settlements:
         announced: dict[int, Record] = {}
         for event in sorted(records_of(self._history.received([records.REPORT], EPOCH))):
             match = FILE_NAME.fullmatch(event.reference)
-            if match and event.success and not self._is_of_another_account(event):
+            if match and event.success and not self._is_other_account(event):
                 announced.setdefault(int(match[1]), event)
         if not announced:
             raise ProviderUnreadable(NOT_ANNOUNCED)
         return announced
 
-    def _is_of_another_account(self, event: Record) -> bool:
+    def _is_other_account(self, event: Record) -> bool:
         """Each account numbers its own batches, such as the test account before the live one."""
         own = (self._secrets["environment"], self._secrets["merchant_account"].lower())
         match = REPORT_URL.match(event.reason)

@@ -55,14 +55,14 @@ class _Transport:
     response: requests.Response
 
     def __init__(self, url: str) -> None:
-        self._address = url
+        self._base_url = url
 
     def request(
         self, method: str, url: str, *, json: Any, xapikey: str, headers: Mapping[str, str]
     ) -> tuple[str, str, int, Mapping[str, str]]:
-        self.response = response = transport.session_at(self._address).request(
+        self.response = response = transport.session_at(self._base_url).request(
             method,
-            f"{self._address}/{VERSION}{url}",
+            f"{self._base_url}/{VERSION}{url}",
             json=json,
             headers={**headers, "X-API-Key": xapikey},
         )

@@ -145,7 +145,7 @@ class Reports:
     def _read(self, day: date) -> list[Record]:
         name = day.strftime(FILE_NAME)
         response = self.download(name, self._announced.get(day))
-        if response.status_code == 404 and self._was_quiet(day):
+        if response.status_code == 404 and self._had_no_activity(day):
             return []
         if response.status_code != 200:
             raise ProviderUnreadable(f"Adyen returned HTTP {response.status_code} for {name}.")
@@ -178,7 +178,7 @@ class Reports:
         except OSError as error:
             raise ProviderUnreadable(f"Adyen's {name} could not be downloaded.") from error
 
-    def _was_quiet(self, day: date) -> bool:
+    def _had_no_activity(self, day: date) -> bool:
         """Whether Adyen announced no report for a day, and sent no payment event on it either."""
         codes = (*records.MODIFICATIONS, *records.REVERSALS)
         events = self._received(codes, self._start_of(day), self._start_of(day + 2 * DAY))

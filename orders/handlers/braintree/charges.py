@@ -20,7 +20,7 @@ from orders.handlers.braintree import errors, order_ids, queries, three_d_secure
 from orders.handlers.braintree.charge_details import optional_fields
 from orders.handlers.braintree.client import Client, Node
 from orders.handlers.braintree.errors import READ_ERRORS, Failure, declined
-from orders.handlers.braintree.outcomes import ANOTHER, absent, charge_outcome
+from orders.handlers.braintree.outcomes import OTHER_TRANSACTION, absent, charge_outcome
 from orders.handlers.braintree.transactions import AMOUNTS, Transaction
 from orders.handlers.braintree.vault import is_legacy_id_of_saved_card
 from orders.handlers.connections import send_deadline
@@ -83,7 +83,7 @@ def charge(client: Client, request: ChargeRequest, accounts: Mapping[str, str]) 
     try:
         transaction = Transaction(node)
         if transaction.metadata.operation != metadata.operation:
-            return ANOTHER
+            return OTHER_TRANSACTION
         if client.has_partial_result and charge_outcome(transaction).result is Result.DECLINED:
             transaction = client.node(node["id"])  # the failed field may link to a successful retry
         return _outcome(client, [transaction])
@@ -98,7 +98,7 @@ def look_up_charge(client: Client, request: LookUpRequest) -> Outcome:
         return outcome or absent("charge", client.began_at)
     transaction = client.transaction(request.reference)
     if transaction.metadata.operation not in ("", request.operation_id):
-        return ANOTHER
+        return OTHER_TRANSACTION
     return _outcome(client, [transaction])
 
 
@@ -173,6 +173,6 @@ def _outcome(client: Client, transactions: list[Transaction]) -> Outcome:
             outcomes[-1] = replace(DUPLICATE, response=outcome.response)
         for linked in (client.node(link["id"]) for link in links):
             is_same = linked.metadata.operation in ("", transaction.metadata.operation)
-            outcomes.append(charge_outcome(linked) if is_same else ANOTHER)
+            outcomes.append(charge_outcome(linked) if is_same else OTHER_TRANSACTION)
     order = (Result.SUCCEEDED, Result.UNKNOWN, Result.DECLINED)
     return min(outcomes, key=lambda outcome: order.index(outcome.result))

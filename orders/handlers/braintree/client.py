@@ -18,7 +18,7 @@ class Client:
     """Serves one handler call. Methods raise `Failure`, or one of `MALFORMED`."""
 
     def __init__(self, url: str, secrets: Mapping[str, str]) -> None:
-        self._address, self._secrets = url, secrets
+        self._base_url, self._secrets = url, secrets
         self.has_keys = secrets.get("api_request_key") == "true"
         self.requires_3ds = secrets.get("require_three_d_secure") == "true"
         # Braintree's time at the first response.
@@ -85,7 +85,7 @@ class Client:
             raise Failure(misconfigured("The merchant has no usable Braintree credentials."))
         from orders.handlers.braintree.sdk import SessionClient
 
-        sdk = SessionClient(transport.session_at(self._address), self._address, self._secrets)
+        sdk = SessionClient(transport.session_at(self._base_url), self._base_url, self._secrets)
         try:
             body = sdk.query(document, variables)
         except Exception as error:  # noqa: BLE001 (classified by whether a response arrived)

@@ -14,7 +14,7 @@ from orders.handlers.braintree import errors, order_ids, queries
 from orders.handlers.braintree.client import Client, Node
 from orders.handlers.braintree.errors import MALFORMED, READ_ERRORS, Failure
 from orders.handlers.braintree.outcomes import (
-    ANOTHER,
+    OTHER_TRANSACTION,
     absent,
     capture_outcome,
     refund_outcome,
@@ -72,7 +72,9 @@ def refund(client: Client, request: ModificationRequest) -> Outcome:
             return failure.outcome
         except MALFORMED:
             return errors.INCOMPLETE
-    return refund_outcome(created) if created.operation_id == metadata.operation else ANOTHER
+    return (
+        refund_outcome(created) if created.operation_id == metadata.operation else OTHER_TRANSACTION
+    )
 
 
 def look_up_capture(client: Client, request: LookUpRequest) -> Outcome:
@@ -102,7 +104,7 @@ def look_up_refund(client: Client, request: LookUpRequest) -> Outcome:
     for candidate in transaction.refunds:
         if candidate.reference == request.reference:
             is_own = candidate.operation_id in ("", request.operation_id)
-            return refund_outcome(candidate) if is_own else ANOTHER
+            return refund_outcome(candidate) if is_own else OTHER_TRANSACTION
     return NO_SUCH_REFUND
 
 
@@ -124,7 +126,9 @@ def _end_authorization(
             return outcome_of(transaction)
         try:
             changed = Transaction(client.mutate(document, fields))
-            return outcome_of(changed) if changed.reference == request.payment else ANOTHER
+            return (
+                outcome_of(changed) if changed.reference == request.payment else OTHER_TRANSACTION
+            )
         except Failure as failure:
             rejection = failure.outcome
             if rejection.response.get("error_class") != "VALIDATION":
@@ -171,5 +175,5 @@ def _reversed(node: Node, request: ModificationRequest) -> Outcome:
         return refund_outcome(refund_of(node))
     transaction = Transaction(node)
     if transaction.reference != request.payment:
-        return ANOTHER
+        return OTHER_TRANSACTION
     return refund_outcome(transaction.refunds[-1]) if transaction.is_reversed else errors.INCOMPLETE

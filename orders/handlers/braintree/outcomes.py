@@ -20,7 +20,9 @@ from orders.handlers.base import (
 from orders.handlers.braintree.errors import MALFORMED, declined, unknown
 from orders.handlers.braintree.transactions import DECLINED, PENDING, RELEASED, Transaction
 
-ANOTHER = unknown(OTHER_PAYMENT, "The Braintree transaction belongs to another operation.")
+OTHER_TRANSACTION = unknown(
+    OTHER_PAYMENT, "The Braintree transaction belongs to another operation."
+)
 GONE = declined(AUTHORIZATION_GONE, "The authorisation was voided, expired or failed to settle.")
 
 # Processor response codes and gateway rejection reasons.
@@ -66,29 +68,35 @@ def charge_outcome(transaction: Transaction) -> Outcome:
     else:
         outcome = _undecided(transaction)
     outcome = replace(outcome, response=outcome.response | _authentication(transaction))
-    return replace(_about(transaction, outcome), payment_method=_payment_method(transaction))
+    return replace(
+        _with_transaction(transaction, outcome), payment_method=_payment_method(transaction)
+    )
 
 
 def capture_outcome(transaction: Transaction, amount: int) -> Outcome:
     """Return the outcome of capturing `amount`."""
     if transaction.captured == amount:
-        return replace(_about(transaction, Outcome(result=Result.SUCCEEDED)), amount=amount)
+        return replace(
+            _with_transaction(transaction, Outcome(result=Result.SUCCEEDED)), amount=amount
+        )
     if transaction.captured:
         message = "A different amount has already been captured."
-        return _about(transaction, declined(ALREADY_CAPTURED, message))
+        return _with_transaction(transaction, declined(ALREADY_CAPTURED, message))
     is_gone = transaction.status in (*RELEASED, *DECLINED)
-    return _about(transaction, GONE if is_gone else _undecided(transaction))
+    return _with_transaction(transaction, GONE if is_gone else _undecided(transaction))
 
 
 def void_outcome(transaction: Transaction) -> Outcome:
     """Return the outcome of releasing an authorisation."""
     if transaction.status in (*RELEASED, *DECLINED):
-        return replace(_about(transaction, Outcome(result=Result.SUCCEEDED)), captured_amount=0)
+        return replace(
+            _with_transaction(transaction, Outcome(result=Result.SUCCEEDED)), captured_amount=0
+        )
     if transaction.captured:
         message = "The payment has already been captured. Refund it instead."
-        return _about(transaction, declined(ALREADY_CAPTURED, message))
+        return _with_transaction(transaction, declined(ALREADY_CAPTURED, message))
     # Whatever is pending is a charge or a capture, not this void.
-    return replace(_about(transaction, _undecided(transaction)), waiting_for="")
+    return replace(_with_transaction(transaction, _undecided(transaction)), waiting_for="")
 
 
 def refund_outcome(refund: Reversal) -> Outcome:
@@ -114,7 +122,7 @@ def absent(name: str, at: datetime | None) -> Outcome:
     return Outcome(result=Result.NOT_SENT, code="absent", message=message, absent_at=at)
 
 
-def _about(transaction: Transaction, outcome: Outcome) -> Outcome:
+def _with_transaction(transaction: Transaction, outcome: Outcome) -> Outcome:
     return replace(
         outcome,
         reference=transaction.reference,

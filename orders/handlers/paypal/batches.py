@@ -18,10 +18,10 @@ PATH = "/v1/payments/payouts"
 ID = re.compile(r"[A-Z0-9]{8,30}")
 OPERATION_ID = re.compile(r"op_[0-9a-f]{32}")
 CODE = re.compile(r"[A-Z0-9_]{1,60}")
-PAID_BACK = ("REFUNDED", "REVERSED")
+RETURNED_STATUSES = ("REFUNDED", "REVERSED")
 NEVER_PROCESSED = ("DENIED", "CANCELED")  # statuses of a batch
 STATES = {
-    **dict.fromkeys(("SUCCESS", *PAID_BACK), PayoutState.PAID),
+    **dict.fromkeys(("SUCCESS", *RETURNED_STATUSES), PayoutState.PAID),
     **dict.fromkeys(("FAILED", "BLOCKED", "RETURNED", *NEVER_PROCESSED), PayoutState.FAILED),
 }
 
@@ -73,7 +73,7 @@ def parse(batch: object, merchant_id: str) -> ProviderPayout:
         state=STATES.get(status, PayoutState.PENDING),
         amount=amount,
         currency=currency,
-        returned_amount=amount if status in PAID_BACK else 0,
+        returned_amount=amount if status in RETURNED_STATUSES else 0,
         code=_code(status, text(item, "errors", "name")),
         destination=recipients.from_receiver(
             text(item, "payout_item", "recipient_type"), text(item, "payout_item", "receiver")

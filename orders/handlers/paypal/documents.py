@@ -23,7 +23,7 @@ CAPTURED = frozenset({"COMPLETED", "PARTIALLY_REFUNDED", "REFUNDED", "REVERSED"}
 AUTHORIZED = frozenset({"CREATED", "CAPTURED", "PARTIALLY_CAPTURED"})
 RELEASED = frozenset({"VOIDED", "EXPIRED"})
 PENDING = "PENDING"
-NOT_OURS = (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND)
+INACCESSIBLE_STATUSES = (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND)
 WALLETS = ("google_pay", "apple_pay")
 
 
@@ -116,7 +116,7 @@ def find_order(client: Client, order_id: str) -> Order | None:
     try:
         return read_order(client, order_id)
     except PayPalError as error:
-        if error.status in NOT_OURS:
+        if error.status in INACCESSIBLE_STATUSES:
             return None
         raise
 
@@ -129,7 +129,7 @@ def read_transaction(client: Client, kind: str, transaction_id: str) -> dict[str
     try:
         body = client.call(f"payments.{method}", **{f"{kind}_id": transaction_id}).body
     except PayPalError as error:
-        if error.status in NOT_OURS:
+        if error.status in INACCESSIBLE_STATUSES:
             return None
         raise
     if text(body, "id") != transaction_id:
@@ -153,7 +153,7 @@ def authorization_id_of(capture: object) -> str:
     return related or parent_id(capture, "authorizations")
 
 
-def names_another_payee(document: object, merchant_id: str) -> bool:
+def has_other_payee(document: object, merchant_id: str) -> bool:
     """Whether a purchase unit, capture or authorisation pays another account."""
     return bool(field(document, "payee")) and text(document, "payee", "merchant_id") != merchant_id
 
@@ -161,7 +161,7 @@ def names_another_payee(document: object, merchant_id: str) -> bool:
 def parse_order(document: object, merchant_id: str, *, read_at: datetime | None = None) -> Order:
     """Parse an order. Raises `PayPalError` rather than show a partial order as unpaid."""
     units, status = items(document, "purchase_units"), text(document, "status")
-    is_foreign = any(names_another_payee(unit, merchant_id) for unit in units)
+    is_foreign = any(has_other_payee(unit, merchant_id) for unit in units)
     # Whoever creates an order can write a `custom_id`. Sarvex would not have charged these.
     is_trusted = len(units) == 1 and not is_foreign
     authorizations, captures, refunds = (

@@ -14,7 +14,7 @@ from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.documents import (
     authorization_id_of,
     find_order,
-    names_another_payee,
+    has_other_payee,
     order_id_of,
     parse_transaction,
     read_transaction,
@@ -68,10 +68,10 @@ def parse(client: Client, raw: bytes, merchant_id: str) -> ProviderEventData:
         }
         return replace(event, payment=order_id, evidence=evidence)
     if event_type.startswith(PAYOUT_EVENTS):
-        return _about_payout(client, event, resource, merchant_id)
+        return _payout_event(client, event, resource, merchant_id)
     if event_type.startswith("CUSTOMER.DISPUTE."):
         event = replace(event, reversal_status=disputes.status_of(resource))
-        return _about_reversal(client, event, next(iter(disputes.capture_ids(resource)), ""))
+        return _reversal_event(client, event, next(iter(disputes.capture_ids(resource)), ""))
     if event_type.startswith(REFUND_EVENTS):
         metadata = custom_ids.decode(custom_ids.REFUND, text(resource, "custom_id"))
         event = replace(
@@ -80,19 +80,19 @@ def parse(client: Client, raw: bytes, merchant_id: str) -> ProviderEventData:
             merchant_id=metadata.merchant_id(merchant_id),
             reversal_status=REFUND_STATUSES.get(event_type, ""),
         )
-        return _about_reversal(client, event, parent_id(resource, "captures") or reference)
+        return _reversal_event(client, event, parent_id(resource, "captures") or reference)
     if event_type.startswith(("PAYMENT.CAPTURE.", "PAYMENT.AUTHORIZATION.")):
-        return _about_payment(client, event, resource, merchant_id)
+        return _payment_event(client, event, resource, merchant_id)
     return event
 
 
-def _about_payment(
+def _payment_event(
     client: Client, event: ProviderEventData, resource: object, merchant_id: str
 ) -> ProviderEventData:
     kind = event.type.split(".")[1].lower()
     metadata = custom_ids.decode(custom_ids.CHARGE, text(resource, "custom_id"))
     order_id = _name(order_id_of(client, resource))
-    if not order_id or names_another_payee(resource, client.merchant_id):
+    if not order_id or has_other_payee(resource, client.merchant_id):
         return event  # a payment of another API, such as a subscription, or to another account
     event = replace(
         event,
@@ -110,7 +110,7 @@ def _about_payment(
     return replace(event, outcome=outcome, modifies=transaction.has_failed)
 
 
-def _about_reversal(client: Client, event: ProviderEventData, capture_id: str) -> ProviderEventData:
+def _reversal_event(client: Client, event: ProviderEventData, capture_id: str) -> ProviderEventData:
     capture = read_transaction(client, "capture", capture_id)
     order_id = _name(order_id_of(client, capture))
     is_labelled = custom_ids.decode(custom_ids.CHARGE, text(capture, "custom_id")).operation
@@ -120,7 +120,7 @@ def _about_reversal(client: Client, event: ProviderEventData, capture_id: str) -
     return replace(event, payment=order_id, reverses=True)
 
 
-def _about_payout(
+def _payout_event(
     client: Client, event: ProviderEventData, resource: object, merchant_id: str
 ) -> ProviderEventData:
     batch_id = batches.id_of(resource) or _name(text(resource, "payout_batch_id"))

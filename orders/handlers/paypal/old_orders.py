@@ -19,9 +19,9 @@ from orders.handlers.paypal import outcomes, reports, stored_ids
 from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.documents import (
     ID,
-    NOT_OURS,
+    INACCESSIBLE_STATUSES,
     Order,
-    names_another_payee,
+    has_other_payee,
     order_id_of,
     parse_order,
     read_order,
@@ -81,7 +81,7 @@ def read_refund(client: Client, refund_id: str) -> dict[str, Any] | None:
     try:
         body = client.call("payments.get_refund", refund_id=refund_id).body
     except PayPalError as error:
-        if error.status in NOT_OURS:
+        if error.status in INACCESSIBLE_STATUSES:
             return None
         raise
     if text(body, "id") != refund_id:
@@ -214,7 +214,7 @@ class OldOrder:
             is_own = order_id_of(client, document) in ("", self._id)
         if document is None:
             self._has_gaps = True
-        elif is_own and not names_another_payee(document, client.merchant_id):
+        elif is_own and not has_other_payee(document, client.merchant_id):
             self._documents[kind][transaction_id] = document
 
     def _rows_about_captures(self, code: str | None = None) -> list[dict[str, Any]]:

@@ -54,7 +54,7 @@ def look_up(client: Client, request: LookUpRequest) -> Outcome:
         if not request.reference:
             return _existing(
                 order, operation_id=request.operation_id, request_digest=request.request_digits
-            ) or _doubtful_absence(order, request.amount)
+            ) or _unproven_absence(order, request.amount)
         for candidate in order.refunds:
             if candidate.id != request.reference:
                 continue
@@ -77,7 +77,7 @@ def _existing(order: Order, *, operation_id: str, request_digest: str) -> Outcom
     return None
 
 
-def _doubtful_absence(order: Order, amount: int) -> Outcome | None:
+def _unproven_absence(order: Order, amount: int) -> Outcome | None:
     """An unlabelled refund of the same amount is this one if PayPal has dropped its `custom_id`."""
     unlabelled = [
         item for item in order.refunds if not (item.metadata.operation or item.has_failed)

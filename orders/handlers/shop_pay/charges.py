@@ -107,7 +107,9 @@ def look_up(client: Client, request: LookUpRequest) -> Outcome:
         found = []  # such a token is never submitted
     outcome = _match(client, found, metadata, capture=request.capture)
     unnamed = [
-        _not_named(receipt) for receipt in found if receipt.order and not receipt.operation_id
+        _unlabelled_order(receipt)
+        for receipt in found
+        if receipt.order and not receipt.operation_id
     ]
     return (
         outcome
@@ -210,7 +212,7 @@ def _by_token(
     if receipt.operation_id not in ("", metadata["sarvex_operation"]):
         return ANOTHER_PAYMENT
     if receipt.order and needs_name and not receipt.operation_id:
-        return _not_named(receipt)
+        return _unlabelled_order(receipt)
     _save_metadata(client, receipt, metadata)
     return outcome_of(receipt, capture=capture)
 
@@ -249,7 +251,7 @@ def _save_metadata(client: Client, receipt: Receipt, metadata: Mapping[str, str]
         log.warning("shop_pay_metadata_not_saved", payment=receipt.token)
 
 
-def _not_named(receipt: Receipt) -> Outcome:
+def _unlabelled_order(receipt: Receipt) -> Outcome:
     """Return no reference, so that staff can still decide either way."""
     return Outcome(
         result=Result.UNKNOWN,

@@ -26,7 +26,7 @@ class _HttpClient(stripe.HTTPClient):
 
     def __init__(self, url: str, timeout: timedelta) -> None:
         super().__init__()
-        self._address, self._clock = url, clock_at(url)
+        self._base_url, self._clock = url, clock_at(url)
         self._timeout = timeout.total_seconds()
 
     def request(
@@ -42,7 +42,7 @@ class _HttpClient(stripe.HTTPClient):
         sent_at = Stopwatch.now()
         try:
             with response_deadline(self._timeout):
-                response = _pools(self._address).request(
+                response = _pools(self._base_url).request(
                     method,
                     url,
                     headers=headers,
@@ -59,7 +59,7 @@ class _HttpClient(stripe.HTTPClient):
         responded_at = response_date(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
         if responded_at is not None and "json" in response.headers.get("Content-Type", ""):
-            self._clock.observe(responded_at, asked_at=sent_at)
+            self._clock.observe(responded_at, sent_at=sent_at)
         return response.data, response.status, response.headers
 
 

@@ -59,15 +59,15 @@ class StripePayouts(PayoutProvider):
 
     def payouts_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayout]:
         """List the transfers created in the period."""
-        yield from lazy.connect_transfers.created(self._handler.client_to_read(), begin, end)
+        yield from lazy.connect_transfers.created(self._handler.read_client(), begin, end)
 
     def payouts_returned(self, begin: datetime, end: datetime) -> Iterator[str]:
         """List the transfers of the period's `transfer.reversed` events."""
-        yield from lazy.connect_transfers.reversed_in(self._handler.client_to_read(), begin, end)
+        yield from lazy.connect_transfers.reversed_in(self._handler.read_client(), begin, end)
 
     def read_recipient(self, destination: str) -> Recipient:
         """Retrieve a connected account and its `transfers` capability."""
-        return lazy.connect_accounts.read(self._handler.client_to_read(), destination)
+        return lazy.connect_accounts.read(self._handler.read_client(), destination)
 
     def create_recipient(self, request: RecipientRequest) -> Outcome:
         """Create a connected account with the Express Dashboard."""
@@ -81,4 +81,4 @@ class StripePayouts(PayoutProvider):
 
     def onboarding_link(self, destination: str, *, return_url: str) -> OnboardingLink:
         """Create an Account Link."""
-        return lazy.connect_accounts.link(self._handler.client_to_read(), destination, return_url)
+        return lazy.connect_accounts.link(self._handler.read_client(), destination, return_url)

@@ -320,7 +320,7 @@ def absent(movement: str, *, at: datetime | None = None) -> Outcome:
     return Outcome(result=Result.NOT_SENT, code="absent", message=message, absent_at=at)
 
 
-def made_by_another(movement: str) -> Outcome:
+def other_operation_outcome(movement: str) -> Outcome:
     """Return an unknown outcome for a request already sent under another operation id."""
     message = f"Stripe has {movement} for the same request under a different operation id."
     return Outcome(result=Result.UNKNOWN, code=KEY_TAKEN, message=message)

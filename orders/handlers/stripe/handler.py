@@ -109,8 +109,8 @@ class StripeHandler(Handler):
         unsaved = _unsaved_credentials(merchant) if is_unsaved else None
         self._merchant = merchant
         self._stored = unsaved or ProviderCredential.of(merchant, "stripe")
-        self._address = settings.STRIPE_API_BASE or API
-        self.clock: RemoteClock = clock_at(self._address)
+        self._base_url = settings.STRIPE_API_BASE or API
+        self.clock: RemoteClock = clock_at(self._base_url)
         try:
             self._key = self._stored.value("secret_key")
         except SecretUnreadable:
@@ -124,7 +124,7 @@ class StripeHandler(Handler):
     def _client(self) -> stripe.StripeClient | None:
         if not self._key:
             return None
-        return lazy.client.cached_client(self._key, self._address, self._timeout)
+        return lazy.client.cached_client(self._key, self._base_url, self._timeout)
 
     @property
     def client(self) -> stripe.StripeClient | None:
@@ -148,8 +148,8 @@ class StripeHandler(Handler):
         prefix = "pk_live_" if self.uses_live_account() else "pk_test_"
         if not self._key or not publishable_key.startswith(prefix):
             return None
-        simulator_url = "" if self._address.rstrip("/") == API else self._address
-        return StripeForm(publishable_key, simulator_url, self.client_to_read)
+        simulator_url = "" if self._base_url.rstrip("/") == API else self._base_url
+        return StripeForm(publishable_key, simulator_url, self.read_client)
 
     def vault(self) -> Vault | None:
         """Return the saved cards, given a usable key."""
@@ -167,7 +167,7 @@ class StripeHandler(Handler):
 
     def ask_time(self) -> None:
         """Update the provider clock from a response's `Date` header."""
-        lazy.client.ask_time(self._address)
+        lazy.client.ask_time(self._base_url)
 
     @renamed(order="request")
     def charge(self, request: ChargeRequest) -> Outcome:
@@ -219,27 +219,27 @@ class StripeHandler(Handler):
 
     def payments_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
         """List the PaymentIntents created in the period."""
-        yield from lazy.payments.payments_made(self.client_to_read(), begin, end)
+        yield from lazy.payments.payments_made(self.read_client(), begin, end)
 
     def payments_reversed(self, begin: datetime, end: datetime) -> Iterator[str]:
         """List the PaymentIntents with a refund or dispute created or updated in the period."""
-        yield from lazy.payments.payments_reversed(self.client_to_read(), begin, end)
+        yield from lazy.payments.payments_reversed(self.read_client(), begin, end)
 
     def reservations_ended(self, begin: datetime, end: datetime) -> Iterator[str]:
         """List the authorisations that were captured, cancelled or expired in the period."""
-        yield from lazy.payments.reservations_ended(self.client_to_read(), begin, end)
+        yield from lazy.payments.reservations_ended(self.read_client(), begin, end)
 
     def balance_transactions(
         self, begin: datetime, end: datetime
     ) -> Iterator[BalanceTransactionData]:
         """List the balance transactions created in the period."""
-        yield from lazy.balance.balance_transactions(self.client_to_read(), begin, end)
+        yield from lazy.balance.balance_transactions(self.read_client(), begin, end)
 
     def paid_out_with(self, payout: str) -> Iterator[str]:
         """List the balance transactions of a payout."""
-        yield from lazy.balance.paid_out_with(self.client_to_read(), payout)
+        yield from lazy.balance.paid_out_with(self.read_client(), payout)
 
-    def client_to_read(self) -> stripe.StripeClient:
+    def read_client(self) -> stripe.StripeClient:
         """Return the SDK client. Raises `ProviderUnreadable` without a usable key."""
         if self._client is None:
             raise ProviderUnreadable("The merchant has no usable Stripe key.")

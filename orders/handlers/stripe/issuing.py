@@ -42,13 +42,13 @@ class StripeIssuer(CardIssuer):
 
     def set_limits(self, reference: str, limits: Mapping[str, int]) -> None:
         """Set the spending limits, keeping the merchant's yearly and per-category ones."""
-        lazy.issuing_limits.set_limits(self._handler.client_to_read(), reference, limits)
+        lazy.issuing_limits.set_limits(self._handler.read_client(), reference, limits)
 
     def merge_limits(
         self, reference: str, limits: Mapping[str, int], previous: Mapping[str, int]
     ) -> Mapping[str, int]:
         """Set the spending limits, keeping any that were lowered or added in the Dashboard."""
-        client = self._handler.client_to_read()
+        client = self._handler.read_client()
         return lazy.issuing_limits.set_limits(client, reference, limits, previous)
 
     def look_up_creation(self, request: LookUpRequest, *, cardholder: str) -> Outcome:
@@ -63,27 +63,27 @@ class StripeIssuer(CardIssuer):
 
     def read_card(self, reference: str) -> ProviderCard:
         """Retrieve a card."""
-        return lazy.issuing_cards.read(self._handler.client_to_read(), reference)
+        return lazy.issuing_cards.read(self._handler.read_client(), reference)
 
     def read_authorization(self, reference: str) -> ProviderAuthorization:
         """Retrieve an authorisation."""
-        return lazy.issuing_spending.authorization(self._handler.client_to_read(), reference)
+        return lazy.issuing_spending.authorization(self._handler.read_client(), reference)
 
     def read_transaction(self, reference: str) -> ProviderTransaction | None:
         """Retrieve a transaction."""
-        return lazy.issuing_spending.transaction(self._handler.client_to_read(), reference)
+        return lazy.issuing_spending.transaction(self._handler.read_client(), reference)
 
     def authorizations_made(self, begin: datetime, end: datetime) -> Iterator[tuple[str, str]]:
         """List the authorisations created in the period."""
-        yield from lazy.issuing_spending.authorizations(self._handler.client_to_read(), begin, end)
+        yield from lazy.issuing_spending.authorizations(self._handler.read_client(), begin, end)
 
     def transactions_made(self, begin: datetime, end: datetime) -> Iterator[ProviderTransaction]:
         """List the transactions created in the period."""
-        yield from lazy.issuing_spending.transactions(self._handler.client_to_read(), begin, end)
+        yield from lazy.issuing_spending.transactions(self._handler.read_client(), begin, end)
 
     def create_ephemeral_key(self, reference: str, *, nonce: str) -> EphemeralKey:
         """Create a key for Issuing Elements."""
-        return lazy.issuing_cards.ephemeral_key(self._handler.client_to_read(), reference, nonce)
+        return lazy.issuing_cards.ephemeral_key(self._handler.read_client(), reference, nonce)
 
     def read_request(self, request: EventRequest) -> AuthorizationRequest:
         """Verify and parse an `issuing_authorization.request` event."""

@@ -25,9 +25,9 @@ from orders.handlers.stripe.documents import (
     id_of,
     is_made_by,
     is_made_for,
-    made_by_another,
     never_confirmed,
     operation_of,
+    other_operation_outcome,
     refund_outcome,
     void_outcome,
     wrong_object,
@@ -54,7 +54,7 @@ def look_up_charge(client: stripe.StripeClient, request: LookUpRequest) -> Outco
         if listed_intent is None:
             return absent("the charge", at=began_at)
         if not is_made_by(listed_intent, request.operation_id):
-            return made_by_another("a payment")
+            return other_operation_outcome("a payment")
         return _intent_outcome(listed_intent, request, now=began_at)
 
     return _map_missing_id(query(fetch_outcome), request)
@@ -92,7 +92,7 @@ def look_up_refund(client: stripe.StripeClient, request: LookUpRequest) -> Outco
         if listed_refund is None:
             return absent("the refund", at=now)
         is_own = is_made_by(listed_refund, request.operation_id)
-        return refund_outcome(listed_refund) if is_own else made_by_another("a refund")
+        return refund_outcome(listed_refund) if is_own else other_operation_outcome("a refund")
 
     return _map_missing_id(query(fetch_outcome), request)
 

@@ -35,7 +35,7 @@ EXPIRY_REASONS = ("automatic", "expired")  # of a PaymentIntent's `cancellation_
 
 # Stripe's lists cannot be filtered by update time, so later changes are found through events, which
 # Stripe keeps for 30 days.
-RESERVATION_ENDED = ["charge.captured", "charge.expired", "payment_intent.canceled"]
+AUTHORIZATION_ENDED = ["charge.captured", "charge.expired", "payment_intent.canceled"]
 REVERSAL_CHANGED = [
     "refund.updated",
     "refund.failed",
@@ -116,7 +116,7 @@ def reservations_ended(
     """
     created = {"gte": int(begin.timestamp()), "lt": int(end.timestamp())}
     with wrap_read_errors():
-        yield from _payments_in_events(client, RESERVATION_ENDED, created)
+        yield from _payments_in_events(client, AUTHORIZATION_ENDED, created)
 
 
 def _payments_in_events(

@@ -165,7 +165,7 @@ class Command(SarvexCommand):
                 self.stdout.write("\n".join(report.result_lines(result)))
                 results.append(result)
         finally:
-            real_payments = runner.return_real_payments(run)
+            real_payments = runner.reverse_real_payments(run)
             is_clean = self._clean_up(run)
         self.stdout.write("\n".join(report.summary_lines(run.row)))
         problems = [*real_payments, *report.problems(results)]

@@ -39,7 +39,7 @@ class Command(SarvexCommand):
         for description, prefixes in (
             ("revoked, because this user created them", ended_access.revoked),
             ("still valid, and known to this user", ended_access.kept),
-            ("still valid, with no record of their creator", ended_access.of_unknown_origin),
+            ("still valid, with no record of their creator", ended_access.without_creator),
         ):
             if prefixes:
                 self.stdout.write(f"  API keys {description}: {', '.join(prefixes)}")

@@ -37,8 +37,8 @@ class Command(SarvexCommand):
         if rotation.sign_ins:
             self.stdout.write(
                 f"{rotation.sign_ins} users are signed in with an old SECRET_KEY until"
-                f" {rotation.sign_ins_end_at:%F %H:%M} UTC at the latest; without it they have to"
-                " sign in again"
+                f" {rotation.sessions_expire_at:%F %H:%M} UTC at the latest; without it they have"
+                " to sign in again"
             )
         if not rotation.is_complete:
             raise CommandError("the old keys are still needed; do not remove them yet")

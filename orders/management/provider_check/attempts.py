@@ -188,7 +188,7 @@ def wait_for_outcome(
     def has_ended() -> bool:
         nonlocal outcome
         outcome = attempt.look_up(reference)
-        return outcome.result in (Result.SUCCEEDED, Result.DECLINED) or needs_step(outcome)
+        return outcome.result in (Result.SUCCEEDED, Result.DECLINED) or needs_action(outcome)
 
     if poll(has_ended, f"the outcome of the {attempt.type}", timeout=timeout, progress=progress):
         return outcome
@@ -203,6 +203,6 @@ def wait_for_outcome(
     )
 
 
-def needs_step(outcome: Outcome) -> bool:
+def needs_action(outcome: Outcome) -> bool:
     """Whether the charge waits for its buyer or its capture."""
     return outcome.waiting_for == BUYER or outcome.needs_capture

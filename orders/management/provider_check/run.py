@@ -13,7 +13,7 @@ from orders.handlers.exchanges import Exchange
 from orders.handlers.payment_forms import PaymentForm, Visit
 from orders.handlers.vaults import REPORTED, SavedMethod, SavingCharge, Vault
 from orders.management.provider_check import journal
-from orders.management.provider_check.attempts import Attempt, needs_step, poll, wait_for_outcome
+from orders.management.provider_check.attempts import Attempt, needs_action, poll, wait_for_outcome
 from orders.management.provider_check.probes import (
     Contradicted,
     NotCheckable,
@@ -146,7 +146,7 @@ class Run:
 
     def outcome(self, attempt: Attempt) -> Outcome:
         """Wait until the attempt has succeeded, is declined, or needs a step from the caller."""
-        if attempt.outcome.result is Result.UNKNOWN and not needs_step(attempt.outcome):
+        if attempt.outcome.result is Result.UNKNOWN and not needs_action(attempt.outcome):
             found = wait_for_outcome(
                 attempt, attempt.outcome.reference, timeout=self.timeout, progress=self.progress
             )
@@ -156,7 +156,7 @@ class Run:
         outcome = attempt.outcome
         if outcome.misconfigured:
             raise NotEnabled(describe(outcome))
-        if outcome.result in (Result.UNKNOWN, Result.NOT_SENT) and not needs_step(outcome):
+        if outcome.result in (Result.UNKNOWN, Result.NOT_SENT) and not needs_action(outcome):
             raise Pending(describe(outcome))
         return outcome
 
@@ -165,8 +165,8 @@ class Run:
         outcome = self.outcome(attempt)
         if outcome.result is not Result.SUCCEEDED:
             raise Contradicted(f"The {attempt.type} did not succeed. {describe(outcome)}")
-        if difference := wrong_amount(attempt, outcome):
-            raise Contradicted(difference)
+        if mismatch := wrong_amount(attempt, outcome):
+            raise Contradicted(mismatch)
         return attempt
 
     def given(self, attempt: Attempt) -> Attempt:

@@ -93,7 +93,7 @@ def clean_up(run: Run) -> list[str]:
     return [charge.customer for charge in saving if not _remove_saved(run, charge)]
 
 
-def return_real_payments(run: Run) -> list[str]:
+def reverse_real_payments(run: Run) -> list[str]:
     """Refund or void each real payment once, and describe the results."""
     problems = []
     for charge in run.real_charges:

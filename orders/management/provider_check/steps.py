@@ -47,7 +47,7 @@ class ProviderCheck:
         step = self._step("charge", charge, charge.send())
         yield step
         if charge.outcome.livemode:
-            yield from self._return_real_payment(charge.outcome)
+            yield from self._reverse_real_payment(charge.outcome)
             return
         yield from self._replay_and_refund(charge, step)
         if step.status is Status.UNCONFIRMED and charge.outcome.livemode is None:
@@ -56,7 +56,7 @@ class ProviderCheck:
             return
         yield from self._authorize_and_void(authorization_token)
 
-    def _return_real_payment(self, outcome: Outcome) -> Iterator[Step]:
+    def _reverse_real_payment(self, outcome: Outcome) -> Iterator[Step]:
         payment = outcome.reference
         detail = "The account takes real payments, so the check stops. Check this one's status."
         yield Step("mode", Status.FAILED, payment, detail)
@@ -116,7 +116,7 @@ class ProviderCheck:
         authorized = self._step("authorise", charge, charge.send())
         yield authorized
         if charge.outcome.livemode:
-            yield from self._return_real_payment(charge.outcome)
+            yield from self._reverse_real_payment(charge.outcome)
         elif authorized.status is Status.PASSED:
             yield self._void(authorized.reference)
         else:

@@ -98,7 +98,7 @@ class Purchase:
     shipping: int
     outcome: str
     repeats: int
-    is_mistaken: bool
+    has_key_conflict: bool
 
     @property
     def name(self) -> str:
@@ -185,7 +185,7 @@ class PurchaseGenerator:
             shipping=original.shipping if original else rand.choice([0, 390, 500]),
             outcome=rand.choice(self.outcomes),
             repeats=rand.randint(1, 3) if rand.random() < RETRY_RATE else 0,
-            is_mistaken=rand.random() < KEY_CONFLICT_RATE,
+            has_key_conflict=rand.random() < KEY_CONFLICT_RATE,
         )
 
     def _buyer(self) -> Buyer:

@@ -123,7 +123,7 @@ def follow_up(purchase: Purchase) -> str:
 
 def logged_requests(purchase: Purchase) -> Iterator[Row]:
     """Yield the logged retries and key conflicts."""
-    outcomes = ["replayed"] * purchase.repeats + ["mismatch"] * purchase.is_mistaken
+    outcomes = ["replayed"] * purchase.repeats + ["mismatch"] * purchase.has_key_conflict
     for number, outcome in enumerate(outcomes, 1):
         yield (
             *(purchase.merchant, purchase.key, "complete_checkout", purchase.checkout_id, AGENT),

@@ -34,7 +34,7 @@ class Assistants:
 
     url: str
     switches: dict[str, bool]
-    takes_sign_ins: bool
+    allows_sign_in: bool
     obstacles: list[str]
     limits: list[str]
     saving_handlers: list[str]
@@ -83,7 +83,7 @@ def _assistants(merchant: Merchant, base_url: str) -> Assistants:
     switches, offered = switches_of(merchant), offered_handlers(merchant)
     payable = [name for name in payment_forms_of(merchant) if name in offered]
     saving = [name for name in payable if handler_for(name, merchant).vault() is not None]
-    takes_sign_ins = switches["buyers"] and settings.SENDS_MAIL
+    allows_sign_in = switches["buyers"] and settings.SENDS_MAIL
     obstacles: list[str] = []
     limits: list[str] = []
     if problem := _url_problem(base_url):
@@ -103,14 +103,14 @@ def _assistants(merchant: Merchant, base_url: str) -> Assistants:
         obstacles.append(
             "No provider is set up for the buyer's page, so an assistant's buyers cannot pay."
         )
-    elif takes_sign_ins and not saving:
+    elif allows_sign_in and not saving:
         limits.append("None of your providers can save a payment method for a budget.")
-    if takes_sign_ins and not switches["complete_checkout"]:
+    if allows_sign_in and not switches["complete_checkout"]:
         limits.append("complete_checkout is off, so an assistant cannot spend a budget.")
     return Assistants(
         url=f"{base_url}/merchants/{merchant.id}/mcp",
         switches=switches,
-        takes_sign_ins=takes_sign_ins,
+        allows_sign_in=allows_sign_in,
         obstacles=obstacles,
         limits=limits,
         saving_handlers=saving,

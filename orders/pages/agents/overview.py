@@ -21,13 +21,13 @@ from orders.platforms.shop_profile import PROFILE, profile_of
 def overview(request: HttpRequest, member: Member) -> HttpResponse:
     merchant = member.merchant
     stored = AgentSettings.of(merchant.id)
-    reach = discovery_context(request, merchant)
+    discovery = discovery_context(request, merchant)
     connections = Connection.objects.filter(buyer__merchant=merchant, revoked_at=None)
     profile, choices = profile_of(merchant), profile_choices(merchant)
     context = {
-        **reach,
+        **discovery,
         "connected_assistants": connections.count(),
-        "saving_providers": saving_providers(merchant, reach["assistants"]),
+        "saving_providers": saving_providers(merchant, discovery["assistants"]),
         "platforms": merchant.platforms.order_by("name"),
         "key_names": ApiKey.agent_names(merchant.id),
         "links": [(label, stored.links.get(name)) for name, label in LINKS.items()],

@@ -51,7 +51,7 @@ def paid_by_another(checkout: CheckoutSession) -> CheckoutSession | None:
     return next(chain(paid_checkouts, in_progress, holders.exclude(id=checkout.id)), None)
 
 
-def follow_money(checkout: CheckoutSession, changed: Order | None = None) -> Rows:
+def sync_merchant_order_hold(checkout: CheckoutSession, changed: Order | None = None) -> Rows:
     """Hold the merchant's order while the locked checkout may have funds, or else release it.
 
     `changed` is an order of the checkout with unsaved changes. Returns the rows to write.

@@ -82,7 +82,7 @@ def _is_owed(amount: int, order: Order) -> bool:
     return bool(uncovered >= amount or order.status == Order.Status.REFUNDED)
 
 
-def follow_external(
+def sync_external(
     movement: ExternalMovement, order: Order, replaced: ItemChoice | None = None
 ) -> bool:
     """Assign the `replaced` items to an external refund, and apply its status to them.
@@ -98,7 +98,7 @@ def follow_external(
         reference = movement.operation_name or movement.reference
         is_refund = movement.kind == ExternalMovement.Kind.REFUND
         return (
-            is_refund and is_settled and _follow_assigned(order, reference, is_paid=movement.counts)
+            is_refund and is_settled and _sync_assigned(order, reference, is_paid=movement.counts)
         )
     if items["status"] == BOUNCED:
         return False
@@ -118,7 +118,7 @@ def succeeded(operation: Operation, order: Order) -> None:
     """Count the refund's units as refunded, and restock them if that was requested."""
     if items := _entry(operation, order, PENDING):
         _complete(order, items, {**items, "refund": operation.root_id})
-    _follow_assigned(order, operation.root_id, is_paid=True)
+    _sync_assigned(order, operation.root_id, is_paid=True)
 
 
 def count_late_refund(operation: Operation, order: Order, *, reference: str) -> None:
@@ -153,14 +153,14 @@ def captured_more(order: Order) -> None:
         if items["status"] == RELEASED:
             _release(order, items)
             _restock(order, items, sign=-1)
-    _follow_assigned(order, uncaptured_reference(order), is_paid=False)
+    _sync_assigned(order, uncaptured_reference(order), is_paid=False)
 
 
 def failed(operation: Operation, order: Order) -> None:
     """Release the units that the refund held."""
     if items := _entry(operation, order, PENDING):
         _release(order, items)
-    _follow_assigned(order, operation.root_id, is_paid=False)
+    _sync_assigned(order, operation.root_id, is_paid=False)
 
 
 def bounced(operation: Operation, order: Order) -> None:
@@ -168,7 +168,7 @@ def bounced(operation: Operation, order: Order) -> None:
     if items := _entry(operation, order, SUCCEEDED):
         _replace(order, items, {**items, "status": BOUNCED})
     if operation.reversed_at:
-        _follow_assigned(order, operation.root_id, is_paid=False)
+        _sync_assigned(order, operation.root_id, is_paid=False)
 
 
 def assigned_to(order: Order, reference: str) -> list[ItemRefund]:
@@ -184,7 +184,7 @@ def rename_refund(order: Order, old: str, new: str) -> None:
         _replace(order, items, {**items, "covers": covers})
 
 
-def _follow_assigned(order: Order, reference: str, *, is_paid: bool) -> bool:
+def _sync_assigned(order: Order, reference: str, *, is_paid: bool) -> bool:
     """Apply a refund's outcome to the items that it was assigned to. Return whether any changed."""
     before = order.item_refunds
     for items in assigned_to(order, reference):

@@ -16,7 +16,7 @@ from orders.handlers.base import ALREADY_CAPTURED, Handler, ModificationRequest,
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation, Order, ProviderEvent
 from orders.payments.effects import balance
-from orders.payments.effects.merchant_orders import follow_money
+from orders.payments.effects.merchant_orders import sync_merchant_order_hold
 
 
 @dataclass(kw_only=True)
@@ -134,7 +134,7 @@ def captured_by_others(
         return [events.payment_check(operation)] if _had_concurrent_event(operation) else []
     order, origin = locked_order(operation), provider_origin(operation, now=now)
     rows = balance.captured(order, outcome.captured_amount, confirm=confirm, origin=origin)
-    return [*rows, *follow_money(order.checkout, order)]
+    return [*rows, *sync_merchant_order_hold(order.checkout, order)]
 
 
 def _had_concurrent_event(operation: Operation) -> bool:

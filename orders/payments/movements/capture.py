@@ -12,7 +12,7 @@ from orders.handlers.base import AUTHORIZATION_GONE, Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation
 from orders.payments.effects import balance
-from orders.payments.effects.merchant_orders import follow_money
+from orders.payments.effects.merchant_orders import sync_merchant_order_hold
 from orders.payments.movements.base import (
     Effect,
     captured_by_others,
@@ -54,7 +54,7 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
     )
     rows = rows or [events.operation_updated(operation)]
     return Effect(
-        rows=[*rows, *follow_money(order.checkout, order)],
+        rows=[*rows, *sync_merchant_order_hold(order.checkout, order)],
         document=operation_and_order_document(operation, order),
         result_id=order.id,
         from_status=from_status,
@@ -73,4 +73,4 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
         order, has_expired=has_expired, origin=provider_origin(operation, now=now)
     )
     balance.reopen(operation.purchase)
-    return [*rows, *follow_money(operation.purchase, order)]
+    return [*rows, *sync_merchant_order_hold(operation.purchase, order)]

@@ -44,20 +44,20 @@ def look_up(handler: Handler, request: LookUpRequest) -> Outcome:
     return outcome_of(authorization, sequence, amount=request.amount)
 
 
-def outcome_of(seen: ProviderAuthorization, sequence: int, *, amount: int) -> Outcome:
+def outcome_of(snapshot: ProviderAuthorization, sequence: int, *, amount: int) -> Outcome:
     """Return the outcome of approving `amount` as the authorisation's request number `sequence`."""
-    if sequence < len(seen.decisions):
-        decision = seen.decisions[sequence]
+    if sequence < len(snapshot.decisions):
+        decision = snapshot.decisions[sequence]
         if decision.approved:
-            return approved(seen.reference, amount=amount, currency=seen.currency)
+            return approved(snapshot.reference, amount=amount, currency=snapshot.currency)
         reason = decision.reason or "declined"
-    elif seen.status == "pending" or seen.is_deciding or not seen.decisions:
+    elif snapshot.status == "pending" or snapshot.is_deciding or not snapshot.decisions:
         return UNDECIDED
     else:
         reason = "authorization_ended"
     return Outcome(
         result=Result.DECLINED,
-        reference=seen.reference,
+        reference=snapshot.reference,
         code=reason,
         message="The provider declined the payment although Sarvex approved it.",
     )

@@ -82,17 +82,17 @@ def freeze(card: Card, reason: Card.FrozenReason, *, is_new: bool = True) -> Non
         card.frozen_reason = reason
 
 
-def observe(card: Card, seen: ProviderCard, *, now: datetime) -> None:
+def observe(card: Card, snapshot: ProviderCard, *, now: datetime) -> None:
     """Store the provider's snapshot of the card, and apply any state change made there."""
-    previous_state, card.provider_state = card.provider_state, seen.state
-    card.brand, card.last4 = seen.brand, seen.last4
-    card.exp_month, card.exp_year = seen.exp_month, seen.exp_year
-    if seen.state == previous_state:
+    previous_state, card.provider_state = card.provider_state, snapshot.state
+    card.brand, card.last4 = snapshot.brand, snapshot.last4
+    card.exp_month, card.exp_year = snapshot.exp_month, snapshot.exp_year
+    if snapshot.state == previous_state:
         return
-    if seen.state == CardState.CANCELED:
+    if snapshot.state == CardState.CANCELED:
         if not card.is_expired(now):
             card.target = Target.CLOSED
-    elif seen.state == CardState.INACTIVE:
+    elif snapshot.state == CardState.INACTIVE:
         # A restore's own freeze is not sent while the merchant is closed, so this one is external.
         is_unsent = card.frozen_reason == Reason.MANDATE and card.merchant.restored_since
         if previous_state == CardState.ACTIVE and (card.target == Target.ACTIVE or is_unsent):
@@ -151,7 +151,7 @@ def _is_automatic_freeze(card: Card, *, now: datetime) -> bool:
     return card.frozen_reason != Reason.REQUESTED
 
 
-def limits_wait(card: Card, *, now: datetime) -> timedelta:
+def limits_check_delay(card: Card, *, now: datetime) -> timedelta:
     """Return the time until the card's limits are next checked. Overdue ones back off."""
     if card.limits_due_at is None:
         return READ_INTERVAL
@@ -177,5 +177,5 @@ def schedule(card: Card, *, is_busy: bool, now: datetime) -> None:
             card.mandate.expires_at if card.target == Target.ACTIVE else None,
         ]
         card.next_sync_at = write_time(
-            min([limits_wait(card, now=now), *(expiry - now for expiry in expiries if expiry)])
+            min([limits_check_delay(card, now=now), *(end - now for end in expiries if end)])
         )

@@ -18,7 +18,7 @@ from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payment_forms import Browser
 from orders.models import CheckoutSession, Operation, Order
 from orders.payments.effects import balance, budget_events, reservations, saved_methods
-from orders.payments.effects.merchant_orders import follow_money
+from orders.payments.effects.merchant_orders import sync_merchant_order_hold
 from orders.payments.effects.new_orders import create_order
 from orders.payments.movements.base import Effect, origin_of
 from orders.payments.prepared_charges import prepare_and_charge
@@ -146,7 +146,7 @@ def hold_late_charge(operation: Operation) -> None:
     checkout = operation.purchase
     if checkout.status == CheckoutSession.Status.OPEN:
         checkout.begin()
-    write([checkout, *follow_money(checkout)])
+    write([checkout, *sync_merchant_order_hold(checkout)])
 
 
 def complete_reopened(checkout: CheckoutSession) -> None:

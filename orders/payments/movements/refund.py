@@ -15,7 +15,7 @@ from orders.handlers.base import AMOUNT_NOT_ALLOWED, SETTLED_MANUALLY, Handler, 
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import ExternalMovement, Operation, Order
 from orders.payments.effects import balance, refunded_items
-from orders.payments.effects.merchant_orders import follow_money
+from orders.payments.effects.merchant_orders import sync_merchant_order_hold
 from orders.payments.movements.base import Effect, locked_order, modification, origin_of
 
 
@@ -53,7 +53,7 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
             *external_rows,
             *balance_rows,
             result_event(operation, order),
-            *follow_money(order.checkout, order),
+            *sync_merchant_order_hold(order.checkout, order),
             *mail_events.refund_succeeded(operation, order),
         ],
         document=operation_and_order_document(operation, order),
@@ -124,6 +124,6 @@ def link_external_refund(
         return []
     movement.operation, movement.updated_at = operation, origin.now
     movement.save(update_fields=["operation", "updated_at"])
-    refunded_items.follow_external(movement, order)
+    refunded_items.sync_external(movement, order)
     refunded_items.rename_refund(order, movement.reference, operation.root_id)
     return balance.count_external(order, origin=origin)

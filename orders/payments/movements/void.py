@@ -11,7 +11,7 @@ from orders.handlers.base import Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation
 from orders.payments.effects import balance
-from orders.payments.effects.merchant_orders import follow_money
+from orders.payments.effects.merchant_orders import sync_merchant_order_hold
 from orders.payments.movements.base import (
     Effect,
     captured_by_others,
@@ -45,7 +45,7 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
     rows = balance.voided(order, origin=origin_of(operation, now=now))
     rows = rows or [events.operation_updated(operation)]
     return Effect(
-        rows=[*rows, *follow_money(order.checkout, order)],
+        rows=[*rows, *sync_merchant_order_hold(order.checkout, order)],
         document=operation_and_order_document(operation, order),
         result_id=order.id,
         from_status=from_status,

@@ -146,14 +146,14 @@ def account_mismatch_code(operation: Operation, handler: Handler) -> str:
     return "" if current_account == operation_account else "other_account"
 
 
-def spans_of(operation: Operation, *, with_itself: bool = True) -> tuple[Span, ...]:
+def spans_of(operation: Operation, *, include_self: bool = True) -> tuple[Span, ...]:
     """Return the time ranges in which the key's attempts can have reached the provider.
 
     Times are by the provider's clock. Earlier attempts matter because a provider lists a repeated
     request under the time of the first. Attempts proven never to have left Sarvex are omitted,
     since their number is unbounded.
     """
-    attempts = [operation] if with_itself else []
+    attempts = [operation] if include_self else []
     if operation.retry_count:
         earlier = _attempts(operation).filter(retry_count__lt=operation.retry_count)
         attempts += filter(_may_have_arrived, earlier)

@@ -14,7 +14,7 @@ from orders.core import locks
 from orders.core.spending.lost_spends import count_lost
 from orders.handlers.base import ProviderPayment
 from orders.models import CheckoutSession, Merchant, Operation, OrphanCharge
-from orders.payments.effects.merchant_orders import follow_money
+from orders.payments.effects.merchant_orders import sync_merchant_order_hold
 
 
 @transaction.atomic(durable=True)
@@ -59,7 +59,7 @@ def hold_orphan(
         count_lost(orphan, amount=amount, returned=payment.refunded_amount, made_at=orphan.made_at)
     if orphan.is_held and checkout and checkout.status == CheckoutSession.Status.OPEN:
         checkout.begin()
-        write([checkout, *follow_money(checkout)])
+        write([checkout, *sync_merchant_order_hold(checkout)])
     return orphan
 
 

@@ -51,7 +51,7 @@ ABSENT = Outcome(
     code="absent",
     message="The provider has no payment for this request's idempotency key.",
 )
-TAKEN_ELSEWHERE = (
+KEY_CONFLICT_MESSAGE = (
     "The provider received a different request with the same idempotency key. No payment made"
     " with that key matches this request."
 )
@@ -110,7 +110,7 @@ def held_for_another(operation: Operation, outcome: Outcome) -> Outcome:
         outcome,
         result=Result.UNKNOWN,
         code=KEY_TAKEN_ELSEWHERE if was_searched else KEY_TAKEN,
-        message=TAKEN_ELSEWHERE if was_searched else operation.error_message,
+        message=KEY_CONFLICT_MESSAGE if was_searched else operation.error_message,
     )
 
 

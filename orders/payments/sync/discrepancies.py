@@ -41,7 +41,7 @@ def _is_still_authorised(order: Order, payment: ProviderPayment, *, read_at: dat
     return payment.status == "authorized" and operations.exists()
 
 
-def discrepancy(order: Order, payment: ProviderPayment, *, asked_at: datetime) -> str:
+def discrepancy(order: Order, payment: ProviderPayment, *, fetched_at: datetime) -> str:
     """Describe the provider's payment if it conflicts with the order and cannot be synced.
 
     The cause can be a manual resolution, or an implausible response such as another currency or a
@@ -56,13 +56,13 @@ def discrepancy(order: Order, payment: ProviderPayment, *, asked_at: datetime) -
         is_authorised = order.payment_status == Order.Payment.AUTHORIZED
         is_plausible = payment.status != "captured" or payment.captured_amount > 0
         is_conclusive = payment.status in FINAL_STATUSES or _is_still_authorised(
-            order, payment, read_at=asked_at
+            order, payment, read_at=fetched_at
         )
         if not is_conclusive or (is_authorised and is_plausible):
             return ""
         our_status = "captured" if order.amount_captured else str(order.payment_status)
         if (our_status, order.amount_captured) == (payment.status, payment.captured_amount):
-            return _missing_refund(order, payment, read_at=asked_at)
+            return _missing_refund(order, payment, read_at=fetched_at)
         if our_status == "voided" and payment.is_fully_reversed:
             return ""
     log.error("payment_differs", order=order.id, payment=(payment.status, payment.captured_amount))

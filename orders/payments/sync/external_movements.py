@@ -20,7 +20,7 @@ from orders.models import ExternalMovement, Operation, Order, ProviderEvent
 from orders.payments.effects import balance, budget_events, refunded_items
 
 log = structlog.get_logger(__name__)
-MOVED_NOTHING = (Operation.Status.FAILED, Operation.Status.CANCELLED)
+UNSUCCESSFUL_STATUSES = (Operation.Status.FAILED, Operation.Status.CANCELLED)
 WITHDRAWN = (ExternalMovement.Status.OPEN, ExternalMovement.Status.LOST)
 DETAILS = (
     "trace_reference",
@@ -78,7 +78,7 @@ def apply_external(
     is_new_and_unnamed = not (from_status or operation or reversal.operation_id)
     replaced = _replaced_items(movement, order) if is_new_and_unnamed else None
     movement.save()
-    has_changed_items = refunded_items.follow_external(movement, order, replaced)
+    has_changed_items = refunded_items.sync_external(movement, order, replaced)
     if operation is not None and movement.counts_in(order.currency) and not counted_before:
         refunded_items.count_late_refund(operation, order, reference=movement.reference)
     elif operation is not None and not movement.counts:
@@ -86,7 +86,7 @@ def apply_external(
     balance_rows = balance.count_external(order, origin=origin)
     if has_changed_items and not balance_rows:
         balance_rows = balance.items_changed(order, origin=origin)
-    balance_rows += _follow_failure(movement, order, origin) if counted_before else []
+    balance_rows += _handle_failure(movement, order, origin) if counted_before else []
     order.event_sequence += 1
     event = events.external_event(movement, order, traceparent=origin.traceparent)
     entry = audit_entries.moved_externally(movement, order, from_status=from_status, origin=origin)
@@ -97,7 +97,7 @@ def apply_external(
     return [order, entry, *balance_rows, event, *notice, *budget_rows]
 
 
-def _follow_failure(movement: ExternalMovement, order: Order, origin: Origin) -> Rows:
+def _handle_failure(movement: ExternalMovement, order: Order, origin: Origin) -> Rows:
     if movement.status != ExternalMovement.Status.FAILED:
         return []
     rows = hold_for_failed_refund(order, movement.amount, origin=origin)
@@ -159,7 +159,7 @@ def _details(reversal: Reversal) -> dict[str, Any]:
 def _has_stale_link(movement: ExternalMovement) -> bool:
     """Whether the record is linked to a refund operation that then failed or was cancelled."""
     operation = movement.operation
-    return operation is not None and operation.latest_attempt().status in MOVED_NOTHING
+    return operation is not None and operation.latest_attempt().status in UNSUCCESSFUL_STATUSES
 
 
 def _is_unchanged(movement: ExternalMovement, reversal: Reversal) -> bool:

@@ -31,7 +31,7 @@ from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
 from orders.payments import look_up
 from orders.payments.effects import balance, reservations
-from orders.payments.effects.merchant_orders import follow_money
+from orders.payments.effects.merchant_orders import sync_merchant_order_hold
 from orders.payments.movements.base import provider_origin
 from orders.payments.movements.charge import hold_late_charge
 from orders.payments.movements.refund import record_reversal
@@ -41,7 +41,7 @@ from orders.payments.settle import settle
 from orders.payments.sync import fraud_warnings
 from orders.payments.sync.discrepancies import discrepancy
 from orders.payments.sync.external_movements import (
-    MOVED_NOTHING,
+    UNSUCCESSFUL_STATUSES,
     apply_dispute_terms,
     apply_external,
 )
@@ -49,7 +49,7 @@ from orders.payments.sync.external_movements import (
 log = structlog.get_logger(__name__)
 
 
-NOTHING_NEW = "nothing new"
+NO_CHANGES = "nothing new"
 
 
 class PaymentUnreadable(ServiceUnavailable):
@@ -74,7 +74,7 @@ def sync_payment(order_id: str, *, actor: str, request_id: str) -> str:
     """
     order = Order.objects.select_related("merchant").get(id=order_id)
     if order.is_free:
-        return NOTHING_NEW
+        return NO_CHANGES
     return read_and_sync(order, actor=actor, request_id=request_id)[1]
 
 
@@ -92,7 +92,7 @@ def read_and_sync(order: Order, *, actor: str, request_id: str) -> tuple[Provide
 
 
 @transaction.atomic(durable=True)
-def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: datetime) -> str:
+def sync_contradiction(operation_id: str, payment: ProviderPayment, *, now: datetime) -> str:
     """Record whether the payment that contradicts a charge has been returned; return a summary.
 
     The contradiction ends only when the merchant has none of that payment's funds. It reopens if a
@@ -100,18 +100,18 @@ def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: da
     """
     operation = locks.operation(operation_id)
     if payment.reference != operation.contradicted_by:
-        return NOTHING_NEW
+        return NO_CHANGES
     if operation.mismatch_amount or payment.is_fully_reversed or payment.refunded_amount:
         write([operation, *mismatches.apply_payment(operation, payment, now=now)])
     if payment.is_fully_reversed != (operation.contradiction_ended_at is not None):
         operation.contradiction_ended_at = now if payment.is_fully_reversed else None
         entry = audit_entries.contradiction_followed(operation, now=now)
         write([operation, entry, *reservations.sync_late_payment(operation, payment)])
-        if operation.status in MOVED_NOTHING and not payment.is_fully_reversed:
+        if operation.status in UNSUCCESSFUL_STATUSES and not payment.is_fully_reversed:
             hold_late_charge(operation)
         else:
             balance.reopen_unless_held(operation.purchase)
-            write([operation.purchase, *follow_money(operation.purchase)])
+            write([operation.purchase, *sync_merchant_order_hold(operation.purchase)])
         update_charged_twice(operation.subject_id, origin=provider_origin(operation, now=now))
     state = "all of it is back" if payment.is_fully_reversed else "some of it is not back"
     return f"contradicts the operation, and {state}"
@@ -155,7 +155,7 @@ def _apply(
     for operation, reversal in matches:
         if operation is not None:
             _save_trace_reference(operation, reversal)
-        if operation is None or operation.status in MOVED_NOTHING:
+        if operation is None or operation.status in UNSUCCESSFUL_STATUSES:
             rows += apply_external(order, reversal, operation, origin=origin)
     rows += apply_dispute_terms(order, reversals, origin=origin)
     rows += fraud_warnings.apply_read(order, payment.fraud_warning, read_at=read_at, origin=origin)
@@ -168,13 +168,13 @@ def _apply(
     _record_sync(order, payment, read_at=read_at)
     if order.capture_failed != had_failed:
         rows += events.order_updated(order, origin=origin)
-    write([order, *rows, *follow_money(order.checkout, order)])
+    write([order, *rows, *sync_merchant_order_hold(order.checkout, order)])
     return _summary(rows), contradicted
 
 
 def _record_sync(order: Order, payment: ProviderPayment, *, read_at: datetime) -> None:
     order.provider_seen_at = read_at
-    order.provider_differs = discrepancy(order, payment, asked_at=read_at)
+    order.provider_differs = discrepancy(order, payment, fetched_at=read_at)
 
 
 def _apply_status(order: Order, payment: ProviderPayment, *, origin: Origin) -> Rows:
@@ -249,8 +249,8 @@ def _contradicts(operation: Operation, reversal: Reversal) -> bool:
     """Whether the provider has a refund whose operation failed, was cancelled or is queued."""
     if operation.status == Operation.Status.ACCEPTED:
         return reversal.status != "failed" and not operation.reference
-    moved_nothing = operation.status in MOVED_NOTHING
-    return moved_nothing and reversal.status != "failed" and not operation.contradicted_by
+    is_unsuccessful = operation.status in UNSUCCESSFUL_STATUSES
+    return is_unsuccessful and reversal.status != "failed" and not operation.contradicted_by
 
 
 def _save_trace_reference(operation: Operation, reversal: Reversal) -> None:
@@ -275,5 +275,5 @@ def _refund_outcome(reversal: Reversal) -> Outcome:
 def _summary(rows: Rows) -> str:
     entries = [row for row in rows if isinstance(row, MutationAttempt)]
     if not entries:
-        return NOTHING_NEW
+        return NO_CHANGES
     return "adopted: " + ", ".join(f"{entry.mutation_type} {entry.to_status}" for entry in entries)

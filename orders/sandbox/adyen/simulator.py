@@ -40,7 +40,14 @@ KEY_SECONDS = 7 * 24 * 3600
 
 
 class AdyenSimulator(Simulator):
-    behaviours = ("succeed", "decline", "slow_refund", "fraud", "challenge", *stored_cards.LATER)
+    behaviours = (
+        "succeed",
+        "decline",
+        "slow_refund",
+        "fraud",
+        "challenge",
+        *stored_cards.REUSE_BEHAVIOURS,
+    )
     options: ClassVar[Mapping[str, Any]] = {
         "manual_capture": False,  # the account's capture setting, which a request can override
         "test_mode": True,

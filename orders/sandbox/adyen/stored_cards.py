@@ -10,7 +10,7 @@ from orders.sandbox.simulator import Account, Rejected, Request, Response
 PATH = "/v72/storedPaymentMethods"
 MODELS = ("CardOnFile", "Subscription", "UnscheduledCardOnFile")
 # The outcome of a stored card's payments, by the behaviour of the card that was saved.
-LATER = {"challenge_later": "authentication_required", "decline_later": "decline"}
+REUSE_BEHAVIOURS = {"challenge_later": "authentication_required", "decline_later": "decline"}
 
 
 def shopper_to_save_for(account: Account, body: dict[str, Any]) -> str | None:
@@ -33,7 +33,7 @@ def save(account: Account, payment: dict[str, Any]) -> dict[str, str]:
     card_id = wire.psp_reference()
     account["tokens"][card_id] = {
         "token": card_id,
-        "behaviour": LATER.get(payment["behaviour"], payment["behaviour"]),
+        "behaviour": REUSE_BEHAVIOURS.get(payment["behaviour"], payment["behaviour"]),
         "shopper": shopper,
         "first_payment": payment["id"],
     }

@@ -85,7 +85,7 @@ def _when_vaulted(account: Account, behaviour: str, fields: Record) -> str:
     """Where banks use 3-D Secure, only a merchant-initiated charge can skip it."""
     if "paymentInitiator" not in fields and account.options["three_d_secure"]:
         return "challenge"
-    return vault.LATER.get(behaviour, behaviour)
+    return vault.REUSE_BEHAVIOURS.get(behaviour, behaviour)
 
 
 def authorize(account: Account, transaction: Record) -> None:

@@ -46,11 +46,19 @@ DISBURSED_AFTER = 86400  # seconds
 # Card nonces with these behaviours have skipped 3-D Secure.
 UNVERIFIED = ("unverified", "challenge", "delegated", "vaulted")
 # These cards pay once and can be vaulted. Later charges need 3-D Secure, or are declined.
-LATER = ("challenge_later", "decline_later")
+REUSE_BEHAVIOURS = ("challenge_later", "decline_later")
 
 
 class BraintreeSimulator(Simulator):
-    behaviours = ("succeed", "decline", "slow_refund", "pending", "retried", *UNVERIFIED, *LATER)
+    behaviours = (
+        "succeed",
+        "decline",
+        "slow_refund",
+        "pending",
+        "retried",
+        *UNVERIFIED,
+        *REUSE_BEHAVIOURS,
+    )
     options: ClassVar[Mapping[str, Any]] = {
         "api_request_key": False,
         "three_d_secure": True,

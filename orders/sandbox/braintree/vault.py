@@ -7,7 +7,7 @@ from . import nodes, nonces, records
 from .records import CARD, CUSTOMER, ApiError, Record
 
 # The outcome of a vaulted card's charges, by the behaviour of the card that was saved.
-LATER = {"challenge_later": "challenge", "decline_later": "expired"}
+REUSE_BEHAVIOURS = {"challenge_later": "challenge", "decline_later": "expired"}
 
 
 def create_customer(account: Account) -> Record:
@@ -45,7 +45,7 @@ def card_nonces(account: Account, customer_id: str) -> list[Record]:
     customer, cards = customer_of(account, customer_id), []
     for card_id in customer["cards"]:
         saved = account[CARD][card_id]["behaviour"]
-        behaviour = LATER.get(saved, saved)
+        behaviour = REUSE_BEHAVIOURS.get(saved, saved)
         nonce = nonces.create(account, behaviour, customer=customer["id"])
         cards.append({"nonce": nonce, "behaviour": behaviour})
     return cards

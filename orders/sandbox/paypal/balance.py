@@ -9,7 +9,7 @@ from .formats import Record, new_id
 DISPUTE_FEE, PAYOUT_FEE = 1500, 200
 
 
-def follow_status(account: Account, record: Record, *, is_complete: bool) -> None:
+def book_status_change(account: Account, record: Record, *, is_complete: bool) -> None:
     """Book a capture or refund once it completes, and reverse it if it fails afterwards."""
     if is_complete == record.get("is_booked", False):
         return
@@ -50,7 +50,7 @@ def post_to_account(account: Account, code: str, kind: str, gross: int, currency
     books.post(account, kind, gross, currency, code=code, id=new_id())
 
 
-def follow_payout(account: Account, record: Record, *, is_debited: bool) -> None:
+def book_payout(account: Account, record: Record, *, is_debited: bool) -> None:
     """Book a payout to a supplier, or its return. The fee is not returned."""
     if is_debited != record.get("is_booked", False):
         record["is_booked"] = is_debited

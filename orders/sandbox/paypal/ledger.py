@@ -48,7 +48,7 @@ def add(
 def set_status(account: Account, record: Record, status: str) -> None:
     record["status"] = status
     if record["collection"] != "authorizations":
-        balance.follow_status(account, record, is_complete=status == "COMPLETED")
+        balance.book_status_change(account, record, is_complete=status == "COMPLETED")
     if record["collection"] == "refunds":
         capture = account["captures"][record["parent"][1]]
         remaining = refundable(account, capture)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ..simulator import Account
 from . import ledger
 from .formats import Record, find, parse_money, reject
-from .rendering import AUTHORIZATION_LIFE
+from .rendering import AUTHORIZATION_TTL
 
 CAPTURE_ISSUES = {
     "CAPTURED": "AUTHORIZATION_ALREADY_CAPTURED",
@@ -24,7 +24,7 @@ def capture(
     account: Account, authorization_id: str, body: Record, *, wrong_amount: bool = False
 ) -> Record:
     authorization = find(account, "authorizations", authorization_id)
-    is_old = account.clock.now() > authorization["created"] + AUTHORIZATION_LIFE
+    is_old = account.clock.now() > authorization["created"] + AUTHORIZATION_TTL
     if is_old or authorization.get("expired"):
         raise reject(422, "AUTHORIZATION_EXPIRED")
     if issue := CAPTURE_ISSUES.get(authorization["status"]):

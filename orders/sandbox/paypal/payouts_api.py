@@ -72,7 +72,7 @@ def set_status(account: Account, record: Record, status: str) -> None:
     if status not in TRANSITIONS.get(previous, ()):
         raise ValueError(f"a payout that is {previous} cannot become {status}")
     record |= {"status": status, "processed": account.clock.now()}
-    balance.follow_payout(account, record, is_debited=status in DEBITED)
+    balance.book_payout(account, record, is_debited=status in DEBITED)
     if status in ITEM_EVENTS:
         event_type = f"PAYMENT.PAYOUTS-ITEM.{ITEM_EVENTS[status]}"
         webhooks.emit_resource(account, event_type, "payouts_item", payout_rendering.item(record))

@@ -18,7 +18,7 @@ PATHS = {
     "payouts": "/v1/payments/payouts",
     "payout_items": "/v1/payments/payouts-item",
 }
-AUTHORIZATION_LIFE = 29 * 86400
+AUTHORIZATION_TTL = 29 * 86400
 CARD = {"brand": "VISA", "last_digits": "1111", "type": "CREDIT"}
 PAYER = {"email_address": "buyer@example.com", "payer_id": "BUYER23456789"}
 SOURCES: dict[str, Record] = {
@@ -125,5 +125,5 @@ def _summary(collection: str, record: Record) -> Record:
         reason = "PENDING_REVIEW" if collection == "authorizations" else "ECHECK"
         document["status_details"] = {"reason": reason}
     if collection == "authorizations":
-        document["expiration_time"] = format_time(record["created"] + AUTHORIZATION_LIFE)
+        document["expiration_time"] = format_time(record["created"] + AUTHORIZATION_TTL)
     return document

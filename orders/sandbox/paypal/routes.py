@@ -28,7 +28,7 @@ MONEY: dict[tuple[str, str], Kind] = {
     ("authorizations", "void"): "void",
     ("captures", "refund"): "refund",
 }
-ORDER_KEY_LIFE, PAYMENT_KEY_LIFE = 6 * 3600, 45 * 86400
+ORDER_KEY_TTL, PAYMENT_KEY_TTL = 6 * 3600, 45 * 86400
 # The app features that an account's options can turn off.
 FEATURES = {"transactions": "transaction_search", "disputes": "disputes"}
 
@@ -87,7 +87,7 @@ def _create_order(account: Account, request: Request) -> Response:
     approval_url = f"{request.origin}{approval_page.PATH}{account.name}"
     order = orders_api.create(account, _body(request), approval_url=approval_url)
     if key:
-        expires = account.clock.now() + ORDER_KEY_LIFE
+        expires = account.clock.now() + ORDER_KEY_TTL
         account.keys[f"orders/create/{key}"] = {"id": order["id"], "expires": expires}
     return _respond(account, request, 201, order)
 
@@ -131,7 +131,7 @@ def _move_money(account: Account, request: Request) -> Response:
     else:
         record = payments_api.void(account, record_id)
     if request.key:
-        lifetime = ORDER_KEY_LIFE if collection == "orders" else PAYMENT_KEY_LIFE
+        lifetime = ORDER_KEY_TTL if collection == "orders" else PAYMENT_KEY_TTL
         account.keys[key] = {
             "collection": record["collection"],
             "id": record["id"],

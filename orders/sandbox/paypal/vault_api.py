@@ -8,7 +8,7 @@ from .formats import Record, new_id, reject
 
 PREFIX = "/v3/vault/payment-tokens"
 # The outcome of a saved wallet's charges, by the behaviour of the order that saved it.
-LATER = {"challenge_later": "payer_action", "decline_later": "decline"}
+REUSE_BEHAVIOURS = {"challenge_later": "payer_action", "decline_later": "decline"}
 SAVES_AFTER = 5  # seconds
 
 
@@ -122,7 +122,7 @@ def _create(account: Account, order: Record) -> Record:
             "customer": order.get("customer", {}).get("id") or new_id()[:10],
             "merchants_ids": order.get("customer", {}),
             "status": "active",
-            "behaviour": LATER.get(order["behaviour"], "succeed"),
+            "behaviour": REUSE_BEHAVIOURS.get(order["behaviour"], "succeed"),
         }
         account["vault"][token["id"]] = token
     order["saved_token"] = token["id"]

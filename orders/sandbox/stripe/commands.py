@@ -40,13 +40,13 @@ class Command(ControlRequest):
             raise invalid("at must be a past time, in Unix seconds")
         return at
 
-    def find(self, shelf: str, object_id: str) -> tuple[Account, Any]:
+    def find(self, table: str, object_id: str) -> tuple[Account, Any]:
         """Return an object and its account. The body's `account` narrows the search.
 
         Raises: ApiError 404 if the object does not exist.
         """
         for account in self.accounts.named(self.body.get("account")):
-            record = getattr(account, shelf).get(object_id)
+            record = getattr(account, table).get(object_id)
             if record is not None:
                 return account, record
         raise no_such("object", object_id, param="id")

@@ -155,7 +155,7 @@ def fault_reply(fault: Fault, reply: Reply | None = None) -> Reply:
     return error
 
 
-def error_reply(refused: ApiError) -> Reply:
+def error_reply(error: ApiError) -> Reply:
     """Return the error envelope."""
-    body: dict[str, Any] = {"error": refused.error}
-    return Reply(refused.status, encoded(body), began=refused.began)
+    body: dict[str, Any] = {"error": error.error}
+    return Reply(error.status, encoded(body), began=error.began)

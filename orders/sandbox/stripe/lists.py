@@ -20,7 +20,7 @@ _MAX_TIMESTAMP = 1 << 60
 
 
 def page(
-    shelf: Table[T],
+    table: Table[T],
     form: Form,
     *,
     url: str,
@@ -32,20 +32,20 @@ def page(
         raise invalid("This value must be less than or equal to 100.", param="limit",
                       code="parameter_invalid_integer")  # fmt: skip
     earliest, latest = _created(form)
-    indexes = shelf.between(earliest, latest)
+    indexes = table.between(earliest, latest)
     exclusive(form, "starting_after", "ending_before")
     backwards = string(form, "ending_before") is not None
     param = "ending_before" if backwards else "starting_after"
     cursor = string(form, param)
     if cursor is not None:
-        index = shelf.place(cursor)
+        index = table.place(cursor)
         if index is None:
             raise no_such("object", cursor, param=param, status=400)
         if backwards:
             indexes = range(max(indexes.start, index + 1), indexes.stop)
         else:
             indexes = range(indexes.start, min(indexes.stop, index))
-    records = (shelf.items[index] for index in (indexes if backwards else reversed(indexes)))
+    records = (table.items[index] for index in (indexes if backwards else reversed(indexes)))
     matching = (
         record for record in records if earliest <= record.created <= latest and matches(record)
     )
@@ -65,15 +65,15 @@ def filters(form: Form, *names: str) -> Callable[[Any], bool]:
 
 
 def filtered(
-    shelf: Table[Any], form: Form, *names: str, url: str, show: Callable[[Any], Document] = render
+    table: Table[Any], form: Form, *names: str, url: str, show: Callable[[Any], Document] = render
 ) -> Document:
     """Return one page of a list that can be filtered by the named fields."""
     only(form, COMMON.union(names))
-    return page(shelf, form, url=url, show=show, matches=filters(form, *names))
+    return page(table, form, url=url, show=show, matches=filters(form, *names))
 
 
-def page_of_payment(shelf: Table[Any], form: Form, *, url: str) -> Document:
-    return filtered(shelf, form, "payment_intent", "charge", url=url)
+def page_of_payment(table: Table[Any], form: Form, *, url: str) -> Document:
+    return filtered(table, form, "payment_intent", "charge", url=url)
 
 
 def _created(form: Form) -> tuple[int, int]:

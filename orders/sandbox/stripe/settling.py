@@ -84,10 +84,10 @@ def _lists_release_as_refund(call: Call) -> bool:
     return call.account.options.legacy_partial_capture or call.version < RELEASE_REFUNDS_REMOVED_IN
 
 
-def unexpected_state(intent: PaymentIntent, verb: str, allowed: tuple[str, ...]) -> ApiError:
+def unexpected_state(intent: PaymentIntent, action: str, allowed: tuple[str, ...]) -> ApiError:
     """Return a state conflict error that includes the current intent."""
     error = state_error(
-        f"This PaymentIntent could not be {verb}: its status is {intent.status}; "
+        f"This PaymentIntent could not be {action}: its status is {intent.status}; "
         f"it would have to be one of {', '.join(allowed)}.",
         code="payment_intent_unexpected_state",
     )

@@ -22,7 +22,7 @@ STATUSES = (
     "failed",
     "checkout-draft",
 )
-TAKES_STOCK = ("processing", "on-hold", "completed")
+REDUCES_STOCK = ("processing", "on-hold", "completed")
 RETURNS_STOCK = ("pending", "cancelled", "failed")
 RETURNS_COUPONS = ("cancelled", "failed", "trash")
 UNPAID = ("pending", "failed", "on-hold", "cancelled")
@@ -55,13 +55,13 @@ def set_status(shop: Shop, order: Record, status: str) -> None:
         order["completed"] = shop.now
     if status in ("processing", "completed") and shop.options["fulfillments"]:
         set_meta(shop, order, "_auto_fulfill_processed", "1")
-    if status == "completed" or (status in TAKES_STOCK and previous in UNPAID):
+    if status == "completed" or (status in REDUCES_STOCK and previous in UNPAID):
         _send_email(shop, order, status)
     if status in (
-        RETURNS_STOCK if order.get("stock_reduced", previous in TAKES_STOCK) else TAKES_STOCK
+        RETURNS_STOCK if order.get("stock_reduced", previous in REDUCES_STOCK) else REDUCES_STOCK
     ):
-        order["stock_reduced"] = status in TAKES_STOCK
-        _move_stock(shop, order, take=status in TAKES_STOCK)
+        order["stock_reduced"] = status in REDUCES_STOCK
+        _move_stock(shop, order, take=status in REDUCES_STOCK)
     was_counted = order.get("coupons_counted", previous not in RETURNS_COUPONS)
     is_counted = was_counted if status == "refunded" else status not in RETURNS_COUPONS
     order["coupons_counted"] = is_counted

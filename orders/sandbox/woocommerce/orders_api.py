@@ -9,7 +9,7 @@ import secrets
 from . import addresses, lifecycle, order_lines, order_totals
 from .coupons import InvalidCoupon
 from .order_rendering import render_order
-from .refund_lines import follow_edits
+from .refund_lines import adjust_stock
 from .shop import Record, Shop
 from .wire import ApiError, Params, Reply, invalid_param, list_posts
 
@@ -167,7 +167,7 @@ def _write_fields(shop: Shop, order: Record, params: Params) -> None:
         order["meta_data"].remove(entry)
     items = list(order["line_items"])
     order_lines.write_lines(shop, order, params)
-    follow_edits(shop, order, items, params.records("line_items"))
+    adjust_stock(shop, order, items, params.records("line_items"))
 
 
 def _write_coupons(shop: Shop, order: Record, params: Params) -> None:

@@ -36,7 +36,7 @@ def restock(shop: Shop, order: Record, posted: list[Record]) -> None:
             )
 
 
-def follow_edits(shop: Shop, order: Record, before: list[Record], posted: list[Record]) -> None:
+def adjust_stock(shop: Shop, order: Record, before: list[Record], posted: list[Record]) -> None:
     """Adjust the stock for each posted line that had deducted some, and is changed or removed."""
     ids = {entry.get("id") for entry in posted}
     for item in before:

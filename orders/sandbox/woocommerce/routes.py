@@ -74,16 +74,16 @@ def serve(shop: Shop, sessions: Sessions, request: Request, route: str, query: R
     """Raises: ApiError."""
     if route.startswith(store_api.PREFIX):
         params = _params(request, query)
-        visit = store_api.Visit(shop, sessions.carts, request.headers)
-        reply = visit.serve(request.method, route, params)
+        cart_request = store_api.CartRequest(shop, sessions.carts, request.headers)
+        reply = cart_request.serve(request.method, route, params)
     else:
         has_key = authenticate(shop, request, query, sessions.nonces)
         view, arguments = _match(request.method, route)
         params = _params(request, query)
         if not has_key:
-            verb, text = FORBIDDEN[request.method]
-            denial = "cannot" if verb == "view" else "are not allowed to"
-            raise ApiError(401, f"woocommerce_rest_cannot_{verb}", f"Sorry, you {denial} {text}.")
+            action, text = FORBIDDEN[request.method]
+            denial = "cannot" if action == "view" else "are not allowed to"
+            raise ApiError(401, f"woocommerce_rest_cannot_{action}", f"Sorry, you {denial} {text}.")
         reply = view(shop, params, *arguments)
     if reply.status < 400:
         reply.body = select_fields(reply.body, params.strings("_fields"))

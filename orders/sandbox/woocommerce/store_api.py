@@ -19,7 +19,7 @@ MAX_CARTS = 5_000  # per shop; older ones expire
 NONCE = "5a3c1e9b7d"  # visitors who are not logged in share one
 
 
-class Visit:
+class CartRequest:
     """One HTTP request. Without a known token, it starts with an empty cart."""
 
     def __init__(self, shop: Shop, carts: dict[str, Cart], headers: Mapping[str, str]) -> None:

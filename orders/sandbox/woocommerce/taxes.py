@@ -10,7 +10,7 @@ from .shop import PRECISION, Record, Shop, rounded, total_of
 
 Taxes = dict[str, Decimal]  # by the rate's id
 CLASSES = ("", "reduced-rate", "zero-rate")
-PLACES = ("country", "state", "postcode", "city")
+LOCATION_FIELDS = ("country", "state", "postcode", "city")
 PICKUP_METHODS = frozenset({"local_pickup", "pickup_location"})
 
 
@@ -35,9 +35,11 @@ def find_rates(shop: Shop, address: Record, tax_class: str) -> list[Record]:
         rate
         for rate in shop.all("tax_rates")
         if rate["class"] == tax_class
-        and all(_covers(rate.get(field, ""), address.get(field, "")) for field in PLACES)
+        and all(_covers(rate.get(field, ""), address.get(field, "")) for field in LOCATION_FIELDS)
     ]
-    matching.sort(key=lambda rate: (rate["priority"], *(not rate.get(field) for field in PLACES)))
+    matching.sort(
+        key=lambda rate: (rate["priority"], *(not rate.get(field) for field in LOCATION_FIELDS))
+    )
     by_priority: dict[int, Record] = {}
     for rate in matching:
         by_priority.setdefault(rate["priority"], rate)

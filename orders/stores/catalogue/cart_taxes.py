@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 
-from orders.base.shares import portion, spread
+from orders.base.shares import prorate, spread
 from orders.models import Product, TaxRate
 from orders.stores.quotes import TaxLine
 
@@ -29,7 +29,7 @@ class Tax:
 
     def on(self, listed: int) -> int:
         base = MILLION + self.rate if self.included else MILLION
-        return portion(listed, self.rate, base, self.step)
+        return prorate(listed, self.rate, base, self.step)
 
     def net(self, listed: int) -> int:
         return listed - self.on(listed) if self.included else listed
@@ -68,8 +68,8 @@ class CartTaxes:
         weights: dict[Tax, int] = defaultdict(int)
         for index in shipped:
             choices = (self.lines[index], self._standard)
-            applying = (tax for tax in choices if tax.entry and tax.entry.applies_to_shipping)
-            weights[next(applying, self._none)] += amounts[index]
+            applicable = (tax for tax in choices if tax.entry and tax.entry.applies_to_shipping)
+            weights[next(applicable, self._none)] += amounts[index]
         return weights
 
 

@@ -23,8 +23,8 @@ class InvalidPrice(ValueError):
 def new_price(product: Product, price: int, now: datetime) -> dict[str, Any]:
     """Return the values with which buyers pay `price`. A lower sale that is still to come stays."""
     is_planned = product.sale_starts_at is not None and product.sale_starts_at > now
-    stays = is_planned and (product.sale_amount or 0) < price
-    return {"unit_amount": price} | ({} if stays else NO_SALE)
+    keeps_sale = is_planned and (product.sale_amount or 0) < price
+    return {"unit_amount": price} | ({} if keeps_sale else NO_SALE)
 
 
 def resolve_prices(

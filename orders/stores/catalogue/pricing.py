@@ -13,7 +13,7 @@ from itertools import starmap
 
 from orders import currencies
 from orders.base.cart_texts import cart_text
-from orders.base.shares import portion, spread
+from orders.base.shares import prorate, spread
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.stores import quotes
 from orders.stores.catalogue import regions
@@ -220,7 +220,7 @@ def _discounted(amounts: list[int], code: DiscountCode, step: int) -> list[int]:
     if code.percent_off is None:
         steps = min((code.amount_off or 0) // step, total)
     else:
-        steps = portion(total, millionths(code.percent_off), MILLION)
+        steps = prorate(total, millionths(code.percent_off), MILLION)
     shares = spread(steps, weights)
     return [amount - share * step for amount, share in zip(amounts, shares, strict=True)]
 

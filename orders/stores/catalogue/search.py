@@ -26,10 +26,10 @@ from orders import search_words
 from orders.base.inline import page_query_plan, sql_of
 from orders.core import paging
 from orders.models import Merchant, Product
-from orders.search.text_matches import HasWords
+from orders.search.text_matches import HasTerms
 from orders.stores.base import NO_FILTER, ProductFilter
 from orders.stores.catalogue.sales import current_price, current_price_sql
-from orders.stores.catalogue.vocabulary import catalogue_languages, of_merchant, words_like
+from orders.stores.catalogue.vocabulary import catalogue_languages, scope_to_merchant, words_like
 from orders.stores.matching.ranks import Rank, RankQueries, all_of, any_of, quoted
 from orders.stores.quotes import ListedProduct, ProductPage
 from orders.stores.search_terms import MAX_QUERY_LENGTH as MAX_QUERY_LENGTH
@@ -66,7 +66,7 @@ def search_products(merchant: Merchant, query: str = "") -> QuerySet[Product]:
         exact = _rank_queries(merchant, parsed).exact()
         # Staff also type the start of a number or SKU.
         words = any_of([exact[Rank.IDENTIFIER], exact[max(exact)], search_words.query(parsed.text)])
-        matches = HasWords(of_merchant(merchant, words))
+        matches = HasTerms(scope_to_merchant(merchant, words))
         ids = list(Product.objects.filter(matches).values_list("id", flat=True)[:FEW_MATCHES])
     return products.filter(matches if len(ids) == FEW_MATCHES else Q(id__in=ids))
 
@@ -161,7 +161,7 @@ class _Selection:
 
     def read(self, statement: str, words: str, *parameters: int | str | None) -> list[Any]:
         with connection.cursor() as cursor:
-            query = of_merchant(self._merchant, words)
+            query = scope_to_merchant(self._merchant, words)
             cursor.execute(statement.format(products=self._sql), [query, *parameters])
             return list(cursor.fetchall())
 

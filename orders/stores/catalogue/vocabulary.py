@@ -54,10 +54,10 @@ def words_like(merchant: Merchant, patterns: set[str]) -> list[str]:
     if not (query := any_of(all_of(map(quoted, group)) for group in trigrams if group)):
         return []
     with connection.cursor() as cursor:
-        cursor.execute(_WORDS, [of_merchant(merchant, query), MAX_WORDS])
+        cursor.execute(_WORDS, [scope_to_merchant(merchant, query), MAX_WORDS])
         return [word for (word,) in cursor.fetchall()]
 
 
-def of_merchant(merchant: Merchant, query: str) -> str:
+def scope_to_merchant(merchant: Merchant, query: str) -> str:
     """Restrict a text search query. A condition on the column would select the wrong index."""
     return all_of([query, quoted(f"={merchant.id}")])

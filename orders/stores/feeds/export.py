@@ -70,7 +70,7 @@ def export_feed(
     Raises:
         StoreUnavailable: the listing is incomplete, so discard what was written.
     """
-    report, remarks = FeedReport(warnings=feed.warnings()), Counter[str]()
+    report, warning_counts = FeedReport(warnings=feed.warnings()), Counter[str]()
     links, now = SharedLinks(), timezone.now()
     write(feed.header())
     for products in _pages(merchant):
@@ -86,14 +86,14 @@ def export_feed(
             else:
                 rows[product.sku] = feed.row(product, sales.get(product.sku))
                 links.add(product)
-                remarks.update(_remarks(product))
+                warning_counts.update(_product_warnings(product))
         record_short_ids(merchant.id, rows, max_length=feed.max_id_length)
         write(b"".join(rows.values()))
         report.listed += len(products)
         report.exported += len(rows)
         on_progress(report)
     write(feed.footer)
-    report.warnings += [f"{remark}: {count:,}." for remark, count in remarks.items()]
+    report.warnings += [f"{warning}: {count:,}." for warning, count in warning_counts.items()]
     if skus := list(links.skus.values()):
         report.warnings.append(
             f"Page URLs that variants with different prices share: {_counted(len(skus), skus)}."
@@ -102,7 +102,7 @@ def export_feed(
     return report
 
 
-def _remarks(product: ListedProduct) -> Iterator[str]:
+def _product_warnings(product: ListedProduct) -> Iterator[str]:
     if product.gtin and not valid("gtin", product.gtin):
         yield "Products exported without their invalid GTIN"
     if not product.description.strip():

@@ -52,11 +52,11 @@ class Word:
 
     def stems_in(self, languages: frozenset[str] | None) -> set[str]:
         """None stands for every language. A stem of one or two letters would match too much."""
-        shortest = 4 if languages is None else 3
+        min_length = 4 if languages is None else 3
         return {self.plain} | {
             stem
             for stem, known_in in self.stems.items()
-            if len(stem) >= shortest and (languages is None or known_in & languages)
+            if len(stem) >= min_length and (languages is None or known_in & languages)
         }
 
 

@@ -169,8 +169,8 @@ class RankQueries:
             self._compounded[term] |= _readings(stem for stem in stems if len(stem) > 4)
         if self._languages & COMPOUNDING_LANGUAGES:
             # A short word ends many others by chance, as "ring" does "watering".
-            shortest = 5 if self._is_guess else MIN_PART
-            if len(word.plain) >= shortest:
+            min_length = 5 if self._is_guess else MIN_PART
+            if len(word.plain) >= min_length:
                 self._compounded[term] |= _readings(found.compounds)
             self._compounded[term] |= {parts for parts in found.splits if min(map(len, parts)) > 3}
 
@@ -246,8 +246,8 @@ def quoted(term: str) -> str:
 
 
 def _readings(words: Iterable[str]) -> set[Reading]:
-    shortest = sorted(words, key=lambda word: (len(word), word))[:MAX_READINGS]
-    return {(word,) for word in shortest}
+    min_length = sorted(words, key=lambda word: (len(word), word))[:MAX_READINGS]
+    return {(word,) for word in min_length}
 
 
 def _has(readings: Iterable[Reading], marks: str) -> str:

@@ -77,12 +77,12 @@ def relatives(word: Word, vocabulary: Vocabulary, languages: frozenset[str] | No
             found.inflections.add(plain)
         else:
             is_short = min(map(len, shared)) <= MIN_PART
-            is_doubtful = is_short and _ends_by_chance(plain, len(text), known)
+            is_doubtful = is_short and _is_false_suffix(plain, len(text), known)
             (found.containing if is_doubtful else found.compounds).add(plain)
     return found
 
 
-def _ends_by_chance(compound: str, length: int, known: set[str]) -> bool:
+def _is_false_suffix(compound: str, length: int, known: set[str]) -> bool:
     """Whether the last part probably starts a letter earlier: Basmati-reis, Vollkorn-brot.
 
     Few words end in b, and many start with bl or br.
@@ -102,16 +102,16 @@ def respellings(word: Word, vocabulary: Vocabulary) -> set[str]:
     forms = {typed} | {stem for stem in word.stems_in(COMMON_LANGUAGES | ENGLISH) if len(stem) > 5}
     forms |= {typed.removesuffix("s")} if len(typed) > 5 else set()
     start = typed[:3] if len(typed) >= MIN_SIMILAR_LENGTH else typed
-    patterns = {f"__{start}", *(pattern for form in forms for pattern in _around_a_typo(form))}
+    patterns = {f"__{start}", *(pattern for form in forms for pattern in _typo_patterns(form))}
     others = {unaccented(other) for other in vocabulary(patterns)}
     others = {other for other in others if abs(len(other) - len(typed)) <= 3}
     close = {other for other in others for form in forms if _is_typo(form, other)}
     if close or len(typed) < MIN_SIMILAR_LENGTH:
         return close
-    alike = [
+    candidates = [
         other for other in others if other.startswith(start) and abs(len(other) - len(typed)) <= 1
     ]
-    return set(similar_words(typed, alike, at_least=MIN_SIMILARITY))
+    return set(similar_words(typed, candidates, at_least=MIN_SIMILARITY))
 
 
 def _roots(word: str, stems: set[str]) -> set[str]:
@@ -121,9 +121,9 @@ def _roots(word: str, stems: set[str]) -> set[str]:
     return {root for root in roots if not any(other in root for other in roots - {root})}
 
 
-def _around_a_typo(word: str) -> Iterator[str]:
-    for place in range(len(word) - 1):
-        before, after = word[:place], word[place + 2 :]
+def _typo_patterns(word: str) -> Iterator[str]:
+    for index in range(len(word) - 1):
+        before, after = word[:index], word[index + 2 :]
         yield f"__{before} {after}__"
         yield f"__{before} {after}s__"
 

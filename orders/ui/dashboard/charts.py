@@ -91,9 +91,9 @@ def bar_chart(points: Sequence[Point], *, suffix: str = "") -> Chart:
 
 def axis_values(low: float, high: float) -> list[int]:
     """Return round, evenly spaced whole numbers that span `low` to `high`."""
-    least_step = max((high - low) / MAX_INTERVALS, 1)
-    magnitude = 10 ** math.floor(math.log10(least_step))
-    step = next(magnitude * factor for factor in (1, 2, 5, 10) if magnitude * factor >= least_step)
+    min_step = max((high - low) / MAX_INTERVALS, 1)
+    magnitude = 10 ** math.floor(math.log10(min_step))
+    step = next(magnitude * factor for factor in (1, 2, 5, 10) if magnitude * factor >= min_step)
     first, last = math.floor(low / step), math.ceil(high / step)
     return [step * index for index in range(first, max(last, first + 1) + 1)]
 

@@ -20,7 +20,7 @@ class Figures:
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class MetricValue:
     """A metric's value in the unit of its axis, or None without data, and its text."""
 
     value: float | None
@@ -35,7 +35,7 @@ class Metric:
     key: str
     name: str
     definition: str
-    read: Callable[[Figures], Reading]
+    read: Callable[[Figures], MetricValue]
     date_filter: str = ""
     axis: str = ""  # the value axis's title; the currency by default
     suffix: str = ""
@@ -56,21 +56,21 @@ def sum_amounts(days: Iterable[Amounts]) -> Amounts:
     )
 
 
-def _money(amount: int, currency: str, detail: str = "") -> Reading:
+def _money(amount: int, currency: str, detail: str = "") -> MetricValue:
     value = amount / 10 ** get_currency(currency).exponent
-    return Reading(value or None, format_amount(amount, currency), detail)
+    return MetricValue(value or None, format_amount(amount, currency), detail)
 
 
 def _count(number: int, noun: str) -> str:
     return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
-def _gross(figures: Figures) -> Reading:
+def _gross(figures: Figures) -> MetricValue:
     amounts = figures.amounts
     return _money(amounts.gross, figures.currency, _count(amounts.payments, "payment"))
 
 
-def _net(figures: Figures) -> Reading:
+def _net(figures: Figures) -> MetricValue:
     amounts, details = figures.amounts, []
     if amounts.disputes:
         details.append(f"after {format_amount(amounts.disputes, figures.currency)} in disputes")
@@ -79,39 +79,39 @@ def _net(figures: Figures) -> Reading:
     return _money(amounts.net, figures.currency, "; ".join(details))
 
 
-def _refunds(figures: Figures) -> Reading:
+def _refunds(figures: Figures) -> MetricValue:
     pending = figures.amounts.pending_refunds
     detail = f"{format_amount(pending, figures.currency)} more is pending" if pending else ""
     return _money(figures.amounts.refunds, figures.currency, detail)
 
 
-def _fees(figures: Figures) -> Reading:
+def _fees(figures: Figures) -> MetricValue:
     amounts = figures.amounts
     if amounts.fees is None:
-        return Reading(None, "Not reported")
+        return MetricValue(None, "Not reported")
     return _money(amounts.fees, figures.currency, "" if amounts.fees_complete else "so far")
 
 
-def _payouts(figures: Figures) -> Reading:
+def _payouts(figures: Figures) -> MetricValue:
     amounts = figures.amounts
     if amounts.fees is None and not amounts.payouts:
-        return Reading(None, "Not reported")
+        return MetricValue(None, "Not reported")
     return _money(amounts.payouts, figures.currency, "" if amounts.fees_complete else "so far")
 
 
-def _decline_rate(figures: Figures) -> Reading:
+def _decline_rate(figures: Figures) -> MetricValue:
     attempts, rate = figures.attempts, figures.attempts.decline_rate
     if rate is None:
-        return Reading(None, "No attempts")
+        return MetricValue(None, "No attempts")
     text = "<0.1%" if 0 < rate < 0.05 else f"{rate:.1f}%"
-    return Reading(
+    return MetricValue(
         rate or None, text, f"{attempts.declined:,} of {_count(attempts.decided, 'attempt')}"
     )
 
 
-def _retries(figures: Figures) -> Reading:
+def _retries(figures: Figures) -> MetricValue:
     retries = figures.attempts.retries
-    return Reading(retries or None, f"{retries:,}")
+    return MetricValue(retries or None, f"{retries:,}")
 
 
 METRICS = (

@@ -40,11 +40,11 @@ def dashboard(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         "shop": merchant,
     }
     if merchant is not None:
-        context |= _of_merchant(request, viewer, merchant, now=timezone.now())
+        context |= _merchant_context(request, viewer, merchant, now=timezone.now())
     return viewer.page(request, "people/dashboard.html", context, section="dashboard")
 
 
-def _of_merchant(
+def _merchant_context(
     request: HttpRequest, viewer: Viewer, merchant: Merchant, *, now: datetime
 ) -> dict[str, Any]:
     zone = ZoneInfo(merchant.time_zone)

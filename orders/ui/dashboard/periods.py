@@ -38,7 +38,7 @@ class Period:
     @property
     def unit(self) -> str:
         length = (self.last - self.first).days + 1
-        return next((unit for unit, longest in UNITS.items() if length <= longest), "year")
+        return next((unit for unit, max_days in UNITS.items() if length <= max_days), "year")
 
     @property
     def query(self) -> dict[str, str]:

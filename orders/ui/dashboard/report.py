@@ -14,7 +14,7 @@ from orders.reports.attempt_counts import Attempts, attempt_counts
 from orders.reports.balance_gaps import late_syncs
 from orders.reports.period_totals import Amounts, read_period, totals_of
 from orders.ui.dashboard.charts import Chart, Point, bar_chart
-from orders.ui.dashboard.metrics import METRICS, Figures, Metric, Reading, sum_amounts
+from orders.ui.dashboard.metrics import METRICS, Figures, Metric, MetricValue, sum_amounts
 from orders.ui.dashboard.periods import Period
 from orders.ui.viewer import Viewer
 
@@ -24,7 +24,7 @@ class Card:
     """One metric: its total, and a point for each bucket, which the chart and the table show."""
 
     metric: Metric
-    total: Reading
+    total: MetricValue
     url: str
     points: list[Point]
     chart: Chart

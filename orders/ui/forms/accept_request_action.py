@@ -84,9 +84,9 @@ class AcceptForm(MessageForm):
             self.show_only_if(name, condition=has_several)
         self._offer_deduction(action.plan)
         # The choice can matter for fewer units, even if it does not for all of them.
-        can_matter = action.plan.needs_choice or (has_several and action.plan.doubtful > 0)
+        is_relevant = action.plan.needs_choice or (has_several and action.plan.doubtful > 0)
         self.fields["deduct"].required = action.plan.needs_choice
-        self.show_only_if("deduct", condition=can_matter and not action.get_violations())
+        self.show_only_if("deduct", condition=is_relevant and not action.get_violations())
         if action.request.withdrawal:
             label = f"Do not refund the {shipping_label(action.row.checkout).lower()}"
             self.fields["keep_shipping"] = forms.BooleanField(label=label, required=False)
@@ -202,12 +202,12 @@ class AcceptRequest(RequestAction):
             )
             amount = self.money(account_of(order).amount_unassigned - self.plan.uncharged)
             return f"{amount} was {kind} without naming any items."
-        paid_back = (
+        refunded = (
             order.amount_refunded + order.amount_refund_pending + order.amount_refunded_offline
         )
-        if self.plan.action != REFUND or not paid_back:
+        if self.plan.action != REFUND or not refunded:
             return ""
-        return f"Earlier refunds come to {self.money(paid_back)}. This refund is in addition."
+        return f"Earlier refunds come to {self.money(refunded)}. This refund is in addition."
 
     def get_effects(self) -> list[str]:
         money = self.money(self.plan.amount)

@@ -160,8 +160,8 @@ class CredentialsAction(Action[Merchant]):
         return {PAGE_KEY: self.stored_key, **shown}
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
-        if obstacles := self.get_violations():
-            raise Invalid(obstacles[0])
+        if violations := self.get_violations():
+            raise Invalid(violations[0])
         names = [field.name for field in self.fields if form_data[field.name] or not field.secret]
         try:
             accounts = set_provider(

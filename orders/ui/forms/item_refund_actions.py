@@ -180,5 +180,5 @@ class CancelOrder(ItemAction):
 
     def button(self, form: ActionForm) -> Button:
         amount = self.row.amount_refundable
-        money, verb = format_amount(amount, self.row.currency), self.operation_type_for(amount)
-        return Button(label=f"{'Cancel order and refund' if verb == REFUND else verb} {money}")
+        money, action = format_amount(amount, self.row.currency), self.operation_type_for(amount)
+        return Button(label=f"{'Cancel order and refund' if action == REFUND else action} {money}")

@@ -16,7 +16,7 @@ from orders.accounting.shipped_refunds import CHECK_PARCELS, has_shipped_despite
 from orders.accounting.store_changes import amount_unpaid
 from orders.core.messages.wording import provider_name
 from orders.core.pending import amounts_unfunded
-from orders.core.purchase_status.warnings import top_up
+from orders.core.purchase_status.warnings import top_up_warning
 from orders.core.rules.item_rules import ItemChoice, amounts_left
 from orders.core.rules.transitions import action_violations
 from orders.currencies import (
@@ -245,7 +245,7 @@ class Refund(OrderAction):
         """Report a refund that awaits the bank or the merchant's balance."""
         if unfunded := amounts_unfunded([self.row.id])[self.row.id]:
             money = format_amount(unfunded, self.row.currency)
-            return top_up(provider_name(self.row.payment_handler), money)
+            return top_up_warning(provider_name(self.row.payment_handler), money)
         return f"The refund of {self.money(form_data)} is on its way; banks take 5 to 10 days."
 
     def get_unknown_message(self, form_data: dict[str, Any]) -> str:

@@ -32,6 +32,6 @@ def removal_message(member: Member, ended: EndedAccess) -> str:
         message += f" Revoked API keys: {', '.join(ended.revoked)}."
     if ended.kept:
         message += f" They have seen these API keys, which still work: {', '.join(ended.kept)}."
-    if ended.of_unknown_origin:
-        message += f" API keys with no recorded creator: {', '.join(ended.of_unknown_origin)}."
+    if ended.without_creator:
+        message += f" API keys with no recorded creator: {', '.join(ended.without_creator)}."
     return message

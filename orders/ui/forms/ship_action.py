@@ -13,7 +13,7 @@ from orders.accounting.line_items import line_name
 from orders.accounting.order_units import Units, digital_lines, units_of
 from orders.accounting.owed_units import is_only_owed, owed_units
 from orders.accounting.shipments import is_pickup, paid_option, shipped_label
-from orders.accounting.shipping_holds import BINDING, HOLDS, Code, Hold
+from orders.accounting.shipping_holds import HOLDS, NOT_OVERRIDABLE, Code, Hold
 from orders.anomalies.current_holds import holds_of
 from orders.base.digests import digest_of
 from orders.fulfilment.parcel_contents import NOTHING_LEFT, left_to_ship
@@ -27,7 +27,7 @@ from orders.ui.purchases.advice import adapt_advice
 QUANTITY = "quantity_{}"
 MAX_QUANTITY = 1_000_000
 # Each hold's checkbox. Some keep the names that released forms send.
-CHECKBOXES = {code: f"despite_{code}" for code in Code if code not in BINDING} | {
+CHECKBOXES = {code: f"despite_{code}" for code in Code if code not in NOT_OVERRIDABLE} | {
     Code.DISPUTED: "despite_dispute",
     Code.REFUND_PENDING: "despite_refund",
     Code.CAPTURE_FAILED: "despite_failed_capture",

@@ -51,9 +51,9 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     with page_query_plan():
         queries = [orders_matching(filters)] if has_only_orders else purchase_queries(filters)
     merchant_id = form.shop.id if form.shop else ""
-    spelling = CsvFormat(zone=form.time_zone)
-    today = timezone.now().astimezone(spelling.zone)
-    lines = _lines(queries, SHORT_ORDER_COLUMNS if is_short else ORDER_COLUMNS, spelling)
+    csv_format = CsvFormat(zone=form.time_zone)
+    today = timezone.now().astimezone(csv_format.zone)
+    lines = _lines(queries, SHORT_ORDER_COLUMNS if is_short else ORDER_COLUMNS, csv_format)
     if is_incomplete and not is_short:  # programs read the short file, and expect only orders
         lines = chain(lines, [[INCOMPLETE_SEARCH]])
     return send_file(
@@ -64,7 +64,7 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
         label="-".join(filter(None, ["orders", merchant_id, f"{today:%Y-%m-%d}"])),
         merchant_id=merchant_id,
         filters=form.query_params,
-        csv_format=spelling,
+        csv_format=csv_format,
         is_search_incomplete=is_incomplete,
     )
 

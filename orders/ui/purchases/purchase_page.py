@@ -30,11 +30,11 @@ from orders.ui.purchases.consents import consent_of_purchase
 from orders.ui.purchases.customer_page import customer_purchases, rows_of
 from orders.ui.purchases.goods import goods_context
 from orders.ui.purchases.held_payments import resolve_links
-from orders.ui.purchases.movements import lost_payment, movement_rows, movements_of
 from orders.ui.purchases.purchase_history import Entry, history_of
 from orders.ui.purchases.purchase_named import get_purchase, title_of
-from orders.ui.purchases.repeats import repeat_of
+from orders.ui.purchases.repeats import duplicate_context
 from orders.ui.purchases.request_cards import request_cards
+from orders.ui.purchases.transactions import lost_payment, transaction_rows, transactions_of
 from orders.ui.stores.request_actions import STORE_REQUEST_ACTIONS
 from orders.ui.stores.sync_card import sync_context
 from orders.ui.viewer import Viewer
@@ -79,7 +79,9 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "money": _money(money_position(found.order), found.order.amount_refunded_offline)
         if found.order and not found.order.is_free
         else [],
-        "movements": movement_rows(movements_of(found.checkout), viewer, found.checkout.merchant),
+        "movements": transaction_rows(
+            transactions_of(found.checkout), viewer, found.checkout.merchant
+        ),
         "answer": charge_check,
         # Provider IDs stay beside their payments if there is a problem to investigate.
         "folds_references": not (
@@ -258,7 +260,7 @@ def _other_purchases(
     for row in rows:
         other_id = row["purchase"].checkout.id
         if other_id in similar_ids:
-            row["repeat"] = repeat_of(viewer, purchase.checkout.id, other_id, intended)
+            row["repeat"] = duplicate_context(viewer, purchase.checkout.id, other_id, intended)
     return rows
 
 
@@ -292,7 +294,7 @@ def lost_purchase(
         "title": "Purchase whose records were lost",
         "sentence": sentence,
         "may_settle": viewer.has_permission("orders.resolve_operation"),
-        "movements": movement_rows(map(lost_payment, payments), viewer, newest.merchant),
+        "movements": transaction_rows(map(lost_payment, payments), viewer, newest.merchant),
         "settle_address": reverse("admin:orders_orphancharge_change", args=[newest.id])
         if viewer.is_staff
         else "",

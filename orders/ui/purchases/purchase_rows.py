@@ -57,7 +57,7 @@ def name_of(order: Order | None, checkout: CheckoutSession) -> str:
     return order.name if order else Order.format_number(checkout.merchant_order_id or "No order")
 
 
-def goods_of(line_items: list[dict[str, object]]) -> str:
+def items_summary(line_items: list[dict[str, object]]) -> str:
     """Return a short summary of the items."""
     first, *others = line_items or [{}]
     goods = line_name(first) if first else ""
@@ -76,12 +76,12 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
         at=viewer.clock.brief(purchase.at),
         merchant=source.merchant_id,
         buyer=source.buyer.get("name") or source.buyer.get("email") or "",
-        goods=goods_of(source.line_items),
+        goods=items_summary(source.line_items),
         shipping_option=str(paid_option(checkout) or ""),
         state=state,
         note=_top_up(facts)
         or _deadline(facts, state, viewer)
-        or _captured_in_part(facts)
+        or _partial_capture_note(facts)
         or _hidden_status(facts, state),
         holds=", ".join(hold.noun for hold in _other_holds(state)).capitalize(),
         money=format_amount(source.amount_total, source.currency),
@@ -115,7 +115,7 @@ def _top_up(facts: PurchaseFacts) -> str:
     return f"Top up your {facts.provider} balance" if facts.amount_unfunded else ""
 
 
-def _captured_in_part(facts: PurchaseFacts) -> str:
+def _partial_capture_note(facts: PurchaseFacts) -> str:
     if not 0 < facts.amount_captured < facts.amount_total:
         return ""
     return f"{format_amount(facts.amount_captured, facts.currency)} captured"

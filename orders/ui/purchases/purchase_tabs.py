@@ -32,7 +32,7 @@ def tabs_of(filters: PurchaseFilters, *, merchant: str = "", has_list: bool = Tr
     tabs = []
     for queue in QUEUES:
         count = count_queue(
-            queue, merchants=filters.merchants, is_staff=filters.is_staff, at_most=MAX_COUNT
+            queue, merchants=filters.merchants, is_staff=filters.is_staff, max_count=MAX_COUNT
         )
         is_current = filters.queue is queue
         if count.number or is_current or (filters.is_staff and not queue.is_hidden_when_empty):

@@ -31,7 +31,7 @@ class ReasonForm(forms.Form):
     )
 
 
-def repeat_of(
+def duplicate_context(
     viewer: Viewer, checkout_id: str, other_id: str, intended: Mapping[str, IntendedRepeat]
 ) -> dict[str, str]:
     """Return the pair's confirmation, or the URL of the form that confirms it.

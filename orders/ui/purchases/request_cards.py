@@ -56,15 +56,15 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
         note = f"{result.shortfall_message} {result.payment_message}".strip()
         return RequestCard(result=result, title=title, note=note)
     order, accept = request.order, AcceptRequest(viewer, request.order, request.id)
-    obstacles = accept.get_violations()
+    violations = accept.get_violations()
     is_owed = order.payment_status == Order.Payment.AUTHORIZED or amounts_owed([order.id])[order.id]
     return RequestCard(
         result=result,
         title=title,
-        note=" ".join([result.payment_message, *(obstacles if is_owed else ())]),
-        needs_action=bool(is_owed or not obstacles),
+        note=" ".join([result.payment_message, *(violations if is_owed else ())]),
+        needs_action=bool(is_owed or not violations),
         action_links=(ActionLink(label="Try again", url=accept.url, is_main=True),)
-        if accept.has_permission() and not obstacles
+        if accept.has_permission() and not violations
         else (),
     )
 

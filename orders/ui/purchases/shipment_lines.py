@@ -191,12 +191,12 @@ def plain_number(tracking_number: str | None) -> str:
 
 def _tracking_numbers(cell: str) -> list[str]:
     """Split a cell that lists several numbers. The groups of one number are too short for that."""
-    for separator, shortest in ((r"[,;|\n]", 4), (r"[/+&\s]", 10)):
+    for separator, min_length in ((r"[,;|\n]", 4), (r"[/+&\s]", 10)):
         parts = [part.strip() for part in re.split(separator, cell) if part.strip()]
         if (
             len(parts) > 1
             and not tracking_error(cell)
-            and all(len(part) >= shortest and may_be_tracking_number(part) for part in parts)
+            and all(len(part) >= min_length and may_be_tracking_number(part) for part in parts)
         ):
             return parts
     return [cell] if cell else []

@@ -128,7 +128,7 @@ def revalidate(batch: ShipmentBatch) -> None:
         state, row, seen = states[order.id], lines.filter(id=line.id), line.holds or []
         if state.code == StatusFlag.RESTORING and not state.is_excluded:
             continue
-        if reason := _obstacle(order, state):
+        if reason := _blocking_reason(order, state):
             row.update(status=Status.REFUSED, detail=reason)
         elif new := [hold for hold in state.holds if hold.code not in seen]:
             row.update(
@@ -180,10 +180,10 @@ def _problem(line: ParsedLine, matches: list[Order], states: dict[str, PurchaseS
         return "Several orders have this number. Use the order ID."
     if matches[0].status == Order.Status.SHIPPED:
         return EXCLUDED if matches[0].is_excluded else ""  # it can still get another box
-    return _obstacle(matches[0], states[matches[0].id])
+    return _blocking_reason(matches[0], states[matches[0].id])
 
 
-def _obstacle(order: Order, state: PurchaseState) -> str:
+def _blocking_reason(order: Order, state: PurchaseState) -> str:
     """Return why a batch cannot ship the order, even after a review."""
     is_reviewable = all(hold.code in REVIEWABLE for hold in state.holds)
     if is_reviewable and order.status == Order.Status.CONFIRMED and left_to_ship(order):

@@ -103,7 +103,9 @@ class SignInView(LoginView):
         user = form.get_user()
         if not second_factor.is_set_up(user):
             return super().form_valid(form)
-        second_factor.hold(self.request, user, then=self.get_success_url(), now=timezone.now())
+        second_factor.store_pending_sign_in(
+            self.request, user, then=self.get_success_url(), now=timezone.now()
+        )
         return _redirect_to(self.second_step)
 
     def form_invalid(self, form: AuthenticationForm) -> HttpResponse:

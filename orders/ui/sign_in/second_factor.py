@@ -38,7 +38,7 @@ def is_satisfied(user: Any) -> bool:
     return bool(user.is_verified() or not is_set_up(user))
 
 
-def hold(request: HttpRequest, user: User, *, then: str, now: datetime) -> None:
+def store_pending_sign_in(request: HttpRequest, user: User, *, then: str, now: datetime) -> None:
     """Store the password-verified user and their next URL, without signing them in."""
     request.session.cycle_key()
     request.session[PENDING_SESSION_KEY] = {

@@ -13,7 +13,7 @@ from orders.base.operation_types import ACTION_LABELS
 from orders.core.messages.operation_messages import pending_message, private_error, public_error
 from orders.currencies import format_amount
 from orders.models import Mandate, Operation, Reservation
-from orders.ui.purchases.movements import MovementState, unsuccessful_state
+from orders.ui.purchases.transactions import StatusBadge, unsuccessful_state
 from orders.ui.spending.labels import card_name, reason_text
 from orders.ui.states import State
 
@@ -40,7 +40,7 @@ class OperationRow:
     title: str
     subject_id: str = ""
     detail: str
-    state: State | MovementState
+    state: State | StatusBadge
     amount: str
 
 

@@ -8,7 +8,7 @@ from typing import Any
 from django.utils import timezone
 
 from orders.accounting.store_changes import amount_unpaid
-from orders.anomalies.anomaly_kinds import STORE_ORDER_DOUBLED
+from orders.anomalies.anomaly_kinds import STORE_ORDER_DUPLICATED
 from orders.models import Finding, Order
 from orders.stores.adjustments import restocks
 from orders.stores.base import Adjustments
@@ -32,7 +32,7 @@ def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
     if row.state == row.State.DIFFERS and amount_unpaid(order):
         status = replace(status, summary=UNPAID)
     findings = Finding.still_open().filter(merchant=order.merchant_id, subject=order.id)
-    doubled = findings.filter(kind=STORE_ORDER_DOUBLED).values_list("detail", flat=True).first()
+    doubled = findings.filter(kind=STORE_ORDER_DUPLICATED).values_list("detail", flat=True).first()
     return {
         "sync": status,
         "doubled": doubled,

@@ -19,7 +19,7 @@ from sarvex.dev.bench.sizes import FULL, QUICK, TINY, Size
 from sarvex.dev.bench.stack import Stack, stack
 from sarvex.dev.console import progress, show
 from sarvex.dev.errors import DevError
-from sarvex.dev.tether import follow_parent
+from sarvex.dev.tether import set_parent_death_signal
 
 MAX_SECONDS = 600
 
@@ -69,7 +69,7 @@ def main() -> None:
             parser.error(f"--seconds must be above 0 and at most {MAX_SECONDS}")
         size = replace(size, seconds=arguments.seconds)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    follow_parent(signal.SIGTERM)
+    set_parent_death_signal(signal.SIGTERM)
     home = servers.default_home() / "bench"
     try:
         with ExitStack() as started:

@@ -72,12 +72,12 @@ def measure(stack: Stack, sandbox: Server, size: Size) -> Costs:
     """Buyers take turns, and each buys a product only once, so no purchase is a repeat."""
     goods, token = Workloads(stack, MERCHANT), PAYMENT["payment"]
     loads = [Load("budget", SAVED), Load("token", token), Load("key", token, goods.authorization)]
-    buyers, per_turn = size.first_purchases, max(round(RATE * size.seconds / SLICES), 1)
-    total = len(loads) * (buyers + size.target_rounds * SLICES * per_turn)
+    buyers, per_slice = size.first_purchases, max(round(RATE * size.seconds / SLICES), 1)
+    total = len(loads) * (buyers + size.target_rounds * SLICES * per_slice)
     with goods.database, stack.running("web-budget", "web", **MAIL) as web:
         purchases = _prepare(stack, goods, web, sandbox, buyers=buyers, purchases=total)
 
-        def send(load: Load, count: int = per_turn) -> Result:
+        def send(load: Load, count: int = per_slice) -> Result:
             requests = (load.create(*next(purchases)) for _ in range(count))
             return run_load(web.port, requests, connections=1, then=load.complete)
 

@@ -41,19 +41,19 @@ def measure(stack: Stack, size: Size) -> OrderList:
     pages.catch_up(kept)
     with psycopg.connect(kept.database_url) as database:
         [(newest,)] = database.execute(NEWEST, [MERCHANT]).fetchall()
-    times: dict[pages.Reader, list[float]] = {}
+    times: dict[pages.UserSession, list[float]] = {}
     with ExitStack() as started:
         servers = [started.enter_context(own.running(name, "web")) for name, own in stacks.items()]
         for web in servers:
             web.wait("/readyz")
-            times[pages.Reader(web, "/orders/sign-in", username, password)] = []
+            times[pages.UserSession(web, "/orders/sign-in", username, password)] = []
         for number in range(size.page_warm_up + size.page_rounds):
             for reader in reversed(times) if number % 2 else times:
                 times[reader].append(_time(reader, newest))
     return OrderList(size.purchases, *(median(ms[size.page_warm_up :]) for ms in times.values()))
 
 
-def _time(reader: pages.Reader, newest_order: str) -> float:
+def _time(reader: pages.UserSession, newest_order: str) -> float:
     started_at = time.perf_counter()
     response = reader.get(PATH, {})
     milliseconds = 1000 * (time.perf_counter() - started_at)

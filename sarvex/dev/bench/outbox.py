@@ -58,9 +58,9 @@ class Deliveries:
 
     drain: Drain
     completes: Result
-    beside_completes: Lag
+    completion_lag: Lag
     announced: float  # simulated completions per second
-    beside_events: Lag
+    event_lag: Lag
 
 
 def measure(stack: Stack, goods: Workloads, web: Server, size: Size) -> Deliveries:
@@ -71,16 +71,14 @@ def measure(stack: Stack, goods: Workloads, web: Server, size: Size) -> Deliveri
     with background(stack):
         drain = _drain(stack, goods)
         goods.stock(int(RATE * size.paced) + 1)
-        completes, beside_completes = _measure_lag(
+        completes, completion_lag = _measure_lag(
             goods, lambda: run_load(web.port, goods.fresh(), seconds=size.paced, rate=RATE)
         )
-        announced, beside_events = _measure_lag(
+        announced, event_lag = _measure_lag(
             goods, lambda: stack.call("announcer.announce", RATE, size.paced, [])
         )
-    print_status(
-        f"lag, p99: {beside_completes.p99:.3f} s, {beside_events.p99:.3f} s beside events alone"
-    )
-    return Deliveries(drain, completes, beside_completes, announced, beside_events)
+    print_status(f"lag, p99: {completion_lag.p99:.3f} s, {event_lag.p99:.3f} s beside events alone")
+    return Deliveries(drain, completes, completion_lag, announced, event_lag)
 
 
 def _fill(goods: Workloads, web: Server, size: Size) -> None:

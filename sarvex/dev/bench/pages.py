@@ -39,7 +39,7 @@ Sample = dict[str, str]
 
 
 @dataclass
-class Wait:
+class PageTiming:
     """One page's response times, in seconds."""
 
     name: str
@@ -55,7 +55,7 @@ class Wait:
         return max(self.times)
 
 
-class Reader:
+class UserSession:
     """A signed-in user."""
 
     def __init__(self, web: Server, sign_in_path: str, username: str, password: str) -> None:
@@ -86,7 +86,7 @@ class Reader:
 Pages = dict[str, Callable[[Sample], requests.Response]]
 
 
-def measure(stack: Stack, size: Size, *, only: str = "") -> list[Wait]:
+def measure(stack: Stack, size: Size, *, only: str = "") -> list[PageTiming]:
     """Time every page whose path matches `only`; then the staff's again, with more merchants."""
     with (
         psycopg.connect(stack.database_url, autocommit=True, row_factory=dict_row) as database,
@@ -133,10 +133,10 @@ def _pages(stack: Stack, web: Server, database: Database, sample: Sample, only: 
     return pages
 
 
-def _time(pages: Pages, database: Database, size: Size) -> list[Wait]:
+def _time(pages: Pages, database: Database, size: Size) -> list[PageTiming]:
     merchants = _merchants(database)
     print_status(f"timing {len(pages)} pages with {merchants:,} merchant{'s' * (merchants > 1)}")
-    waits = [Wait(name, merchants) for name in pages]
+    waits = [PageTiming(name, merchants) for name in pages]
     for number, sample in enumerate(_samples(database, size.page_warm_up + size.page_rounds)):
         for wait in waits:
             started_at = time.perf_counter()
@@ -150,7 +150,7 @@ def _time(pages: Pages, database: Database, size: Size) -> list[Wait]:
     return waits
 
 
-def _sign_in(stack: Stack, web: Server) -> tuple[Reader, list[Reader]]:
+def _sign_in(stack: Stack, web: Server) -> tuple[UserSession, list[UserSession]]:
     """Create a manager and staff. Their names are new, because the database may be reused."""
     password, suffix = secrets.token_urlsafe(16), secrets.token_hex(3)
     manager = f"manager-{suffix}"
@@ -159,8 +159,8 @@ def _sign_in(stack: Stack, web: Server) -> tuple[Reader, list[Reader]]:
     for group in STAFF_GROUPS:
         name = f"{group}-{suffix}"
         stack.manage("create_staff", name, f"--password={password}", f"--group={group}")
-        staff.append(Reader(web, "/admin/login/", name, password))
-    return Reader(web, "/orders/sign-in", manager, password), staff
+        staff.append(UserSession(web, "/admin/login/", name, password))
+    return UserSession(web, "/orders/sign-in", manager, password), staff
 
 
 def _merchants(database: Database) -> int:

@@ -91,7 +91,7 @@ class Figures:
     purchases: whole_stack.Measurements | None = None
     listing: order_list.OrderList | None = None
     duplicates: list[duplicates.Round] = field(default_factory=list)
-    scale: tuple[scale.Side, scale.Side] | None = None
+    scale: tuple[scale.ScaleResult, scale.ScaleResult] | None = None
     memory: list[tuple[memory.Memory, memory.Memory]] = field(default_factory=list)
     searches: product_search.Searches | None = None
     tokens: list[oauth.Pair] = field(default_factory=list)
@@ -103,7 +103,7 @@ class Figures:
     stores: Stores | None = None
     protocols: list[turns.Cost] = field(default_factory=list)  # the first is the native API
     spending: spending.Spending | None = None
-    waits: list[pages.Wait] = field(default_factory=list)
+    waits: list[pages.PageTiming] = field(default_factory=list)
 
 
 def measure(stack: Stack, size: Size) -> Figures:

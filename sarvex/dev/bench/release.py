@@ -29,15 +29,15 @@ def unpack(home: Path) -> Path | None:
     archive = subprocess.run(command, cwd=CHECKOUT, capture_output=True, check=False)
     if archive.returncode:
         return None
-    draft = tree.with_suffix(".draft")
-    draft.mkdir(exist_ok=True)
+    temp_dir = tree.with_suffix(".draft")
+    temp_dir.mkdir(exist_ok=True)
     command = ["tar", "-x"]
-    subprocess.run(command, input=archive.stdout, cwd=draft, check=True)
-    return draft.rename(tree)
+    subprocess.run(command, input=archive.stdout, cwd=temp_dir, check=True)
+    return temp_dir.rename(tree)
 
 
 @contextmanager
-def running_beside(ours: Stack) -> Iterator[Installation | None]:
+def running_release(ours: Stack) -> Iterator[Installation | None]:
     """Run the release on a database from its own migrations, and charge at our sandbox.
 
     It has its own servers, or one version's idle work would count towards the other's CPU.

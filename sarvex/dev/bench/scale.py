@@ -16,7 +16,7 @@ from sarvex.dev.console import print_status
 
 
 @dataclass
-class Side:
+class ScaleResult:
     """Each round's results, with `purchases` existing purchases in the database."""
 
     purchases: int
@@ -35,14 +35,14 @@ def seed(stack: Stack, purchases: int) -> None:
         print_status(f"reusing {seeded:,} purchases")
 
 
-def measure(stack: Stack, size: Size) -> tuple[Side, Side]:
+def measure(stack: Stack, size: Size) -> tuple[ScaleResult, ScaleResult]:
     """Buy in both databases in turn; return the smaller's results, then the larger's.
 
     The seeded databases are kept for the next run, and only copies of them are written to.
     """
-    small, large = Side(size.purchases // 10), Side(size.purchases)
+    small, large = ScaleResult(size.purchases // 10), ScaleResult(size.purchases)
     with ExitStack() as started:
-        turns: list[tuple[Side, Workloads, Server]] = []
+        setups: list[tuple[ScaleResult, Workloads, Server]] = []
         for name, side in (("small", small), ("large", large)):
             kept = stack.kept(str(side.purchases))
             seed(kept, side.purchases)
@@ -53,9 +53,9 @@ def measure(stack: Stack, size: Size) -> tuple[Side, Side]:
             goods.stock(int(MAX_PER_SECOND * (size.warm_up + size.seconds)))
             run_load(web.port, goods.fresh(), seconds=size.warm_up)
             goods.vacuum()
-            turns.append((side, goods, web))
+            setups.append((side, goods, web))
         for number in range(size.target_rounds):
-            for side, goods, web in turns[::-1] if number % 2 else turns:
+            for side, goods, web in setups[::-1] if number % 2 else setups:
                 goods.stock(int(MAX_PER_SECOND * (size.warm_up + size.seconds)))
                 run_load(web.port, goods.fresh(), seconds=size.warm_up)
                 side.rounds.append(

@@ -16,9 +16,9 @@ class Size:
     idle: float  # seconds without a request; most periodic tasks run within a minute
     bursts: int
     first_purchases: int  # in each of the two warm-ups of a new installation
-    turn_purchases: int  # in each turn that measures the whole stack's CPU
-    latency_turn: float  # seconds of each kind of purchase in each round
-    lead_in_rounds: int  # before latency counts; recovery events are due after 62 seconds
+    cpu_purchases: int  # in each turn that measures the whole stack's CPU
+    latency_seconds: float  # seconds of each kind of purchase in each round
+    warm_up_rounds: int  # before latency counts; recovery events are due after 62 seconds
     duplicates: int  # a multiple of 50
     purchases: int  # in the larger database; the smaller has a tenth
     memory_early: int  # requests before the first memory reading
@@ -42,9 +42,9 @@ FULL = Size(
     idle=60.0,
     bursts=5,
     first_purchases=100,
-    turn_purchases=250,
-    latency_turn=10.0,
-    lead_in_rounds=3,
+    cpu_purchases=250,
+    latency_seconds=10.0,
+    warm_up_rounds=3,
     duplicates=500,
     purchases=1_000_000,
     memory_early=5_000,
@@ -67,9 +67,9 @@ QUICK = Size(
     idle=10.0,
     bursts=2,
     first_purchases=100,
-    turn_purchases=250,
-    latency_turn=5.0,
-    lead_in_rounds=0,
+    cpu_purchases=250,
+    latency_seconds=5.0,
+    warm_up_rounds=0,
     duplicates=500,
     purchases=5_000,
     memory_early=1_000,
@@ -92,9 +92,9 @@ TINY = Size(
     idle=0.5,
     bursts=1,
     first_purchases=10,
-    turn_purchases=20,
-    latency_turn=1.0,
-    lead_in_rounds=0,
+    cpu_purchases=20,
+    latency_seconds=1.0,
+    warm_up_rounds=0,
     duplicates=50,
     purchases=100,
     memory_early=20,

@@ -140,23 +140,23 @@ class Process:
         while True:
             # The first four values are user and system time, for itself and for exited children.
             with suppress(psutil.NoSuchProcess):  # a child ended: its parent has its time now
-                return sum(sum(process.cpu_times()[:4]) for process in self._family())
+                return sum(sum(process.cpu_times()[:4]) for process in self._process_tree())
             if not psutil.pid_exists(self.pid):
                 raise DevError(f"process {self.pid} has ended")
 
     def memory(self) -> int:
         """Return the tree's RSS in bytes. A shared page counts once for each process."""
-        return sum(process.memory_info().rss for process in self._family())
+        return sum(process.memory_info().rss for process in self._process_tree())
 
     def pss(self) -> int:
         """Return the tree's PSS in bytes, which divides shared pages among their processes.
 
         Only Linux reports that. Elsewhere, shared pages are left out.
         """
-        readings = (process.memory_full_info() for process in self._family())
+        readings = (process.memory_full_info() for process in self._process_tree())
         return sum(getattr(reading, "pss", reading.uss) for reading in readings)
 
-    def _family(self) -> list[psutil.Process]:
+    def _process_tree(self) -> list[psutil.Process]:
         process = psutil.Process(self.pid)
         return [process, *process.children(recursive=True)]
 

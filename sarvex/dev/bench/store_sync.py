@@ -86,8 +86,8 @@ def measure(stack: Stack, goods: Workloads, web: Server, sandbox: Server, size: 
         hanging.store.fault("hang", times=None)
         with ThreadPoolExecutor(BUYERS) as buyers:
             list(buyers.map(hanging.buy, [PRICED_CART] * size.stuck_orders))
-        beside = _lag(goods, healthy, size)
-    return StoreLags(alone, beside)
+        with_hung_store = _lag(goods, healthy, size)
+    return StoreLags(alone, with_hung_store)
 
 
 def _lag(goods: Workloads, merchant: Merchant, size: Size) -> Lag:

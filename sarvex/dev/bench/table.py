@@ -25,7 +25,7 @@ def lines(figures: Figures) -> list[str]:
         *(_stores(figures.stores) if figures.stores else []),
         *_protocols(figures.protocols),
         *(_spending(figures.spending) if figures.spending else []),
-        *_waits(figures.waits),
+        *_page_timings(figures.waits),
         *_targets(figures),
     ]
 
@@ -69,16 +69,16 @@ def _without_redis(rows: list[redis_outage.Row]) -> list[str]:
     """Latencies with Redis healthy, stopped and hung. "more" is the increase in the median."""
     if not rows:
         return []
-    away = (redis_outage.STOPPED, redis_outage.HUNG)
+    outages = (redis_outage.STOPPED, redis_outage.HUNG)
     table = [
         f"{redis_outage.CONNECTIONS} connections, p50 and p99 in ms; more: of p50, without Redis",
         f"{'':15}{'Redis healthy':>18}"
-        + "".join(f"{state:>18}{'more':>8}" for state in away)
+        + "".join(f"{state:>18}{'more':>8}" for state in outages)
         + f"{'errors':>8}",
     ]
     for row in rows:
         line = f"{row.name:15}{_latencies(row.results[redis_outage.HEALTHY])}"
-        for state in away:
+        for state in outages:
             line += f"{_latencies(row.results[state])}{row.more(state):>+8.1f}"
         table.append(f"{line}{row.errors:>8}")
     return table
@@ -110,27 +110,28 @@ def _outbox(deliveries: outbox.Deliveries) -> list[str]:
         f" ({drain.events} events in {drain.seconds:.1f} s)"
     )
     requests = (
-        f"outbox lag under {outbox.RATE} completes/s: {_lag(deliveries.beside_completes)}"
+        f"outbox lag under {outbox.RATE} completes/s: {_lag(deliveries.completion_lag)}"
         f" ({done.per_second():.0f}/s reached, p50 {done.latency(0.5):.1f} ms,"
         f" p99 {done.latency(0.99):.1f} ms, {done.answers - done.statuses[200]} errors)"
     )
     events = (
         f"outbox lag under the events alone of {outbox.RATE} completes/s:"
-        f" {_lag(deliveries.beside_events)} ({deliveries.announced:.0f}/s reached)"
+        f" {_lag(deliveries.event_lag)} ({deliveries.announced:.0f}/s reached)"
     )
     return [backlog, requests, events]
 
 
 def _webhooks(figures: webhooks.Webhooks) -> list[str]:
     """Webhook throughput and lag, with and without an unresponsive endpoint."""
-    alone, beside = figures.alone, figures.with_dead_endpoint
+    alone, with_dead = figures.alone, figures.with_dead_endpoint
     backlog = (
         f"webhooks, 2 processes: {figures.backlog / figures.seconds:.0f} deliveries/s to"
         f" {len(webhooks.SHOPS)} shops ({figures.backlog} events in {figures.seconds:.1f} s)"
     )
     lags = (
         f"webhooks' lag at {alone.rate:.0f} events/s: {_lag(alone)}; beside a dead shop:"
-        f" {_lag(beside)} ({beside.p50 / alone.p50:.2f} and {beside.p99 / alone.p99:.2f} times)"
+        f" {_lag(with_dead)} ({with_dead.p50 / alone.p50:.2f}"
+        f" and {with_dead.p99 / alone.p99:.2f} times)"
     )
     return [backlog, lags]
 
@@ -197,7 +198,7 @@ def _lag(lag: outbox.Lag) -> str:
     return f"p50 {lag.p50:.3f} s, p99 {lag.p99:.3f} s"
 
 
-def _waits(waits: list[pages.Wait]) -> list[str]:
+def _page_timings(waits: list[pages.PageTiming]) -> list[str]:
     """Each page's response times, in one table for each number of merchants."""
     table = []
     for merchants, group in groupby(waits, lambda wait: wait.merchants):

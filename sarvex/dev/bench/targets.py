@@ -209,7 +209,7 @@ def _duplicates(rounds: list[duplicates.Round]) -> Target:
     )
 
 
-def _scale(small: scale.Side, large: scale.Side) -> Target:
+def _scale(small: scale.ScaleResult, large: scale.ScaleResult) -> Target:
     few, many = _rate(small.rounds), _rate(large.rounds)
     return Target(
         f"rate beside {small.purchases:,} / beside {large.purchases:,}",

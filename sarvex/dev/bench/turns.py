@@ -33,8 +33,8 @@ def run_round(
 ) -> None:
     """Call `send` for each row `SLICES` times, and add up its results and CPU."""
     processes = [web, stack.processes["PostgreSQL"]]
-    for turn in range(SLICES):
-        for row in reversed(rows) if turn % 2 else rows:
+    for index in range(SLICES):
+        for row in reversed(rows) if index % 2 else rows:
             before = sum(process.cpu() for process in processes)
             row.result.add(send(row))
             row.cpu += sum(process.cpu() for process in processes) - before

@@ -74,8 +74,8 @@ def measure(stack: Stack, goods: Workloads, size: Size) -> Webhooks:
             _wait_until_delivered(goods)
             seconds = _drain(goods, size.backlog)
             alone = _lag(stack, goods, size, SHOPS)
-            beside = _lag(stack, goods, size, [*SHOPS, DEAD])
-    return Webhooks(size.backlog, seconds, alone, beside)
+            with_dead_endpoint = _lag(stack, goods, size, [*SHOPS, DEAD])
+    return Webhooks(size.backlog, seconds, alone, with_dead_endpoint)
 
 
 def _drain(goods: Workloads, events: int) -> float:

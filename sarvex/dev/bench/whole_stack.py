@@ -57,7 +57,7 @@ def measure(stack: Stack, sandbox: Server, size: Size, *, with_latency: bool) ->
     measured = Measurements()
     with installation.running(stack) as current:
         loads = {AGENT: AgentPurchases(current), MERCHANT: MerchantPurchases(current)}
-        with release.running_beside(stack) as previous:
+        with release.running_release(stack) as previous:
             compared = (loads | {RELEASE: AgentPurchases(previous)}) if previous else loads
             measured.costs = _costs(compared, size)
             time.sleep(size.idle / 12)
@@ -81,7 +81,7 @@ def _costs(loads: dict[str, Purchases], size: Size) -> dict[str, Cost]:
         for name in reversed(loads) if number % 2 else loads:
             load, cost = loads[name], costs[name]
             before = load.installation.cpu()
-            result = load.buy(size.turn_purchases)
+            result = load.buy(size.cpu_purchases)
             load.installation.drain()
             used = {part: cpu - before[part] for part, cpu in load.installation.cpu().items()}
             for part, seconds in used.items():
@@ -102,9 +102,9 @@ def _latencies(
     latencies = {name: Latency(costs[name].result.per_second() / 2) for name in loads}
     failures = {name: load.failures() for name, load in loads.items()}
     with provider_delay(sandbox, PROVIDER_MS):
-        for number in range(-size.lead_in_rounds, size.target_rounds):
+        for number in range(-size.warm_up_rounds, size.target_rounds):
             for name, latency in latencies.items():
-                result = loads[name].buy_at(latency.rate, seconds=size.latency_turn)
+                result = loads[name].buy_at(latency.rate, seconds=size.latency_seconds)
                 if number >= 0:
                     latency.rounds.append(result)
                     p50, p99 = result.latency(0.5), result.latency(0.99)

@@ -5,13 +5,13 @@ import sys
 
 import django
 
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 from sarvex.dev.servers import CHECKOUT
 
 
 def main() -> None:
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
-    collect_less_often()
+    raise_gc_threshold()
     django.setup()
     from sarvex.dev.doclint.checks import problems  # imports models
 

@@ -7,7 +7,7 @@ import os
 import django
 
 from orders.sandbox.client import SandboxControl
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 from sarvex.dev import demo
 from sarvex.dev.console import print_status, progress
 from sarvex.dev.servers import default_home
@@ -19,7 +19,7 @@ def main() -> None:
     demo_state = demo.read(home)
     assert demo_state is not None, "the demo merchants exist"
     with progress(f"adding a month of orders to {demo.MERCHANT}"):
-        collect_less_often()
+        raise_gc_threshold()
         os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
         django.setup()
         # Both import models.

@@ -57,10 +57,10 @@ class Purchase:
     def cancel(self) -> None:
         self._post(self.clients.merchant, f"/checkout/{self.checkout_id}/cancel", {}, step="cancel")
 
-    def act(self, verb: str, **body: Any) -> None:
+    def act(self, action: str, **body: Any) -> None:
         """Capture, void, ship or refund the order."""
-        path = f"/merchants/{GALLERY_MERCHANT}/orders/{self._paid['order_id']}/{verb}"
-        self._post(self.clients.merchant, path, body, step=verb)
+        path = f"/merchants/{GALLERY_MERCHANT}/orders/{self._paid['order_id']}/{action}"
+        self._post(self.clients.merchant, path, body, step=action)
 
     def ship(self, carrier: str, tracking_number: str) -> None:
         self.act("ship", carrier=carrier, tracking_number=tracking_number)

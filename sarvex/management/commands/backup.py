@@ -69,24 +69,24 @@ class Command(BaseCommand):
         command = [str(programs / "pg_dump"), "--format=custom", "--lock-wait-timeout=60000"]
         command.append(f"--schema={sql.Identifier(schema).as_string()}")
         descriptor, name = tempfile.mkstemp(".partial", f".{path.name}.", path.parent)
-        draft = Path(name)
+        temp_path = Path(name)
         try:
             self._write(f"Backing up {address_of(database)}…")
             with (
-                reporting(lambda: f"{_size(draft)} written", self._write),
+                reporting(lambda: f"{_size(temp_path)} written", self._write),
                 connection_arguments(database) as (arguments, environment),
-                running([*command, *arguments, f"--file={draft}"], env=environment) as pg_dump,
+                running([*command, *arguments, f"--file={temp_path}"], env=environment) as pg_dump,
             ):
                 pass
             if pg_dump.returncode:
                 raise CommandError("pg_dump failed: see above. No backup was written.")
             os.fsync(descriptor)
-            problems = Archive(draft, programs).key_problems(schema)
+            problems = Archive(temp_path, programs).key_problems(schema)
             _check_is_new(path)
-            draft.rename(path)
+            temp_path.rename(path)
         finally:
             os.close(descriptor)
-            draft.unlink(missing_ok=True)
+            temp_path.unlink(missing_ok=True)
         _sync_folder(path.parent)
         return problems
 

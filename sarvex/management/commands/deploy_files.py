@@ -40,7 +40,7 @@ class Command(BaseCommand):
         if port == settings.PORT:
             raise CommandError(f"the proxy needs port {port} for SARVEX_URL: change PORT")
         files = {
-            folder / source.name: _filled_in(source, host=host, port=port)
+            folder / source.name: _render(source, host=host, port=port)
             for source in sorted((settings.DOCS_DIR / "deploy").iterdir())
         }
         try:
@@ -55,7 +55,7 @@ class Command(BaseCommand):
             raise CommandError(f"cannot write to {folder}: {error.strerror}") from None
 
 
-def _filled_in(source: Path, *, host: str, port: int) -> bytes:
+def _render(source: Path, *, host: str, port: int) -> bytes:
     text = source.read_text("utf-8").replace(EXAMPLE_UPSTREAM, f"127.0.0.1:{settings.PORT}")
     if port != HTTPS_PORT:
         text = text.replace(f"{HTTPS_PORT} ssl;", f"{port} ssl;")

@@ -97,9 +97,9 @@ def _set_up(options: Namespace, folder: Path) -> None:
             print(line)
     with connect(administrator) as admin:
         roles.open_database(admin, owner=owner["user"], app=app["user"])
-    with roles.sign_in(owner, file=OWNER_FILE) as session:
+    with roles.connect_as_role(owner, file=OWNER_FILE) as session:
         roles.check_owner(session)
-    roles.sign_in(app, file=".env").close()
+    roles.connect_as_role(app, file=".env").close()
     _report_differences(options, kept | added)
 
     if options.no_migrate:

@@ -13,7 +13,7 @@ from sarvex.database.address import Parameters, connect, create_database, one_li
 
 Session = psycopg.Connection[Any]
 
-OLDEST_SERVER = 15
+MIN_SERVER_VERSION = 15
 _TABLE_OWNER = """
 SELECT tableowner::text FROM pg_tables
 WHERE schemaname = current_schema() AND tablename = 'audit_mutationattempt'
@@ -33,8 +33,8 @@ def table_owner(admin: Session) -> str | None:
 def check_server(admin: Session, *, database_exists: bool, creates_roles: bool) -> None:
     """Raise `CommandError` if the server, the database or the administrator is unsuitable."""
     version = admin.info.server_version // 10_000
-    if version < OLDEST_SERVER:
-        raise CommandError(f"Sarvex needs PostgreSQL {OLDEST_SERVER} or later, not {version}.")
+    if version < MIN_SERVER_VERSION:
+        raise CommandError(f"Sarvex needs PostgreSQL {MIN_SERVER_VERSION} or later, not {version}.")
     encoding = admin.info.parameter_status("server_encoding")
     if database_exists and encoding != "UTF8":
         raise CommandError(f"The database's encoding is {encoding}, but Sarvex needs UTF8.")
@@ -87,7 +87,7 @@ def open_database(admin: Session, *, owner: str, app: str) -> None:
     admin.execute(statements)
 
 
-def sign_in(role: Parameters, *, file: str) -> Session:
+def connect_as_role(role: Parameters, *, file: str) -> Session:
     """Connect as one of the two roles, or raise `CommandError`."""
     try:
         return connect(role)

@@ -19,7 +19,7 @@ from pathlib import Path
 from sarvex.dev import servers
 from sarvex.dev.console import print_status
 from sarvex.dev.errors import DevError
-from sarvex.dev.tether import follow_parent
+from sarvex.dev.tether import set_parent_death_signal
 from tests.crashes.cells import CELLS, Cell
 from tests.crashes.matrix import page
 from tests.crashes.matrix.record import Record, code_under_test
@@ -33,7 +33,7 @@ def main() -> None:
     """Do the remaining runs. Exit with status 1 and a one-line error if a cell fails."""
     arguments = _arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    follow_parent(signal.SIGTERM)
+    set_parent_death_signal(signal.SIGTERM)
     home = servers.default_home() / "crash-matrix"
     record = Record(arguments.results or home / "results.jsonl", code_under_test())
     filters = arguments.only.split("|")

@@ -18,7 +18,7 @@ import django
 
 django.setup()
 
-from sarvex.dev.tether import follow_parent  # noqa: E402
+from sarvex.dev.tether import set_parent_death_signal  # noqa: E402
 from tests.crashes.cells import Cell  # noqa: E402
 from tests.crashes.matrix.evidence import Diagnostics  # noqa: E402
 from tests.crashes.run_cell import run_cell, shop_for  # noqa: E402
@@ -30,7 +30,7 @@ def main(folder: Path, sandbox: str) -> None:
     results = os.fdopen(os.dup(sys.stdout.fileno()), "w", encoding="utf-8")
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())  # keep other output out of the results
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    follow_parent(signal.SIGTERM)
+    set_parent_death_signal(signal.SIGTERM)
     folder.mkdir(parents=True, exist_ok=True)
     with crash_stack(
         folder,

@@ -19,7 +19,7 @@ django.setup()
 
 from orders.sandbox.client import SandboxControl  # noqa: E402 (Django must be set up first)
 from sarvex.dev.console import print_status  # noqa: E402
-from sarvex.dev.tether import follow_parent  # noqa: E402
+from sarvex.dev.tether import set_parent_death_signal  # noqa: E402
 from tests.crashes import storm  # noqa: E402
 from tests.crashes.matrix.record import Record, code_under_test  # noqa: E402
 from tests.support.deployment.processes import sandbox_process  # noqa: E402
@@ -30,7 +30,7 @@ STRIKE = "web and worker processes, PostgreSQL, Valkey"
 def main(results: Path, times: int, requests: int) -> None:
     """Run and record `times` storms. Exit with status 1 if one fails."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    follow_parent(signal.SIGTERM)
+    set_parent_death_signal(signal.SIGTERM)
     record = Record(results, code_under_test())
     completed = sum(
         (earlier.requests, earlier.code) == (requests, record.code.fingerprint)

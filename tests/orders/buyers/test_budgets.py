@@ -9,7 +9,7 @@ from django.utils import timezone
 from orders.buyers import budgets, saved_methods
 from orders.buyers.connections import disconnect
 from orders.buyers.consents import activate
-from orders.checkouts.saved_payment import CHANGED, NEW_ADDRESS, OTHER_EMAIL, why_unapproved
+from orders.checkouts.saved_payment import CHANGED, NEW_ADDRESS, OTHER_EMAIL, unapproved_reason
 from orders.clock import database_now
 from orders.errors import Invalid, NotFound
 from orders.handlers.vaults import SavedMethod
@@ -161,7 +161,7 @@ class TestSpending:
     @pytest.mark.fast
     def test_a_consent_covers_only_its_email_address_and_mode(self, assistant, consent):
         actor, paid = assistant.connection.actor, consent.checkout
-        reason = partial(why_unapproved, paid, consent.id, actor=actor, mandate=consent.mandate)
+        reason = partial(unapproved_reason, paid, consent.id, actor=actor, mandate=consent.mandate)
         assert reason(buyer={"email": EMAIL.upper()}) == ""
         assert reason(buyer={"email": "other@example.com"}) == OTHER_EMAIL
 

@@ -90,7 +90,7 @@ class TestARetryThatTheProviderHasNoRecordOf:
         monkeypatch.setattr(look_up, "query_provider", lambda *_: absent)
 
     def test_is_not_sent_if_the_provider_has_reported_it_before(self):
-        assert submit._earlier_outcome(Operation(reference="pi_1"), None) == submit.GONE
+        assert submit._earlier_outcome(Operation(reference="pi_1"), None) == submit.NO_LONGER_FOUND
 
     @pytest.mark.parametrize(
         ("has_waited", "result"), [(False, Result.UNKNOWN), (True, Result.DECLINED)]

@@ -9,7 +9,7 @@ from django.test import RequestFactory, override_settings
 from orders.api.authentication import principal_of
 from orders.api.protocols import caches, platforms
 from orders.api.protocols.shops import merchant_of_host, shop_of
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.models import Mail, Platform
 from sarvex.dev import demo
 from sarvex.dev.demos.demo_agents import seed_agent_settings, seed_public_keys
@@ -132,7 +132,7 @@ class TestAccess:
 
         assert "guests: on\nbuyers: off\ncomplete-checkout: off\n" in output
         assert [
-            (shop.accepts_guests, takes_sign_ins(shop.id), shop.offers_completion)
+            (shop.accepts_guests, is_sign_in_enabled(shop.id), shop.offers_completion)
             for shop in (shop_of(acme.id), shop_of(rival.id))
         ] == [(True, False, False), (False, True, True)]
         assert [entry["after"] for entry in audited(acme, "set_agent_access")] == [
@@ -146,7 +146,7 @@ class TestAccess:
         output = run("set_agent_settings", acme.id, "--buyers=on")
 
         assert "until EMAIL_HOST is set" in output
-        assert not takes_sign_ins(acme.id)
+        assert not is_sign_in_enabled(acme.id)
 
 
 class TestPlatform:

@@ -22,7 +22,7 @@ import pytest
 from _pytest.main import wrap_session
 from xdist.remote import Producer
 
-from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.garbage_collection import raise_gc_threshold
 from sarvex.dev import postgres, servers
 from sarvex.dev.errors import DevError
 from sarvex.home import metrics_folder
@@ -46,7 +46,7 @@ _POSTGRES_SETTINGS = {"fsync": "off", "full_page_writes": "off", "autovacuum": "
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_load_initial_conftests() -> Generator[None, object, object]:
     """Prepare the environment before pytest-django, which reads the settings in this same hook."""
-    collect_less_often()
+    raise_gc_threshold()
     _reserve_stack()
     worker = os.environ.get("PYTEST_XDIST_WORKER")
     if worker is None:

@@ -29,7 +29,7 @@ def address_confirmation(request: HttpRequest, request_id: str, secret: str) -> 
             confirm_address(
                 order_id=row.order_id,
                 request_id=row.id,
-                is_wanted=action == "confirm",
+                is_confirmed=action == "confirm",
                 origin=buyer_origin(request),
             )
             return redirect(request.path)

@@ -18,7 +18,7 @@ from orders.base.erased import ERASED
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.buyers.eu_purchases import is_eu_purchase, withdrawable_units
 from orders.core.rules.request_rules import is_open
-from orders.core.rules.withdrawal_rules import leaves_nothing
+from orders.core.rules.withdrawal_rules import is_full_withdrawal
 from orders.mails.withdrawal_mails import statement_lines
 from orders.models import Mail, Order, OrderRequest
 from orders.order_requests.receive_withdrawal import receive_withdrawal, withdrawals_of
@@ -54,7 +54,7 @@ def _respond(request: HttpRequest, order: Order, link: BuyerLink) -> HttpRespons
         else:
             return redirect(f"{link.path}/withdrawal?received")
     pending = filter(is_open, earlier)
-    is_done = bool(earlier) and ("received" in request.GET or any(map(leaves_nothing, pending)))
+    is_done = bool(earlier) and ("received" in request.GET or any(map(is_full_withdrawal, pending)))
     context = {
         **shop_context(order.merchant),
         "order": order,

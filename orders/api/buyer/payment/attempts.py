@@ -125,8 +125,8 @@ def complete_attempt(
         consent = Consent.objects.get(id=approval["consent"]) if approval["consent"] else None
         visit = purchase.visit(ticket, saves_method=consent is not None)
         uses_mandate = falls_back_to_mandate(purchase, handler, now=timezone.now())
-        takes_any_card = consent is None and (approval["signed_in"] or uses_mandate)
-        checked = replace(visit, wants_challenge=False) if takes_any_card else visit
+        accepts_any_card = consent is None and (approval["signed_in"] or uses_mandate)
+        checked = replace(visit, wants_challenge=False) if accepts_any_card else visit
         if approval["signed_in"] or uses_mandate or not purchase.principal.requires_mandate:
             checked = replace(checked, takes_wallets=True)
         connection.close()
@@ -139,7 +139,7 @@ def complete_attempt(
         page = replace(
             page,
             browser=replace(page.browser, risk=risk, wants_challenge=visit.wants_challenge),
-            is_buyers_own=approval["signed_in"] or (form.verifies_entry and not uses_mandate),
+            is_buyer_verified=approval["signed_in"] or (form.verifies_entry and not uses_mandate),
             is_signed_in=approval["signed_in"],
             is_default_address=approval.get("default_address"),
             consent=consent,
@@ -229,7 +229,7 @@ def _saved_payment(
     return {"handler": handler, "token": token, "method": default_method_of(handler)}, replace(
         page,
         browser=replace(page.browser, risk=attempt.get("risk", {})),
-        is_buyers_own=True,
+        is_buyer_verified=True,
         is_signed_in=True,
         is_default_address=is_default if is_approved else None,
         consent=consent,

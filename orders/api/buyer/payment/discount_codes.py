@@ -93,7 +93,7 @@ def _rejection(checkout: CheckoutSession, code: str) -> Message | None:
     """An error counts for any code: the store spells that one differently."""
     rejection = discount_code_invalid(code, "")
     for message in load_messages(checkout.pricing):
-        names_it = message.message.casefold().startswith(rejection.message.casefold())
-        if message.code == rejection.code and (names_it or message.type == "error"):
+        is_same_message = message.message.casefold().startswith(rejection.message.casefold())
+        if message.code == rejection.code and (is_same_message or message.type == "error"):
             return message
     return None

@@ -15,7 +15,7 @@ from orders.api.buyer.account.languages import remember_language
 from orders.api.buyer.budgets.budget_box import SIGN_IN_AGAIN, BudgetInvalid, is_signed_in
 from orders.api.buyer.payment.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.payment.tickets import Ticket
-from orders.api.protocols.sign_ins import takes_sign_ins
+from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.checkouts.guest_carts import join_account
 from orders.core.buyers.buyer_links import BuyerLink
@@ -63,7 +63,7 @@ def account_context(purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
         return context
     if purchase.buyer:
         return context | {"account_email": purchase.buyer.email}
-    if is_guest(purchase.principal.actor) and takes_sign_ins(merchant_id):
+    if is_guest(purchase.principal.actor) and is_sign_in_enabled(merchant_id):
         context["guest_sign_in_url"] = sessions.sign_in_url(merchant_id, next_path=ticket.path)
     return context
 

@@ -14,7 +14,7 @@ from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.views.decorators.http import require_safe
 
 from orders.api.buyer.buyer_responses import HEADERS, failure_page, page
-from orders.api.buyer.disconnected_links import ask_for_buyer
+from orders.api.buyer.disconnected_links import sign_in_if_disconnected
 from orders.api.buyer.languages import choose_language, translated
 from orders.api.capacity import slow_request
 from orders.clock import database_now
@@ -41,7 +41,7 @@ def hand_off(request: HttpRequest, link: str, returning: str = "") -> HttpRespon
         choose_language(request, charge.merchant, charge.checkout)
         # A return shows nothing, and the bank's app may open it in another browser.
         if not returning and (
-            sign_in := ask_for_buyer(request, charge.actor, next_path=request.path)
+            sign_in := sign_in_if_disconnected(request, charge.actor, next_path=request.path)
         ):
             return sign_in
         if returning and charge.action_url_sealed and request.method == "GET" and request.GET:

@@ -57,7 +57,7 @@ class OpenPurchase:
     @cached_property
     def is_changeable(self) -> bool:
         checkout = self.checkout
-        is_locked = checkout.is_merchants_own and self.principal.is_agent
+        is_locked = checkout.is_merchant_owned and self.principal.is_agent
         return checkout.pricing is not None and not is_locked and not checkout.orders.exists()
 
     @property
@@ -147,7 +147,7 @@ def read_open_purchase(link: BuyerLink, *, now: datetime) -> OpenPurchase | None
         if checkout is None or not (status := buyer_status(checkout, link, now=now)).is_open:
             return None
     principal = _principal(checkout, link)
-    if principal is None or checkout.belongs_to_other_agent_than(principal.actor):
+    if principal is None or checkout.belongs_to_other_agent(principal.actor):
         return None
     forms = _forms(checkout, principal)
     awaits_total = not forms and _awaits_total(checkout)
@@ -169,7 +169,7 @@ def _awaits_total(checkout: CheckoutSession) -> bool:
         message["type"] == "error" and message["field"].startswith(("shipping_", "amount_total"))
         for message in (checkout.pricing or {}).get("messages", ())
     )
-    return has_error and shop_of(checkout.merchant_id).takes_buyer_payments
+    return has_error and shop_of(checkout.merchant_id).accepts_buyer_payments
 
 
 def _principal(checkout: CheckoutSession, link: BuyerLink) -> Principal | None:

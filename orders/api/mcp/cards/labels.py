@@ -90,8 +90,8 @@ LABELS = (
 
 
 def translated_labels() -> dict[str, dict[str, str]]:
-    words = {}
+    translations = {}
     for language in dict(settings.LANGUAGES):
         with use_locale(language):
-            words[language] = {word: gettext(word) for word in LABELS}
-    return words
+            translations[language] = {label: gettext(label) for label in LABELS}
+    return translations

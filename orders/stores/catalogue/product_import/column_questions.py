@@ -83,7 +83,7 @@ class ColumnQuestions:
                 self._shown.add(column)
         if "sku" not in found:
             self._open.add("sku")
-        self._doubt(_STATUS, is_unfamiliar=is_unfamiliar)
+        self._ask_about_missing(_STATUS, is_unfamiliar=is_unfamiliar)
 
     def review_woocommerce(self) -> None:
         found = self._found
@@ -96,9 +96,9 @@ class ColumnQuestions:
             self._open.add("sku")
         main = [self._headings[found[name][0]] for name in found.keys() & _PURCHASE]
         is_familiar = bool(main) and all(is_english(text) or plain_column(text) for text in main)
-        self._doubt(columns, is_unfamiliar=not is_familiar)
+        self._ask_about_missing(columns, is_unfamiliar=not is_familiar)
 
-    def _doubt(self, others: Iterable[str], *, is_unfamiliar: bool) -> None:
+    def _ask_about_missing(self, others: Iterable[str], *, is_unfamiliar: bool) -> None:
         """Question each missing column that an unrecognised one could be.
 
         The question needs an answer only if the match is likely or the file `is_unfamiliar`.

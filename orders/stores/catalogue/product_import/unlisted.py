@@ -121,7 +121,7 @@ class _Unlisted:
         subject = "Products recognised by name, as the export lacks their ID or SKU"
         self._ask_about_pairs("named", subject, named, default="merge")
         if named:
-            self._skip_namesakes(new.difference(named.values(), renamed.values()))
+            self._skip_ambiguous_names(new.difference(named.values(), renamed.values()))
         moved = {
             old: renamed.pop(old)
             for old, sku in by_name.items()
@@ -153,7 +153,7 @@ class _Unlisted:
             ):
                 self._file.replaced.update(skus)
 
-    def _skip_namesakes(self, new: set[str]) -> None:
+    def _skip_ambiguous_names(self, new: set[str]) -> None:
         """Leave out the unidentified rows whose name matches several or inactive products."""
         file, notes = self._file, RowNotes()
         names = {_name(product) for product in self._products.values()}

@@ -51,13 +51,13 @@ def find_layout(
     found = candidate_columns(header, currency, export)
     if len(found) < 2 and not _could_be_headings(headings):
         find_columns(header, currency)  # explains the missing header
-    asking = ColumnQuestions(header, found, samples, questions)
+    column_questions = ColumnQuestions(header, found, samples, questions)
     if kind is Layout:
-        asking.review_spreadsheet()
+        column_questions.review_spreadsheet()
     elif kind is WooCommerceExport:
-        asking.review_woocommerce()
+        column_questions.review_woocommerce()
     labels = LABELS | WOOCOMMERCE_LABELS if kind in {Layout, WooCommerceExport} else LABELS
-    columns = asking.ask(labels, currency=currency)
+    columns = column_questions.ask(labels, currency=currency)
     if kind is Layout and columns.keys() & WOOCOMMERCE_LABELS:
         kind, columns = WooCommerceExport, attribute_columns(headings) | columns
     if questions.unanswered() or len(columns) < 2 or (kind is Layout and "sku" not in columns):

@@ -8,7 +8,7 @@ from typing import Any
 
 from orders.stores.catalogue.fields import MAX_STOCK
 from orders.stores.catalogue.product_import.columns import excerpt
-from orders.stores.catalogue.shop_formats.shopify_inventory import Counted
+from orders.stores.catalogue.shop_formats.shopify_inventory import VariantCounts
 from orders.stores.catalogue.shop_formats.variants import (
     Stored,
     best_matches,
@@ -25,7 +25,7 @@ MAX_NAMED = 20
 class CountMatcher:
     """`variants` are `ShopifyInventory.variants`. Call `rows`, then `notes`."""
 
-    def __init__(self, variants: Mapping[str, Counted]) -> None:
+    def __init__(self, variants: Mapping[str, VariantCounts]) -> None:
         self._variants = variants
         self._by_key: dict[str, str] = {}
         self._by_sku: defaultdict[str, list[str]] = defaultdict(list)
@@ -82,7 +82,7 @@ class CountMatcher:
         yield self._by_key.get(sku)
         yield self._by_key.get(stored_key(product))
 
-    def _skip(self, subject: str, counted: Counted) -> None:
+    def _skip(self, subject: str, counted: VariantCounts) -> None:
         self._skipped[subject] += 1
         if self._skipped[subject] <= MAX_NAMED:
             variant = counted["variant"]

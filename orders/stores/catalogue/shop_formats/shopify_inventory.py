@@ -42,11 +42,11 @@ _HEADINGS = STATES | {
     "bin": "Bin name",
 }
 _NOT_A_LOCATION = re.compile(r"|variant.*|(?:grand)?totals?|sum|tags|weight.*|cost(?:peritem)?")
-_LIKE_A_COUNT = re.compile(r"'?[-−]?[0-9][0-9.,\s]*|not stocked", re.IGNORECASE)
+_COUNT_PATTERN = re.compile(r"'?[-−]?[0-9][0-9.,\s]*|not stocked", re.IGNORECASE)
 MAX_NAMED_LOCATIONS = 20
 
 
-class Counted(TypedDict):
+class VariantCounts(TypedDict):
     """A variant, its first row, and its count in each place. An invalid row makes that None."""
 
     variant: Variant
@@ -90,7 +90,7 @@ class ShopifyInventory:
         self._location_columns: set[int] = set()
         self._locations: set[str] = set()
         self._min_width = 0
-        self.variants: SpooledDict[Counted] = SpooledDict()
+        self.variants: SpooledDict[VariantCounts] = SpooledDict()
 
     def survey(self, rows: Iterable[Row]) -> None:
         """Raises `UnreadableFile`."""
@@ -100,7 +100,7 @@ class ShopifyInventory:
             self._export.add_parent(self._export.texts(row))
             _check_size(self._export.parent_count())
             self._location_columns.update(
-                index for index in others if _LIKE_A_COUNT.fullmatch(_cell(row, index))
+                index for index in others if _COUNT_PATTERN.fullmatch(_cell(row, index))
             )
         self._locations.update(self._headings[index] for index in self._location_columns)
 
@@ -113,7 +113,9 @@ class ShopifyInventory:
             if not (variant["key"] or variant["sku"]):
                 continue
             name = f"{variant['key']}\t{variant['sku']}"
-            counted = self.variants.get(name) or Counted(variant=variant, row=number, places={})
+            counted = self.variants.get(name) or VariantCounts(
+                variant=variant, row=number, places={}
+            )
             try:
                 self._add(counted["places"], number, row, texts)
             except UnreadableFile as error:

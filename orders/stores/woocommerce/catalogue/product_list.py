@@ -69,7 +69,7 @@ def find(
     # Release 0.3.0 paged through the store's own search by offset.
     if query.strip() and not (sku or position == "sku" or position.isdecimal()):
         search = Search(
-            client, Query.of(query), partial(_expect_variations, client, limit=limit), prices
+            client, Query.of(query), partial(_prefetch_variations, client, limit=limit), prices
         )
         search.read_ahead()
     if sku or position in ("", "sku"):
@@ -94,7 +94,7 @@ def find_variants(client: Client, groups: Sequence[str]) -> list[ListedProduct]:
         record = records.get(group)
         if record is None and (product_id := skus.product_id(group)):
             record = record_by_id(client, product_id, LIST_FIELDS)
-        if record and record["type"].startswith("variable") and not _is_left_out(record, NO_FILTER):
+        if record and record["type"].startswith("variable") and not _is_excluded(record, NO_FILTER):
             parents[record["id"]] = record
             client.prefetch(_variation_page, record, 0)
     return [
@@ -141,7 +141,9 @@ def _currency(client: Client) -> str:
     return str(client.setting("data/currencies/current", {"_fields": "code"})["code"].lower())
 
 
-def _remember(client: Client, product: ListedProduct, record: Record, parent_id: int = 0) -> None:
+def _cache_product(
+    client: Client, product: ListedProduct, record: Record, parent_id: int = 0
+) -> None:
     """Keep the product's id for its first quote. An entry from a quote also has its choices."""
     if not known_products.cached_products(client, [product.sku]):
         known = KnownProduct(id=int(record["id"]), parent_id=parent_id, sku=record["sku"])
@@ -186,7 +188,7 @@ def _for_sale(client: Client, record: Record) -> list[ListedProduct]:
         return []
     if not product.parent_id:
         listed = listed_product(record, _currency(client))
-        _remember(client, listed, record)
+        _cache_product(client, listed, record)
         return [listed]
     # For the key's user, a variation of an unpublished product is purchasable.
     parent = record_by_id(client, product.parent_id, LIST_FIELDS)
@@ -194,7 +196,7 @@ def _for_sale(client: Client, record: Record) -> list[ListedProduct]:
         return []
     variants = list(listed_variants(record, parent, _currency(client)))
     if len(variants) == 1:
-        _remember(client, variants[0], record, product.parent_id)
+        _cache_product(client, variants[0], record, product.parent_id)
     return variants
 
 
@@ -202,7 +204,7 @@ def _parents(client: Client, query: str, offset: int, limit: int, prices: Source
     size = min(limit + 10, PAGE_SIZE)  # A few will not be for sale.
     filters = dict(prices) | ({"search": query} if query else {})
     records = page_of(client, "products", filters, offset=offset, size=size)
-    _expect_variations(client, records, limit=limit)
+    _prefetch_variations(client, records, limit=limit)
     for index, record in enumerate(records, offset):
         yield str(index), record
     if len(records) == size:
@@ -222,7 +224,7 @@ def _walk(
         (first, first_choice), start = start, (0, 0)
         if parent is None:
             yield f"{position}.0", None
-        elif _is_left_out(parent, filters):
+        elif _is_excluded(parent, filters):
             continue
         elif parent["type"].startswith("variable"):
             if (expanded := expanded + 1) > MAX_VARIABLE_PRODUCTS:
@@ -233,15 +235,15 @@ def _walk(
                     if filters.accepts(product) and (
                         search is None or search.accepts(parent, product.options)
                     ):
-                        _remember(client, product, variation, int(parent["id"]))
+                        _cache_product(client, product, variation, int(parent["id"]))
                         yield f"{position}.{number}" + (f".{choice}" if choice else ""), product
         elif parent["type"] not in CONTAINERS and parent["purchasable"]:
             product = listed_product(parent, _currency(client))
-            _remember(client, product, parent)
+            _cache_product(client, product, parent)
             yield f"{position}.0", product
 
 
-def _is_left_out(parent: Record, filters: ProductFilter) -> bool:
+def _is_excluded(parent: Record, filters: ProductFilter) -> bool:
     if not is_published(parent) or parent.get("catalog_visibility") == "hidden":
         return True
     # A variation can have stock although its parent's own count is 0.
@@ -257,7 +259,7 @@ def _variations(client: Client, parent: Record, first: int) -> Iterator[tuple[in
             return
 
 
-def _expect_variations(client: Client, parents: list[Record], *, limit: int) -> None:
+def _prefetch_variations(client: Client, parents: list[Record], *, limit: int) -> None:
     variable = [parent for parent in parents[: limit + 1] if parent["type"].startswith("variable")]
     for parent in variable[:MAX_READ_AHEAD]:
         client.prefetch(_variation_page, parent, 0)

@@ -52,7 +52,7 @@ def create(client: Client, order: OrderSnapshot) -> Any:
         try:
             return client.write("POST", "orders", copies.DETAIL, body)
         except Rejected as rejection:
-            if _is_about_email(rejection) and "email" in body["billing"]:
+            if _is_email_error(rejection) and "email" in body["billing"]:
                 body["meta_data"].append({"key": "Email", "value": body["billing"].pop("email")})
             elif rejection.error.code.endswith("invalid_product_id") and not has_checked_links:
                 has_checked_links = True
@@ -63,7 +63,7 @@ def create(client: Client, order: OrderSnapshot) -> Any:
                 raise
 
 
-def _is_about_email(rejection: Rejected) -> bool:
+def _is_email_error(rejection: Rejected) -> bool:
     error = rejection.error
     return error.code == "order_invalid_billing_email" or "billing" in (
         error.details.get("params") or ()

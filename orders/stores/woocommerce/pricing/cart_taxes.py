@@ -8,7 +8,7 @@ from dataclasses import replace
 from decimal import ROUND_HALF_DOWN, ROUND_HALF_UP, Decimal
 from typing import Any
 
-from orders.base.shares import fitting_rates, portion, spread
+from orders.base.shares import fitting_rates, prorate, spread
 from orders.currencies import get_currency
 from orders.stores.quotes import PERCENTAGE, Quote, QuotedLine, TaxLine
 from orders.stores.woocommerce.values import plain_text
@@ -115,7 +115,7 @@ def _with_bases(
         return [sum(net for net, fit in pairs if index in fit) for index in range(len(lines))]
 
     def less_credit(weights: list[int]) -> list[int]:
-        shares = (portion(credit, weight, sum(nets) + credit, unit) for weight in weights)
+        shares = (prorate(credit, weight, sum(nets) + credit, unit) for weight in weights)
         return [base - share for base, share in zip(sums(fits), shares, strict=True)]
 
     def error(bases: list[int]) -> Decimal:

@@ -23,7 +23,7 @@ NONCE = "Nonce"
 NONCE_MAX_AGE = 12 * 3600  # seconds; WordPress accepts one for at least this long
 MISSING_CHOICE = "woocommerce_rest_missing_variation_data"
 NO_BATCHES = ("rest_no_route", "rest_batch_not_allowed")
-NOT_THE_BUYERS = (*NO_BATCHES, "rate_limit_exceeded")
+STORE_ERROR_CODES = (*NO_BATCHES, "rate_limit_exceeded")
 ADDRESS, EMAIL, ITEM, COUPON, RATE, TOTALS = "address", "email", "item", "coupon", "rate", "totals"
 ROUTES = {
     ADDRESS: "update-customer",
@@ -177,7 +177,7 @@ def _record(store_cart: StoreCart, steps: list[Step], responses: list[tuple[int,
         error = ApiError.of(body)
         if error is None:
             store_cart.contents = body
-        elif status in (400, 404, 409) and error.code not in NOT_THE_BUYERS:
+        elif status in (400, 404, 409) and error.code not in STORE_ERROR_CODES:
             store_cart.errors[kind, subject] = error
         else:
             raise StoreUnavailable(f"The store's cart returned {error.code}: {error.message}")

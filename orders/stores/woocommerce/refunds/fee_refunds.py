@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from orders.accounting.order_account import RefundPart
-from orders.base.shares import portion, spread
+from orders.base.shares import prorate, spread
 from orders.stores.records import OrderSnapshot
 from orders.stores.woocommerce.values import plain_name
 
 
-def fees_taken_off(order: OrderSnapshot, balances: Mapping[str, int]) -> dict[str, int]:
+def deducted_fees(order: OrderSnapshot, balances: Mapping[str, int]) -> dict[str, int]:
     """Return how much of each fee is missing from the `balances` of the store's fees, by name."""
     left = {plain_name(name): balance for name, balance in balances.items()}
     fees = order.quote.fees if order.quote else ()
@@ -41,4 +41,4 @@ def shipping_shares(
     if not any(weights) or sum(weights) < shipping.amount - step * len(named):
         weights = balances
     shares = zip(spread(shipping.amount, weights, step), sources, strict=True)
-    return [(share, portion(part.tax, share, part.amount, step)) for share, part in shares]
+    return [(share, prorate(part.tax, share, part.amount, step)) for share, part in shares]

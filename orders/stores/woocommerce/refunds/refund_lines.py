@@ -14,7 +14,7 @@ from typing import Any
 
 from orders.accounting.order_account import RefundPart
 from orders.accounting.store_changes import rounding_of
-from orders.base.shares import portion, spread
+from orders.base.shares import prorate, spread
 from orders.currencies import get_currency
 from orders.stores.adjustments import restocks
 from orders.stores.records import OrderSnapshot, Refund
@@ -76,7 +76,7 @@ class _Line:
             self.take_all()
         elif amount:
             limits = [max(int(left / major(1, currency)), 0) for left in self.taxes.values()]
-            share = portion(
+            share = prorate(
                 minor(f"{sum(self.taxes.values(), Decimal(0)):f}", currency), amount, gross, step
             )
             tax = min(tax if is_exact or abs(tax - share) <= step else share, sum(limits), amount)
@@ -220,7 +220,7 @@ def _take_amounts(
             weights = [part.amount for part in parts]
         amounts = spread(refund.amount, weights, step)
         parts = tuple(
-            RefundPart(amount=amount, tax=portion(part.tax, amount, part.amount, step))
+            RefundPart(amount=amount, tax=prorate(part.tax, amount, part.amount, step))
             for part, amount in zip(parts, amounts, strict=True)
         )
     others = [line for line in lines if line.kind != ITEMS]

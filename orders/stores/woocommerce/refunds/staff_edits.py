@@ -13,7 +13,7 @@ from orders.stores.records import OrderSnapshot, StaffEdits, StoredOrder
 from orders.stores.staff_entries import TOTAL
 from orders.stores.woocommerce.order_sync import copies
 from orders.stores.woocommerce.order_sync.lines import FEES, ITEMS, TAX_FEE, lines_of
-from orders.stores.woocommerce.refunds.fee_refunds import fees_taken_off
+from orders.stores.woocommerce.refunds.fee_refunds import deducted_fees
 from orders.stores.woocommerce.refunds.refund_lines import KINDS, Record, lines_left, match_items
 from orders.stores.woocommerce.refunds.refund_markers import refund_reference
 from orders.stores.woocommerce.values import minor
@@ -47,18 +47,18 @@ def with_lines(
             added -= swapped
     by_staff = [refund for refund in refunds if not refund_reference(refund)]
     fees = (line for line in lines_left(record, by_staff) if line.kind == FEES)
-    amounts = _amounts_taken_off(order, record, by_staff)
+    amounts = _deducted_amounts(order, record, by_staff)
     edits = StaffEdits(
         removed=removed,
         refunded=refunded,
         shipping=max(sum(entry[-1] for entry in amounts.values()), 0),
-        fees=fees_taken_off(order, {fee.record["name"]: fee.gross(order.currency) for fee in fees}),
+        fees=deducted_fees(order, {fee.record["name"]: fee.gross(order.currency) for fee in fees}),
         amounts=amounts,
     )
     return replace(stored, quantities=quantities, edits=edits)
 
 
-def _amounts_taken_off(
+def _deducted_amounts(
     order: OrderSnapshot, record: Record, refunds: Sequence[Record]
 ) -> dict[str, list[int]]:
     """A fee that stands for the order's tax belongs to no line."""

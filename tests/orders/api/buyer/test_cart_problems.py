@@ -116,7 +116,7 @@ def test_totals_that_cannot_be_charged(monkeypatch, handlers, total, currency, e
 def test_limits_on_guests(counts):
     code = cart_text("discount_code", code="TEN")
 
-    assert "den Code TEN" in translate_message(guest_holds._why_too_many(code, *counts))
+    assert "den Code TEN" in translate_message(guest_holds._over_limit_reason(code, *counts))
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from orders.anomalies.anomaly_kinds import NOT_AT_THE_PROVIDER
+from orders.anomalies.anomaly_kinds import MISSING_AT_PROVIDER
 from orders.handlers.base import ProviderUnreadable
 from orders.models import Merchant
 from orders.reconciliation.discrepancies import ReconciliationCounts
@@ -100,7 +100,7 @@ def test_a_payment_that_paypal_hides_is_reported_and_blocks_nothing(stripe, shop
     shop.buy()
     paypal.fault("error_before", path="/v2/payments/captures/*", status=404)
 
-    assert reconcile(stripe, shop) == [(NOT_AT_THE_PROVIDER, False)]
+    assert reconcile(stripe, shop) == [(MISSING_AT_PROVIDER, False)]
 
 
 def test_a_hidden_payment_is_an_error_after_a_restore(stripe, shop, paypal):

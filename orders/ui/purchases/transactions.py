@@ -24,7 +24,7 @@ from orders.core.messages.operation_messages import (
 from orders.core.messages.refund_failures import failure_reason
 from orders.core.messages.wording import provider_name
 from orders.core.purchase_status.labels import BANK_DELAY_NOTICE, NO_MONEY_TAKEN
-from orders.core.purchase_status.warnings import top_up
+from orders.core.purchase_status.warnings import top_up_warning
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS, NOT_SETTLED, SETTLED_MANUALLY
 from orders.handlers.registry import handler_for, known_handlers
@@ -36,11 +36,11 @@ from orders.ui.viewer import Viewer
 
 Status, Type = Operation.Status, Operation.Type
 Kind, ExternalStatus = ExternalMovement.Kind, ExternalMovement.Status
-BEING_CHECKED_CHARGE = "It may have been taken. The buyer is not charged again."
-BEING_CHECKED = "The outcome is unknown. Sarvex does not send it again."
+UNKNOWN_CHARGE_DETAIL = "It may have been taken. The buyer is not charged again."
+UNKNOWN_DETAIL = "The outcome is unknown. Sarvex does not send it again."
 
 
-class MovementState(NamedTuple):
+class StatusBadge(NamedTuple):
     """A status badge: its label, colour and icon."""
 
     label: str
@@ -49,34 +49,34 @@ class MovementState(NamedTuple):
 
 
 DONE = {
-    Type.CHARGE: MovementState("Paid", "good", "check"),
-    Type.CAPTURE: MovementState("Captured", "good", "check"),
-    Type.REFUND: MovementState("Refunded", "idle", "back"),
-    Type.VOID: MovementState("Voided", "idle", "cross"),
+    Type.CHARGE: StatusBadge("Paid", "good", "check"),
+    Type.CAPTURE: StatusBadge("Captured", "good", "check"),
+    Type.REFUND: StatusBadge("Refunded", "idle", "back"),
+    Type.VOID: StatusBadge("Voided", "idle", "cross"),
 }
 NOT_DONE = {
-    Status.ACCEPTED: MovementState("Not sent yet", "busy", "ring"),
-    Status.SUBMITTING: MovementState("In progress", "busy", "half"),
-    Status.INDETERMINATE: MovementState("Being checked", "warn", "dot"),
-    Status.CANCELLED: MovementState("Cancelled", "idle", "cross"),
-    Status.FAILED: MovementState("Declined", "bad", "cross"),
+    Status.ACCEPTED: StatusBadge("Not sent yet", "busy", "ring"),
+    Status.SUBMITTING: StatusBadge("In progress", "busy", "half"),
+    Status.INDETERMINATE: StatusBadge("Being checked", "warn", "dot"),
+    Status.CANCELLED: StatusBadge("Cancelled", "idle", "cross"),
+    Status.FAILED: StatusBadge("Declined", "bad", "cross"),
 }
-NOT_SENT = MovementState("Not sent", "idle", "cross")
-AUTHORISED = MovementState("Authorised", "warn", "ring")
-RELEASED = MovementState("Released", "idle", "cross")
-COMPLETED_LATE = MovementState("Completed late", "bad", "dot")
-WITHOUT_ORDER = MovementState("Paid, no order", "bad", "dot")
-PENDING = MovementState("Pending", "warn", "back")
-DELAYED = MovementState("Delayed", "bad", "back")
-WAITING = MovementState("Waiting", "busy", "half")
-FAILED = MovementState("Failed", "bad", "cross")
-NOT_PAID = MovementState("Not paid", "idle", "cross")
-UNCONFIRMED = MovementState("Not confirmed", "warn", "dot")
-PARTLY_CAPTURED = MovementState("Partially captured", "good", "half")
-CAPTURE_FAILED = MovementState("Capture failed", "bad", "cross")
-EXPIRED = MovementState("Expired", "idle", "cross")
-UNDER_REVIEW = MovementState("Under review", "warn", "dot")
-REFUND_FAILED = MovementState("Refund failed", "bad", "back")
+NOT_SENT = StatusBadge("Not sent", "idle", "cross")
+AUTHORISED = StatusBadge("Authorised", "warn", "ring")
+RELEASED = StatusBadge("Released", "idle", "cross")
+COMPLETED_LATE = StatusBadge("Completed late", "bad", "dot")
+WITHOUT_ORDER = StatusBadge("Paid, no order", "bad", "dot")
+PENDING = StatusBadge("Pending", "warn", "back")
+DELAYED = StatusBadge("Delayed", "bad", "back")
+WAITING = StatusBadge("Waiting", "busy", "half")
+FAILED = StatusBadge("Failed", "bad", "cross")
+NOT_PAID = StatusBadge("Not paid", "idle", "cross")
+UNCONFIRMED = StatusBadge("Not confirmed", "warn", "dot")
+PARTLY_CAPTURED = StatusBadge("Partially captured", "good", "half")
+CAPTURE_FAILED = StatusBadge("Capture failed", "bad", "cross")
+EXPIRED = StatusBadge("Expired", "idle", "cross")
+UNDER_REVIEW = StatusBadge("Under review", "warn", "dot")
+REFUND_FAILED = StatusBadge("Refund failed", "bad", "back")
 DETAILS = {
     UNCONFIRMED: RELEASED_UNCONFIRMED,
     EXPIRED: "The authorisation expired before it was captured.",
@@ -85,15 +85,15 @@ EXTERNAL_STATES = {
     (Kind.REFUND, ExternalStatus.PENDING): PENDING,
     (Kind.REFUND, ExternalStatus.SUCCEEDED): DONE[Type.REFUND],
     (Kind.REFUND, ExternalStatus.FAILED): REFUND_FAILED,
-    (Kind.DISPUTE, ExternalStatus.INQUIRY): MovementState("Inquiry", "warn", "dot"),
-    (Kind.DISPUTE, ExternalStatus.OPEN): MovementState("Disputed", "bad", "dot"),
-    (Kind.DISPUTE, ExternalStatus.WON): MovementState("Won", "good", "check"),
-    (Kind.DISPUTE, ExternalStatus.LOST): MovementState("Lost", "bad", "cross"),
+    (Kind.DISPUTE, ExternalStatus.INQUIRY): StatusBadge("Inquiry", "warn", "dot"),
+    (Kind.DISPUTE, ExternalStatus.OPEN): StatusBadge("Disputed", "bad", "dot"),
+    (Kind.DISPUTE, ExternalStatus.WON): StatusBadge("Won", "good", "check"),
+    (Kind.DISPUTE, ExternalStatus.LOST): StatusBadge("Lost", "bad", "cross"),
 }
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Movement:
+class Transaction:
     """A completed or attempted transaction, or a dispute.
 
     `card` is the payment method, and `reference` is the provider's id. The buyer's bank can trace a
@@ -104,7 +104,7 @@ class Movement:
     at: datetime
     noun: str
     money: str
-    state: MovementState
+    state: StatusBadge
     detail: str
     reference: str
     trace_reference: str
@@ -115,7 +115,7 @@ class Movement:
     answer_due_at: datetime | None = None
 
 
-def movements_of(checkout: CheckoutSession) -> list[Movement]:
+def transactions_of(checkout: CheckoutSession) -> list[Transaction]:
     """Return a purchase's transactions, newest first."""
     operations = checkout.operations.select_related("order").order_by("id")
     external = ExternalMovement.objects.filter(order__checkout=checkout).select_related("order")
@@ -125,14 +125,18 @@ def movements_of(checkout: CheckoutSession) -> list[Movement]:
     rows = [
         *(_with_items(operation, checkout) for operation in operations),
         *(_second_payment(operation) for operation in operations if _was_paid_twice(operation)),
-        *(_external_movement(movement) for movement in external if movement.operation_id is None),
+        *(
+            _external_transaction(movement)
+            for movement in external
+            if movement.operation_id is None
+        ),
         *(lost_payment(charge) for charge in lost),
     ]
     return sorted(rows, key=lambda row: row.at, reverse=True)
 
 
-def movement_rows(
-    movements: Iterable[Movement], viewer: Viewer, merchant: Merchant
+def transaction_rows(
+    movements: Iterable[Transaction], viewer: Viewer, merchant: Merchant
 ) -> list[dict[str, Any]]:
     """Return the table rows, each with a link to the provider's dashboard."""
     movements = list(movements)
@@ -157,10 +161,10 @@ def movement_rows(
     ]
 
 
-def _operation_movement(operation: Operation) -> Movement:
+def _operation_transaction(operation: Operation) -> Transaction:
     state, order = _state_of(operation), operation.order
     in_error = operation.status != Status.SUCCEEDED and error_charge_of(operation)
-    return Movement(
+    return Transaction(
         at=operation.submitted_at or operation.created_at,
         noun="Payment" if operation.type == Type.CHARGE else operation.type.capitalize(),
         money=in_error.money if in_error else format_amount(operation.amount, operation.currency),
@@ -177,8 +181,8 @@ def _operation_movement(operation: Operation) -> Movement:
     )
 
 
-def _with_items(operation: Operation, checkout: CheckoutSession) -> Movement:
-    movement = _operation_movement(operation)
+def _with_items(operation: Operation, checkout: CheckoutSession) -> Transaction:
+    movement = _operation_transaction(operation)
     items = refunded_items(operation, checkout, is_done=operation.status == Status.SUCCEEDED)
     return replace(movement, detail=f"{items} {movement.detail}".strip())
 
@@ -188,9 +192,9 @@ def _was_paid_twice(operation: Operation) -> bool:
     return is_paid and bool(operation.contradicted_by)
 
 
-def _second_payment(charge: Operation) -> Movement:
+def _second_payment(charge: Operation) -> Transaction:
     return replace(
-        _operation_movement(charge),
+        _operation_transaction(charge),
         state=DONE[Type.REFUND] if charge.contradiction_ended_at else WITHOUT_ORDER,
         detail=f"{provider_name(charge.handler)} made a second payment for the same request.",
         reference=charge.contradicted_by,
@@ -199,7 +203,7 @@ def _second_payment(charge: Operation) -> Movement:
     )
 
 
-def _state_of(operation: Operation) -> MovementState:
+def _state_of(operation: Operation) -> StatusBadge:
     if operation.status != Status.SUCCEEDED:
         return unsuccessful_state(operation)
     if operation.reversed_at is not None:
@@ -216,10 +220,10 @@ def _state_of(operation: Operation) -> MovementState:
     return DONE[Type(operation.type)]
 
 
-def unsuccessful_state(operation: Operation) -> MovementState:
+def unsuccessful_state(operation: Operation) -> StatusBadge:
     """Return the state of an operation that has not succeeded."""
     if charge := error_charge_of(operation):
-        return MovementState(charge.label, "idle" if charge.is_returned else "bad", "back")
+        return StatusBadge(charge.label, "idle" if charge.is_returned else "bad", "back")
     if operation.contradicted_by:
         return COMPLETED_LATE
     if operation.is_waiting and operation.type == Type.REFUND:
@@ -237,7 +241,7 @@ def unsuccessful_state(operation: Operation) -> MovementState:
     return NOT_SENT if operation.error_code == "not_sent" else NOT_DONE[operation.status]
 
 
-def _detail_of(operation: Operation, state: MovementState) -> str:
+def _detail_of(operation: Operation, state: StatusBadge) -> str:
     is_charge = operation.type == Type.CHARGE
     if operation.status == Status.INDETERMINATE and operation.error_code == NO_PROOF:
         return (
@@ -258,7 +262,7 @@ def _detail_of(operation: Operation, state: MovementState) -> str:
     if state is REFUND_FAILED:
         return failure_reason(operation)
     if state == NOT_DONE[Status.INDETERMINATE] and operation.error_code != AMOUNT_MISMATCH:
-        detail = BEING_CHECKED_CHARGE if is_charge else BEING_CHECKED
+        detail = UNKNOWN_CHARGE_DETAIL if is_charge else UNKNOWN_DETAIL
         return f"{MAY_COMPLETE_LATE} {detail}" if operation.may_complete_late else detail
     if operation.status == Status.FAILED and is_charge:
         has_code = operation.decline_code not in ("", SETTLED_MANUALLY)
@@ -271,10 +275,12 @@ def _detail_of(operation: Operation, state: MovementState) -> str:
 def _refund_timing(refund: Operation | ExternalMovement) -> str:
     if refund.pending_reason != INSUFFICIENT_FUNDS:
         return BANK_DELAY_NOTICE
-    return top_up(provider_name(refund.handler), format_amount(refund.amount, refund.currency))
+    return top_up_warning(
+        provider_name(refund.handler), format_amount(refund.amount, refund.currency)
+    )
 
 
-def _external_movement(movement: ExternalMovement) -> Movement:
+def _external_transaction(movement: ExternalMovement) -> Transaction:
     state = EXTERNAL_STATES[Kind(movement.kind), ExternalStatus(movement.status)]
     reason = movement.reason.replace("_", " ")
     if movement.kind == Kind.REFUND:
@@ -287,7 +293,7 @@ def _external_movement(movement: ExternalMovement) -> Movement:
     else:
         detail = f"Reason: {reason}." if reason else ""
         state = UNDER_REVIEW if movement.is_undecided and movement.is_under_review else state
-    return Movement(
+    return Transaction(
         at=movement.created_at,
         noun=movement.kind.capitalize(),
         money=format_amount(movement.amount, movement.currency),
@@ -301,9 +307,9 @@ def _external_movement(movement: ExternalMovement) -> Movement:
     )
 
 
-def lost_payment(charge: OrphanCharge) -> Movement:
+def lost_payment(charge: OrphanCharge) -> Transaction:
     """Return the row for an orphan charge."""
-    return Movement(
+    return Transaction(
         at=charge.made_at,
         noun="Payment",
         money=format_amount(charge.amount, charge.currency),
