@@ -60,7 +60,7 @@ class ProviderEventAdmin(ReadOnlyModelAdmin):
     digest = column("Payload SHA-256", lambda row: code(row.body_sha256))
 
 
-class MovementFilters(Filters):
+class ExternalMovementFilters(Filters):
     merchant = merchant_field()
     kind = choice_field("Type", list(ExternalMovement.Kind.values))
     status = choice_field("Status", list(ExternalMovement.Status.values))
@@ -79,7 +79,7 @@ class ExternalMovementAdmin(ReadOnlyModelAdmin):
         "status_display",
         "overlap_display",
     )
-    filters = MovementFilters
+    filters = ExternalMovementFilters
     verbose_names = ("external refund or dispute", "external refunds and disputes")
     related_fields = ("merchant", "order")
     detail_fields = (

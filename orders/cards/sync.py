@@ -53,8 +53,8 @@ def sync_card(card_id: str, *, actor: str, read_only: bool = False) -> None:
     """
     for _ in range(MAX_READS):
         card = Card.objects.select_related("merchant").get(id=card_id)
-        is_inactive = not card.reference or card.provider_state == CardState.CANCELED
-        if is_inactive or card_status.open_writes(card_id):
+        is_unissued_or_closed = not card.reference or card.provider_state == CardState.CANCELED
+        if is_unissued_or_closed or card_status.open_writes(card_id):
             return
         issuer = issuer_for(handler_for(card.handler, card.merchant))
         connection.close()

@@ -32,7 +32,7 @@ NOTHING_PAID = "Nothing was paid by this request. Do not retry with another refe
 
 
 class PayoutReferenceUsed(ServiceError):
-    """The payout would duplicate an open or paid one. See `Payout.rivals`."""
+    """The payout would duplicate an open or paid one. See `Payout.duplicates`."""
 
     code = "payout_reference_used"
 

@@ -36,55 +36,57 @@ class EventNotSettledYet(ServiceUnavailable):
 
 
 def apply_event(
-    merchant: Merchant, event: ProviderEvent, notice: ProviderEventData, *, request_id: str
+    merchant: Merchant, event: ProviderEvent, event_data: ProviderEventData, *, request_id: str
 ) -> str:
     """Apply an event, and return a short description of its effect.
 
     Raises:
-        EventNotSettledYet, PaymentUnreadable, ReadLags: try again later.
+        EventNotSettledYet, PaymentUnreadable, StaleRead: try again later.
     """
     actor = f"system:{event.handler}-event"
-    if notice.resource:
-        package = card_events if notice.resource.startswith("card") else payout_events
-        return package.apply_event(merchant, event.handler, notice, actor=actor)
-    if notice.outcome is None and not (notice.reverses or notice.modifies or notice.fraud_signal):
+    if event_data.resource:
+        package = card_events if event_data.resource.startswith("card") else payout_events
+        return package.apply_event(merchant, event.handler, event_data, actor=actor)
+    if event_data.outcome is None and not (
+        event_data.reverses or event_data.modifies or event_data.fraud_signal
+    ):
         return "ignored: it moves no money"
-    operation = _operation_of(merchant, event.handler, notice)
+    operation = _operation_of(merchant, event.handler, event_data)
     effects = []
-    order = _order_paid_by(merchant, event.handler, notice.payment)
+    order = _order_paid_by(merchant, event.handler, event_data.payment)
     if operation is not None:
         event.operation_id = operation.id
-        if order is None and notice.payment and notice.payment == operation.contradicted_by:
-            payment = _read(operation, notice.payment)
+        if order is None and event_data.payment and event_data.payment == operation.contradicted_by:
+            payment = _read(operation, event_data.payment)
             effect = sync_contradiction(operation.id, payment, now=database_now())
-            require_reversal(notice, payment)
+            require_reversal(event_data, payment)
             return effect
-        effects.append(_apply_to_operation(operation, notice, actor=actor))
+        effects.append(_apply_to_operation(operation, event_data, actor=actor))
         # Settling the operation may have created the order.
-        order = order or _order_paid_by(merchant, event.handler, notice.payment)
-    if order is None and operation is None and _may_be_orphan(merchant, notice):
-        payment = _read(event, notice.payment)
+        order = order or _order_paid_by(merchant, event.handler, event_data.payment)
+    if order is None and operation is None and _may_be_orphan(merchant, event_data):
+        payment = _read(event, event_data.payment)
         finding = reconcile_payment(merchant, event.handler, payment, actor=actor)
         return f"its operation is lost: {finding.kind if finding else NO_CHANGES}"
-    if order is None and operation is not None and notice.reverses:
-        effects.append(_apply_reversal_without_order(operation, notice, actor=actor))
-    if order is not None and _needs_sync(order, notice):
+    if order is None and operation is not None and event_data.reverses:
+        effects.append(_apply_reversal_without_order(operation, event_data, actor=actor))
+    if order is not None and _needs_sync(order, event_data):
         payment, effect = read_and_sync(order, actor=actor, request_id=request_id)
-        require_reversal(notice, payment)
+        require_reversal(event_data, payment)
         effects.append(effect)
-    if notice.fraud_signal and order is not None:
+    if event_data.fraud_signal and order is not None:
         origin = Origin(actor=actor, request_id=request_id, traceparent="", now=database_now())
         warning = fraud_warnings.apply_events(order.id, origin=origin)
         effects.append(f"fraud warning: {warning or 'none'}")
-    elif notice.fraud_signal and operation is not None and not operation.is_final:
+    elif event_data.fraud_signal and operation is not None and not operation.is_final:
         raise EventNotSettledYet("The payment has no order yet.")
     return "; ".join(effects) or "not a Sarvex payment"
 
 
-def _apply_to_operation(operation: Operation, notice: ProviderEventData, *, actor: str) -> str:
+def _apply_to_operation(operation: Operation, event_data: ProviderEventData, *, actor: str) -> str:
     """Look up an open operation, or record a late charge for a finished one."""
     is_charge = operation.type == Operation.Type.CHARGE
-    outcome = notice.outcome if is_charge else None
+    outcome = event_data.outcome if is_charge else None
     if operation.is_final:
         if outcome is not None and _contradicts(operation, outcome):
             return _record_late_charge(operation, outcome, actor=actor)
@@ -97,7 +99,9 @@ def _apply_to_operation(operation: Operation, notice: ProviderEventData, *, acto
             return "no money was taken"
         settle(operation.id, outcome_of(payment), actor=actor, now=database_now())
         return "an earlier attempt succeeded, and this one recovers it"
-    status = _look_up(operation, notice.payment if is_charge else notice.reference, actor=actor)
+    status = _look_up(
+        operation, event_data.payment if is_charge else event_data.reference, actor=actor
+    )
     reports_end = outcome is not None and outcome.result is not Result.UNKNOWN
     if reports_end and status not in Operation.FINAL:
         raise EventNotSettledYet("A look-up does not confirm yet that the charge has ended.")
@@ -163,7 +167,7 @@ def _contradicts(operation: Operation, outcome: Outcome) -> bool:
 
 
 def _apply_reversal_without_order(
-    operation: Operation, notice: ProviderEventData, *, actor: str
+    operation: Operation, event_data: ProviderEventData, *, actor: str
 ) -> str:
     """Apply a refund or dispute of a payment that has no order.
 
@@ -176,9 +180,9 @@ def _apply_reversal_without_order(
     succeeded = operation.status == Operation.Status.SUCCEEDED
     if operation.type != Operation.Type.CHARGE:
         return "not a Sarvex order"
-    if succeeded and operation.reference == notice.payment:
+    if succeeded and operation.reference == event_data.payment:
         raise EventNotSettledYet("The payment's order was just created.")
-    payment = _read(operation, notice.payment)
+    payment = _read(operation, event_data.payment)
     if not payment.captured_amount:
         return "no money was taken"
     if payment.is_fully_reversed and not can_have_order(
@@ -187,7 +191,7 @@ def _apply_reversal_without_order(
         mismatches.record_payment(operation.id, payment)
         return LATE_CHARGE_RETURNED
     settle(operation.id, outcome_of(payment), actor=actor, now=database_now())
-    require_reversal(notice, payment)
+    require_reversal(event_data, payment)
     return f"contradicts an operation that had already {operation.status}"
 
 
@@ -195,22 +199,28 @@ def _read(source: Operation | ProviderEvent, reference: str) -> ProviderPayment:
     return read_payment(source.merchant, source.handler, reference)
 
 
-def _may_be_orphan(merchant: Merchant, notice: ProviderEventData) -> bool:
+def _may_be_orphan(merchant: Merchant, event_data: ProviderEventData) -> bool:
     """Whether an unmatched event names an operation of this merchant that may have moved money."""
-    may_have_moved = notice.outcome is not None and notice.outcome.result is not Result.DECLINED
-    return may_have_moved and bool(notice.operation_id) and notice.merchant_id == merchant.id
+    may_have_moved = (
+        event_data.outcome is not None and event_data.outcome.result is not Result.DECLINED
+    )
+    return (
+        may_have_moved and bool(event_data.operation_id) and event_data.merchant_id == merchant.id
+    )
 
 
-def _operation_of(merchant: Merchant, handler: str, notice: ProviderEventData) -> Operation | None:
+def _operation_of(
+    merchant: Merchant, handler: str, event_data: ProviderEventData
+) -> Operation | None:
     """Return the newest attempt of the operation that the event names.
 
     A reversal or fraud event may name no operation, and can arrive before its payment is known. The
     operation id is then read from the payment at the provider.
     """
-    root_id = notice.operation_id
-    is_known = root_id or _order_paid_by(merchant, handler, notice.payment) is not None
-    if not is_known and (notice.reverses or notice.fraud_signal) and notice.payment:
-        root_id = read_payment(merchant, handler, notice.payment).operation_id
+    root_id = event_data.operation_id
+    is_known = root_id or _order_paid_by(merchant, handler, event_data.payment) is not None
+    if not is_known and (event_data.reverses or event_data.fraud_signal) and event_data.payment:
+        root_id = read_payment(merchant, handler, event_data.payment).operation_id
     if not root_id:
         return None
     operation = Operation.objects.filter(
@@ -227,19 +237,25 @@ def _order_paid_by(merchant: Merchant, handler: str, payment: str) -> Order | No
     ).first()
 
 
-def _needs_sync(order: Order, notice: ProviderEventData) -> bool:
+def _needs_sync(order: Order, event_data: ProviderEventData) -> bool:
     """Whether the payment may differ from the order. Most events only confirm known changes."""
     # A review also closes when its payment is refunded or disputed.
-    if notice.reverses or notice.modifies or notice.fraud_signal == fraud_warnings.REVIEW_CLOSED:
+    if (
+        event_data.reverses
+        or event_data.modifies
+        or event_data.fraud_signal == fraud_warnings.REVIEW_CLOSED
+    ):
         return True
-    if notice.outcome is None:
+    if event_data.outcome is None:
         return False
     # An authorisation can be captured or voided outside Sarvex, and a manual resolution can be
     # wrong.
-    was_captured = notice.outcome.result is Result.SUCCEEDED and notice.outcome.captured_amount > 0
-    was_released = notice.outcome.result is Result.DECLINED
+    was_captured = (
+        event_data.outcome.result is Result.SUCCEEDED and event_data.outcome.captured_amount > 0
+    )
+    was_released = event_data.outcome.result is Result.DECLINED
     if order.amount_captured:
         return was_released or (
-            was_captured and notice.outcome.captured_amount != order.amount_captured
+            was_captured and event_data.outcome.captured_amount != order.amount_captured
         )
     return was_captured or (was_released and order.payment_status == Order.Payment.AUTHORIZED)

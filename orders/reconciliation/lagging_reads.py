@@ -8,21 +8,21 @@ from orders.handlers.base import ProviderEventData, ProviderPayment
 PROGRESS = {"pending": 0, "succeeded": 1, "failed": 2, "inquiry": 0, "open": 1, "won": 2, "lost": 2}
 
 
-class ReadLags(Exception):
+class StaleRead(Exception):
     """The provider's API does not show the event's refund or dispute yet."""
 
 
-def require_reversal(notice: ProviderEventData, payment: ProviderPayment) -> None:
-    """Raise `ReadLags` unless the payment has the event's reversal, at least as far advanced."""
+def require_reversal(event_data: ProviderEventData, payment: ProviderPayment) -> None:
+    """Raise `StaleRead` unless the payment has the event's reversal, at least as far advanced."""
     # A provider can call the release of an authorisation a refund.
-    if notice.reversal_status not in PROGRESS or payment.status == "voided":
+    if event_data.reversal_status not in PROGRESS or payment.status == "voided":
         return
-    if notice.reference in payment.omitted_refunds:
+    if event_data.reference in payment.omitted_refunds:
         return
-    is_unnamed = notice.reference == notice.payment  # Adyen's later stages name no dispute
+    is_unnamed = event_data.reference == event_data.payment  # Adyen's later stages name no dispute
     if not any(
-        (reversal.reference == notice.reference or (is_unnamed and reversal.kind == "dispute"))
-        and PROGRESS.get(reversal.status, 0) >= PROGRESS[notice.reversal_status]
+        (reversal.reference == event_data.reference or (is_unnamed and reversal.kind == "dispute"))
+        and PROGRESS.get(reversal.status, 0) >= PROGRESS[event_data.reversal_status]
         for reversal in payment.reversals
     ):
-        raise ReadLags("The provider's API does not show this change.")
+        raise StaleRead("The provider's API does not show this change.")

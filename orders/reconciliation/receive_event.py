@@ -21,7 +21,7 @@ from orders.payments.sync.provider_changes import (
 )
 from orders.reconciliation import stored_events
 from orders.reconciliation.apply_event import EventNotSettledYet, apply_event
-from orders.reconciliation.lagging_reads import ReadLags
+from orders.reconciliation.lagging_reads import StaleRead
 
 log = structlog.get_logger(__name__)
 
@@ -36,26 +36,26 @@ def receive_event(
     *,
     merchant: Merchant,
     handler: str,
-    notice: ProviderEventData,
+    event_data: ProviderEventData,
     request_id: str = "",
     now: datetime,
-    has_room: bool = True,
+    apply_inline: bool = True,
 ) -> str:
     """Store and apply a verified event, and return a short description of its effect.
 
     Events can arrive out of order, so the provider's current state decides the outcome. Final
     statuses do not change, and a duplicate event has no effect.
 
-    A worker applies the event if `has_room` is false or it cannot be applied yet. An exception
+    A worker applies the event if `apply_inline` is false or it cannot be applied yet. An exception
     means that the event may not be stored, so the provider should resend it.
     """
     return receive_events(
         merchant=merchant,
         handler=handler,
-        notices=[notice],
+        parsed_events=[event_data],
         request_id=request_id,
         now=now,
-        has_room=has_room,
+        apply_inline=apply_inline,
     )
 
 
@@ -63,19 +63,19 @@ def receive_events(
     *,
     merchant: Merchant,
     handler: str,
-    notices: Sequence[ProviderEventData],
+    parsed_events: Sequence[ProviderEventData],
     request_id: str = "",
     now: datetime,
-    has_room: bool = True,
+    apply_inline: bool = True,
 ) -> str:
     """Like `receive_event`, for all events of one webhook, storing all before any is applied.
 
     A worker applies all but the first few, so that the provider gets its response in time.
     """
-    inline = MAX_INLINE if has_room else 0
+    inline = MAX_INLINE if apply_inline else 0
     events = [
-        stored_events.store(merchant, handler, notice, now=now, is_leased=index < inline)
-        for index, notice in enumerate(notices)
+        stored_events.store(merchant, handler, event_data, now=now, is_leased=index < inline)
+        for index, event_data in enumerate(parsed_events)
     ]
     effects = []
     for index, event in enumerate(events):
@@ -109,10 +109,10 @@ def recover_due_events(*, time_limit: timedelta) -> int:
 
 def _apply_or_defer(event: ProviderEvent, *, request_id: str) -> str:
     try:
-        notice = stored_events.notice_of(event)
-        effect = apply_event(event.merchant, event, notice, request_id=request_id)
-    except (EventNotSettledYet, PaymentUnreadable, ReadLags) as reason:
-        if isinstance(reason, ReadLags) and is_dismissed(event):
+        event_data = stored_events.event_data_of(event)
+        effect = apply_event(event.merchant, event, event_data, request_id=request_id)
+    except (EventNotSettledYet, PaymentUnreadable, StaleRead) as reason:
+        if isinstance(reason, StaleRead) and is_dismissed(event):
             log.warning("event_not_confirmed", merchant=event.merchant_id, event_id=event.event_id)
             stored_events.mark_applied(event, effect=NOT_CONFIRMED)
             return NOT_CONFIRMED

@@ -23,33 +23,38 @@ OUTCOME_FIELDS = ("result", "reference", "amount", "captured_amount", "currency"
 
 @transaction.atomic(durable=True)
 def store(
-    merchant: Merchant, handler: str, notice: ProviderEventData, *, now: datetime, is_leased: bool
+    merchant: Merchant,
+    handler: str,
+    event_data: ProviderEventData,
+    *,
+    now: datetime,
+    is_leased: bool,
 ) -> ProviderEvent:
     """Store an event. It is due immediately, or after the caller's lease with `is_leased`."""
     due_at = database_now() + (LEASE if is_leased else timedelta(0))
-    outcome = notice.outcome
-    signal = {"fraud_signal": notice.fraud_signal} if notice.fraud_signal else {}
+    outcome = event_data.outcome
+    signal = {"fraud_signal": event_data.fraud_signal} if event_data.fraud_signal else {}
     pending = {
-        "reverses": notice.reverses,
-        "modifies": notice.modifies,
-        "operation_id": notice.operation_id,
+        "reverses": event_data.reverses,
+        "modifies": event_data.modifies,
+        "operation_id": event_data.operation_id,
         "outcome": outcome and {name: getattr(outcome, name) for name in OUTCOME_FIELDS},
-        "merchant_id": notice.merchant_id,
-        "resource": notice.resource,
-        "reversal_status": notice.reversal_status,
+        "merchant_id": event_data.merchant_id,
+        "resource": event_data.resource,
+        "reversal_status": event_data.reversal_status,
     }
     event, _ = ProviderEvent.objects.get_or_create(
         merchant=merchant,
         handler=handler,
-        event_id=notice.event_id,
+        event_id=event_data.event_id,
         defaults={
-            "type": notice.type,
-            "reference": notice.reference,
-            "payment": notice.payment,
+            "type": event_data.type,
+            "reference": event_data.reference,
+            "payment": event_data.payment,
             # The id sent to the provider. Applying the event replaces it with the newest attempt's.
-            "operation_id": notice.operation_id,
-            "evidence": {**notice.evidence, **signal},
-            "body_sha256": notice.body_sha256,
+            "operation_id": event_data.operation_id,
+            "evidence": {**event_data.evidence, **signal},
+            "body_sha256": event_data.body_sha256,
             "received_at": now,
             "due_at": due_at,
             "pending": pending,
@@ -80,7 +85,7 @@ def lease_due(*, excluded: Collection[str] = ()) -> ProviderEvent | None:
     return event
 
 
-def notice_of(event: ProviderEvent) -> ProviderEventData:
+def event_data_of(event: ProviderEvent) -> ProviderEventData:
     """Rebuild the parsed data of a pending event."""
     pending = event.pending or {}
     outcome = pending["outcome"]

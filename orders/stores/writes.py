@@ -51,7 +51,7 @@ def record_unconfirmed(lease: Lease) -> None:
 
 
 def clear_intent(lease: Lease) -> None:
-    """Record that the announced write did nothing."""
+    """Record that the intended write did nothing."""
     lease.own_row.update(
         unconfirmed_write="", unconfirmed_until=None, may_exist_since=lease.row.may_exist_since
     )

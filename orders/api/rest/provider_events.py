@@ -59,9 +59,9 @@ class ReceiveProviderEvent(APIView):
             effect = receive_events(
                 merchant=merchant,
                 handler=handler,
-                notices=notices,
+                parsed_events=notices,
                 request_id=request_id_of(django_request(request)),
                 now=now,
-                has_room=has_slot,
+                apply_inline=has_slot,
             )
         return Response(ProviderEventReceivedDocument.of(None, effect=effect))

@@ -27,8 +27,8 @@ def search(read_batch: ReadBatch, query: Query, *, cursor: str, limit: int) -> P
     matches = _Matches(read_batch, query, limit)
     if cursor:
         with paging.translate_cursor_errors():
-            decoded = paging.decode_cursor("matches", cursor.removeprefix(CURSOR_PREFIX))
-            word, position, skip, *near = decoded
+            cursor_parts = paging.decode_cursor("matches", cursor.removeprefix(CURSOR_PREFIX))
+            word, position, skip, *near = cursor_parts
             first = abs(int(skip))
         return matches.page(word, position, first, near=bool(near))
     if not query.terms:
@@ -71,8 +71,8 @@ class _Matches:
                 return ProductPage(products=tuple(products), near=near)
             if len(products) == self._limit:
                 break
-        decoded = [word, position, str(first), *(["near"] if near else [])]
-        cursor = CURSOR_PREFIX + paging.encode_cursor("matches", decoded)
+        cursor_parts = [word, position, str(first), *(["near"] if near else [])]
+        cursor = CURSOR_PREFIX + paging.encode_cursor("matches", cursor_parts)
         return ProductPage(products=tuple(products), next_cursor=cursor, near=near)
 
     def _rank(self, word: str, position: str) -> list[tuple[Rank, ListedProduct]]:

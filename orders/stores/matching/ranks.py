@@ -246,8 +246,8 @@ def quoted(term: str) -> str:
 
 
 def _readings(words: Iterable[str]) -> set[Reading]:
-    min_length = sorted(words, key=lambda word: (len(word), word))[:MAX_READINGS]
-    return {(word,) for word in min_length}
+    shortest = sorted(words, key=lambda word: (len(word), word))[:MAX_READINGS]
+    return {(word,) for word in shortest}
 
 
 def _has(readings: Iterable[Reading], marks: str) -> str:

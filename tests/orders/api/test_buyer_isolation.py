@@ -205,8 +205,8 @@ def check_routes(owner, other):
             continue  # these name no merchant, and have refused the merchant's own buyer
         for method in ("GET",) if is_open else ("GET", "POST"):
             response = browser.generic(method, path, "{}" * (method == "POST"), "application/json")
-            rejects_repeats = 300 <= response.status_code < 500
-            if not (is_open or rejects_repeats) or owner.exposed_in(response, sent=path):
+            is_refused = 300 <= response.status_code < 500
+            if not (is_open or is_refused) or owner.exposed_in(response, sent=path):
                 faults.append((method, path, response.status_code))
     assert not faults, faults
 

@@ -74,7 +74,7 @@ class TestConcurrentSequencers:
         monkeypatch.setattr(publish, "BATCH", 3)
         merchant = a_merchant()
         endpoints = [an_endpoint(merchant=merchant) for _ in range(2)]
-        is_reversed = Event()
+        is_over = Event()
 
         def write_all() -> None:
             barriers = [Barrier(2) for _ in range(PAIRS)]
@@ -85,10 +85,10 @@ class TestConcurrentSequencers:
                     for is_overtaken in (True, False)
                 )
             )
-            is_reversed.set()
+            is_over.set()
 
         def number_all() -> None:
-            while not is_reversed.is_set():
+            while not is_over.is_set():
                 publish_events()
 
         at_once(write_all, *[number_all] * SEQUENCERS)

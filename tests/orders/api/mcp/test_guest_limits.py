@@ -150,7 +150,7 @@ def test_a_few_guests_calls_leave_a_bounded_reserve_for_the_others(acme, limit):
 
 
 def test_a_few_guests_declines_leave_a_bounded_reserve_for_the_others(acme, limit):
-    def rejects_repeats(number, behaviour):
+    def is_refused(number, behaviour):
         tab = tab_of(acme, Chat(acme).call("create_checkout", **CART))
         tab.client.defaults["REMOTE_ADDR"] = f"192.0.2.{number}"
         return "too many attempts" in tab.pay(tab.card(behaviour))["error"]
@@ -158,6 +158,6 @@ def test_a_few_guests_declines_leave_a_bounded_reserve_for_the_others(acme, limi
     stocked(acme)
     limit("AGENT_DECLINE_LIMIT", 2)
 
-    assert [rejects_repeats(1, "decline") for _ in range(3)] == [False, False, True]
-    assert (rejects_repeats(2, "succeed"), len(acme.orders())) == (False, 1)
-    assert [rejects_repeats(number, "decline") for number in (3, 4, 5)] == [False, False, True]
+    assert [is_refused(1, "decline") for _ in range(3)] == [False, False, True]
+    assert (is_refused(2, "succeed"), len(acme.orders())) == (False, 1)
+    assert [is_refused(number, "decline") for number in (3, 4, 5)] == [False, False, True]

@@ -110,13 +110,7 @@ class TestAuthorizationRequest:
 
     def test_cannot_send_tokens_to_someone_elses_host(self, flow, rival, settings):
         settings.ALLOWED_HOSTS, settings.SARVEX_DEFAULT_MERCHANT = ["*"], flow.shop.id
-        duplicates = MerchantHost.objects.create(
-            merchant_id=rival.id, host=f"{rival.id}.example"
-        ).host
+        rivals = MerchantHost.objects.create(merchant_id=rival.id, host=f"{rival.id}.example").host
 
-        for resource in (
-            f"https://{duplicates}{flow.path}",
-            "https://other.example/mcp",
-            "https://[",
-        ):
+        for resource in (f"https://{rivals}{flow.path}", "https://other.example/mcp", "https://["):
             assert return_link(flow.open(resource=resource))["error"] == "invalid_target"
