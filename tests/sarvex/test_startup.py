@@ -55,13 +55,12 @@ class TestWithoutASecretKey:
         assert "SARVEX_URL is not set" in error
 
 
-@pytest.mark.extended
 def test_the_current_folder_replaces_no_package_and_can_hold_settings(tmp_path):
     failure = "raise SystemExit('imported from the current folder')"
     for name in ("orders", "audit", "django"):
         (tmp_path / name).mkdir()
         (tmp_path / name / "__init__.py").write_text(failure)
-    for name in ("idempotency", "stripe", "secrets"):
+    for name in ("idempotency", "stripe", "secrets", "inspect"):
         (tmp_path / f"{name}.py").write_text(failure)
     (tmp_path / "own.py").write_text("from sarvex.settings import *\nSECRET_KEY = 'from a vault'")
 
