@@ -2553,6 +2553,9 @@ ALIASES: dict[str, str] = {
     "idempotency.outbox:new_event_id": "idempotency.models:new_event_id",
     "idempotency.outbox:publish": "idempotency.rows:publish",
     "orders.actions.adopt_payment": "orders.payments.sync.provider_changes",
+    "orders.actions.adopt_payment:MOVED_NOTHING": (
+        "orders.payments.sync.external_movements:UNSUCCESSFUL_STATUSES"
+    ),
     "orders.actions.adopt_payment:adopt_payment": (
         "orders.payments.sync.provider_changes:sync_payment"
     ),
