@@ -11,6 +11,7 @@ from orders.api.validation.inputs import (
     Amount,
     Choice,
     Currency,
+    Email,
     Integer,
     ReturnUrl,
     StrictBooleanField,
@@ -89,6 +90,9 @@ class ShippingInput(StrictSerializer):
     tracking_url = ReturnUrl(required=False, allow_null=True, max_length=MAX_URL_LENGTH)
     delivered_at = Time(required=False, allow_null=True, max_length=40)
     shipping_address = Address(required=False)
+    email = Email(
+        required=False, max_length=254, help_text="Where later emails about this order go."
+    )
 
 
 class RefundedItemsInput(StrictSerializer):
