@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
@@ -11,10 +12,10 @@ import structlog
 from django.db import transaction
 
 from idempotency.models import URGENT, OutboxEvent
-from idempotency.rows import Rows, write
+from idempotency.rows import Rows, StaleRow, write
 from orders.base.emails import is_same_email
 from orders.base.locales import use_locale
-from orders.core import locks, mail_events
+from orders.core import mail_events
 from orders.core.buyers.address_confirmations import confirmation_email
 from orders.mails import budget_notices, card_notices, order_notices, payment_notices
 from orders.mails.approval_notices import approval_requested
@@ -23,7 +24,7 @@ from orders.mails.buyer_mails import awaits_store, buyer_mail, store_emails_buye
 from orders.mails.credential_notices import credentials_failed
 from orders.mails.held_payments import held_payment
 from orders.mails.notices import manager_emails
-from orders.mails.order_facts import awaits_number
+from orders.mails.order_facts import awaits_number, lock_unchanged, read_orders
 from orders.mails.order_links import with_order_links
 from orders.mails.write import ACTOR, MailContent, buyer_language, write_mail
 from orders.models import Buyer, Consent, ExternalMovement, Mail, Operation, Order
@@ -34,16 +35,24 @@ log = structlog.get_logger(__name__)
 Kind = Mail.Kind
 MAX_EMAIL_LENGTH = 254
 NUMBER_POLL = timedelta(seconds=15)  # between checks for a store's order number or email
+MAX_BUILDS = 3  # for an order that keeps changing; then the outbox retries the event
 
 
 def write_due_mail(event: OutboxEvent) -> None:
-    """Queue the event's emails. The subject's lock makes repeated deliveries queue them once."""
+    """Queue the event's emails. The subject's lock makes repeated deliveries queue them once.
+
+    An order is locked only to write its emails, so that building them delays no action on it.
+    """
     try:
         if can_lead_batch(event) and write_batch(event, partial(_order_mail, skips_written=False)):
             return
     except Exception:
         # One order's failure must not delay the emails of the others.
         log.exception("mail_batch_failed", event_id=event.event_id)
+    for _ in range(MAX_BUILDS - 1):
+        with suppress(StaleRow):
+            _write_single(event)
+            return
     _write_single(event)
 
 
@@ -62,7 +71,21 @@ def _write_single(event: OutboxEvent) -> None:
         charge = Operation.objects.get(id=event.payload["operation_id"])
         write(credentials_failed(charge.merchant, charge.handler, charge.error_message))
     else:
-        write(_order_mail(event, locks.order(event.payload["order_id"])))
+        [order] = read_orders([event.payload["order_id"]]).values()
+        _write_unless_stale(order, _order_mail(event, order))
+
+
+def _write_unless_stale(order: Order, rows: Rows) -> None:
+    """Lock the order and write its emails.
+
+    Raises:
+        StaleRow: the order has changed, for example through an erasure, or another delivery has
+            written one of the emails.
+    """
+    mail_ids = [row.id for row in rows if isinstance(row, Mail)]
+    if not lock_unchanged([order]) or Mail.objects.filter(id__in=mail_ids).exists():
+        raise StaleRow(f"the emails of order {order.id} must be built again")
+    write(rows)
 
 
 def _order_mail(event: OutboxEvent, order: Order, *, skips_written: bool = True) -> Rows:
@@ -102,9 +125,9 @@ def _write_budget_notice(event: OutboxEvent) -> None:
     buyer = buyers.get(connections__consents=consent_id)
     if not buyer.email:
         return
-    consent = Consent.objects.get(id=consent_id)
+    consent, order = Consent.objects.get(id=consent_id), None
     if event.payload["kind"] == Mail.Kind.BUDGET_PURCHASE:
-        order = locks.order(event.payload["order_id"])
+        [order] = read_orders([event.payload["order_id"]]).values()
         has_receipt = event.payload.get("tap_has_receipt") and not store_emails_buyer(order)
         if has_receipt and is_same_email(order.buyer.get("email"), buyer.email):
             return
@@ -127,7 +150,10 @@ def _write_budget_notice(event: OutboxEvent) -> None:
         traceparent=event.traceparent,
         dedupe_key=f"{content.kind}:{cause}",
     )
-    write(rows)
+    if order:
+        _write_unless_stale(order, rows)
+    else:
+        write(rows)
 
 
 def _write_card_notice(event: OutboxEvent) -> None:

@@ -12,11 +12,11 @@ from idempotency.delivery import COLUMNS, IS_DUE
 from idempotency.models import OutboxEvent
 from idempotency.rows import Rows, write
 from orders.core.mail_events import MAIL_DUE
-from orders.mails.order_facts import lock_orders
+from orders.mails.order_facts import lock_unchanged, read_orders
 from orders.models import Mail, Order
 from orders.models.compiled import next_object
 
-BATCH_SIZE = 100  # orders, which stay locked for about a millisecond each
+BATCH_SIZE = 100  # events
 KINDS = [Mail.Kind.RECEIPT.value, Mail.Kind.ORDER_PLACED.value, Mail.Kind.NEW_ORDER.value]
 SUBSCRIBER = "orders.mails.automatic.write_due_mail"
 
@@ -62,24 +62,27 @@ def can_lead_batch(event: OutboxEvent) -> bool:
 def write_batch(leased: OutboxEvent, rows_of: Callable[[OutboxEvent, Order], Rows]) -> bool:
     """Write the emails of a leased event and of other due ones, and mark those as delivered.
 
-    Events of locked orders are skipped. Returns whether the leased event's emails were written.
+    The orders are locked only after the emails are built. Events of orders that are locked or
+    changed by then are skipped. Returns whether the leased event's emails were written.
     """
     with connection.cursor() as cursor:
         cursor.execute(_OTHERS, [KINDS])
         events = [leased, *(next_object(OutboxEvent, iter(row)) for row in cursor.fetchall())]
-        orders = lock_orders([event.payload["order_id"] for event in events])
-        events = [event for event in events if event.payload["order_id"] in orders]
+        orders = read_orders([event.payload["order_id"] for event in events])
+        built = {event.id: rows_of(event, orders[event.payload["order_id"]]) for event in events}
+        unchanged = lock_unchanged(orders.values(), skip_locked=True)
+        events = [event for event in events if event.payload["order_id"] in unchanged]
         mails: Rows = []
         queued: Rows = []
         for event in events:
-            for row in rows_of(event, orders[event.payload["order_id"]]):
+            for row in built[event.id]:
                 if isinstance(row, OutboxEvent) and row.topic == MAIL_DUE:  # postponed
                     write([row])
                 else:
                     (mails if isinstance(row, Mail) else queued).append(row)
         others = [event.id for event in events if event is not leased]
         cursor.execute(_WRITE, [_json(mails, _MAIL), _json(queued, _EVENT), others])
-    return leased.payload["order_id"] in orders
+    return leased.payload["order_id"] in unchanged
 
 
 def _json(rows: Rows, names: tuple[str, ...]) -> str:

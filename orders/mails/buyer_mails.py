@@ -32,7 +32,7 @@ DueMail = tuple[MailContent, str]
 
 
 def buyer_mail(payload: dict[str, Any], order: Order) -> DueMail | None:
-    """Return the email that is due for a locked order, if there is one."""
+    """Return the email that is due for an order, if there is one."""
     if not order.buyer.get("email"):  # erased since the event
         return None
     with buyer_language(order):

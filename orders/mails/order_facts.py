@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from datetime import timedelta
 from functools import lru_cache
 from typing import Any
@@ -11,12 +12,14 @@ from django.db.models import OuterRef, QuerySet, Subquery, TextField
 from django.db.models.expressions import RawSQL
 from django.db.models.functions import Cast, Now
 
-from orders.mails.shop_profile import merchants_with_profiles
-from orders.models import CheckoutSession, Operation, Order, StoreOrder
+from idempotency.rows import track_changes, version_of
+from orders.mails.shop_profile import profile_subquery
+from orders.models import CheckoutSession, Merchant, Operation, Order, StoreOrder
 from orders.models.compiled import all_rows, next_object
 
 # An email names the order, so it waits this long for a store to number it.
 NUMBER_WAIT = timedelta(minutes=10)
+_VERSION = RawSQL("orders_order.xmin::text", ())
 
 
 def store_kind(order: Order) -> str:
@@ -32,19 +35,29 @@ def payment_method(order: Order) -> dict[str, Any]:
     return dict(orjson.loads(_related_value(order, "mail_payment_method") or "{}"))
 
 
-def lock_orders(ids: list[str]) -> dict[str, Order]:
-    """Lock and load these orders with their related values, skipping locked rows."""
+def read_orders(ids: list[str]) -> dict[str, Order]:
+    """Load these orders with their related values and row versions, without a lock."""
     orders = {}
     for row in all_rows(_orders_query, ids=" ".join(ids)):
         values = iter(row)
         order = next_object(Order, values)
         vars(order).update(zip(_annotations(), values, strict=False))
+        track_changes(order, version=next(values))
+        profile = orjson.loads(next(values) or "{}")
+        order.merchant = next_object(Merchant, values)
+        vars(order.merchant)["stored_profile"] = profile
         order.checkout = next_object(CheckoutSession, values)
+        order.checkout.merchant = order.merchant
         orders[order.id] = order
-    merchants = merchants_with_profiles().in_bulk({order.merchant_id for order in orders.values()})
-    for order in orders.values():
-        order.merchant = order.checkout.merchant = merchants[order.merchant_id]
     return orders
+
+
+def lock_unchanged(orders: Collection[Order], *, skip_locked: bool = False) -> set[str]:
+    """Lock orders from `read_orders`, and return the ids of those that are unchanged since."""
+    read = {order.id: version_of(order) for order in orders}
+    rows = Order.objects.select_for_update(no_key=True, skip_locked=skip_locked)
+    locked = rows.filter(id__in=read).values_list("id", _VERSION)
+    return {order_id for order_id, version in locked if version == read[order_id]}
 
 
 def _related_value(order: Order, name: str) -> str:
@@ -72,8 +85,7 @@ def _annotations() -> dict[str, Subquery]:
 
 def _orders_query() -> QuerySet[Any, Any]:
     return (
-        Order.objects.select_for_update(of=("self",), no_key=True, skip_locked=True)
-        .select_related("checkout")
-        .annotate(**_annotations())
+        Order.objects.select_related("merchant", "checkout")
+        .annotate(**_annotations(), version=_VERSION, profile=profile_subquery("merchant"))
         .filter(id__in=RawSQL("SELECT unnest(string_to_array(%s, ' '))", [":ids"]))
     )

@@ -16,9 +16,12 @@ _FIELDS = ("logo_url", "colour", "links", "texts__contact", "sells_to_eu")
 
 def merchants_with_profiles() -> QuerySet[Merchant]:
     """Return merchants for which `shop_profile` makes no query."""
-    stored = AgentSettings.objects.filter(merchant=OuterRef("pk"))
-    values = stored.values(profile=JSONObject(**{name: name for name in _FIELDS}))
-    return Merchant.objects.annotate(stored_profile=Subquery(values[:1]))
+    return Merchant.objects.annotate(stored_profile=profile_subquery("pk"))
+
+
+def profile_subquery(merchant_field: str) -> Subquery:
+    stored = AgentSettings.objects.filter(merchant=OuterRef(merchant_field))
+    return Subquery(stored.values(profile=JSONObject(**{name: name for name in _FIELDS}))[:1])
 
 
 def stored_profile(merchant: Merchant) -> dict[str, Any]:
