@@ -64,6 +64,21 @@ def payment_captured(order: Order, *, traceparent: str) -> Rows:
     return _due(Mail.Kind.RECEIPT, order, {}, traceparent=traceparent)
 
 
+def order_voided(order: Order, charge: Operation, *, traceparent: str) -> Rows:
+    """Queue the buyer's notice of a released authorisation, and the managers' of an expiry.
+
+    A saved method's owner was emailed about the reservation whatever the merchant's settings, and
+    so is notified regardless. 0.5.0 fails on both kinds, and a newer process gets the retry.
+    """
+    rows: Rows = []
+    details = {"to_order": order.merchant.sends_updates, "to_account": charge.uses_saved_method}
+    if any(details.values()):
+        rows += _due(Mail.Kind.ORDER_CANCELLED, order, details, traceparent=traceparent)
+    if charge.reversal_reason == Operation.EXPIRED:
+        rows += _due(Mail.Kind.ORDER_EXPIRED, order, {}, traceparent=traceparent)
+    return rows
+
+
 def saved_method_charged(charge: Operation, order: Order, *, traceparent: str) -> Rows:
     """Queue the notice of a purchase under a budget. For a captured order, it is the receipt."""
     details = {"consent_id": charge.handler_request["consent"]}

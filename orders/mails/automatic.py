@@ -16,11 +16,10 @@ from idempotency.rows import Rows, StaleRow, write
 from orders.base.emails import is_same_email
 from orders.base.locales import use_locale
 from orders.core import mail_events
-from orders.core.buyers.address_confirmations import confirmation_email
 from orders.mails import budget_notices, card_notices, order_notices, payment_notices
 from orders.mails.approval_notices import approval_requested
 from orders.mails.batches import can_lead_batch, write_batch
-from orders.mails.buyer_mails import awaits_store, buyer_mail, store_emails_buyer
+from orders.mails.buyer_mails import awaits_store, buyer_mail, buyer_recipients, store_emails_buyer
 from orders.mails.credential_notices import credentials_failed
 from orders.mails.held_payments import held_payment
 from orders.mails.notices import manager_emails
@@ -90,17 +89,16 @@ def _write_unless_stale(order: Order, rows: Rows) -> None:
 
 def _order_mail(event: OutboxEvent, order: Order, *, skips_written: bool = True) -> Rows:
     kind = event.payload["kind"]
-    needs_buyer = "needs_buyer" in event.payload
     if kind in Mail.TO_BUYERS:
         content, cause = buyer_mail(event.payload, order) or (None, "")
-        recipients = [confirmation_email(order) if needs_buyer else order.buyer.get("email", "")]
+        recipients = buyer_recipients(event.payload, order)
     else:
         with use_locale("en"):
             content, cause = _notice(event.payload, order), event.event_id
         recipients = manager_emails(order.merchant_id)
         if kind in (Kind.NEW_ORDER, Kind.ORDER_REQUEST):
             cause = f"{kind}:{event.payload.get('request_id', order.id)}"
-            cause += ":unconfirmed" if needs_buyer else ""
+            cause += ":unconfirmed" if "needs_buyer" in event.payload else ""
     if content is None:
         return []
     lacks_number = kind in (*Mail.TO_BUYERS, Kind.NEW_ORDER) and awaits_number(order)
@@ -171,6 +169,8 @@ def _write_card_notice(event: OutboxEvent) -> None:
 def _notice(payload: dict[str, Any], order: Order) -> MailContent | None:
     if payload["kind"] == Kind.NEW_ORDER:
         return order_notices.new_order(order)
+    if payload["kind"] == Kind.ORDER_EXPIRED:
+        return order_notices.expired(order)
     if payload["kind"] == Kind.ORDER_REQUEST:
         return order_notices.new_request(order, order.requests.get(id=payload["request_id"]))
     if "operation_id" in payload:

@@ -13,9 +13,12 @@ from django.utils.translation import gettext_noop
 
 from orders.accounting.order_units import parcels_of
 from orders.accounting.shipments import shipments_of
+from orders.base.emails import is_same_email
 from orders.base.order_items import BOUNCED, ItemRefund, Parcel
+from orders.core.buyers.address_confirmations import confirmation_email
 from orders.core.buyers.eu_purchases import withdrawal_path
 from orders.core.messages.destinations import destinations
+from orders.core.request_results import latest_operations
 from orders.core.rules import request_rules
 from orders.mails import order_updates, request_updates
 from orders.mails.order_facts import store_kind
@@ -23,7 +26,7 @@ from orders.mails.order_links import with_order_links
 from orders.mails.receipts import receipt
 from orders.mails.shop_profile import stored_profile
 from orders.mails.write import MailContent, buyer_language, was_written
-from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
+from orders.models import ExternalMovement, Mail, Operation, Order, OrderRequest, StoreOrder
 
 Kind = Mail.Kind
 STORE_WAIT = timedelta(minutes=10)
@@ -45,7 +48,21 @@ def buyer_mail(payload: dict[str, Any], order: Order) -> DueMail | None:
             if "confirmation_url" in content.context:  # it also shows the requested address
                 addresses = {gettext_noop("Current address"): lines for lines in addresses.values()}
             content = replace(content, context={**content.context, "destinations": addresses})
+    if content.kind == Kind.ORDER_CANCELLED:  # a reopened checkout's link asks for a payment
+        return content, cause
     return with_order_links(content, order), cause
+
+
+def buyer_recipients(payload: dict[str, Any], order: Order) -> list[str]:
+    """Return the order's email, its account's or both, as the event asks."""
+    if "needs_buyer" in payload:
+        return [confirmation_email(order)]
+    emails = [order.buyer.get("email", "")] if payload.get("to_order", True) else []
+    if payload.get("to_account"):
+        owner = confirmation_email(order)
+        if not any(is_same_email(email, owner) for email in emails):
+            emails.append(owner)
+    return emails
 
 
 def awaits_store(payload: dict[str, Any], order: Order) -> bool:
@@ -66,6 +83,8 @@ def _due(payload: dict[str, Any], order: Order) -> DueMail | None:
     if kind == Kind.ORDER_PLACED:
         is_open = order.payment_status == Order.Payment.AUTHORIZED
         return (order_updates.placed(order), f"placed:{order.id}") if is_open else None
+    if kind == Kind.ORDER_CANCELLED:
+        return _cancellation(order)
     if kind == Kind.REQUEST_DECIDED:
         return _request(order, payload)
     if kind == Kind.SHIPMENT and "correction" in payload:
@@ -98,8 +117,28 @@ def _request(order: Order, payload: dict[str, Any]) -> DueMail | None:
     if "needs_buyer" in payload:
         content = request_updates.address_to_confirm(request)
         return (content, f"confirmation:{request.id}") if content else None
+    if request == _voiding_request(order):
+        return _cancellation(order)
     stage = "approval" if request_rules.is_open(request) else "decision"
     return request_updates.decided(request), f"{stage}:{request.id}"
+
+
+def _cancellation(order: Order) -> DueMail:
+    """A void and the decision that caused it share one email, unless the decision's came first."""
+    request, cause = _voiding_request(order), f"cancelled:{order.id}"
+    if request is None or was_written(f"decision:{request.id}", order.buyer["email"]):
+        return order_updates.cancelled(order), cause
+    release = order_updates.release_message(order)
+    return request_updates.decided(request, payment_message=release), cause
+
+
+def _voiding_request(order: Order) -> OrderRequest | None:
+    """Return the accepted request that asked for a cancelled order's void."""
+    if order.status != Order.Status.CANCELLED:
+        return None
+    requests = list(order.requests.all())
+    voids = latest_operations(requests)
+    return next((request for request in requests if request.id in voids), None)
 
 
 def store_emails_buyer(order: Order) -> bool:

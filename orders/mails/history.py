@@ -10,6 +10,7 @@ Status = Mail.Status
 NAMES: dict[str, str] = {
     Mail.Kind.RECEIPT: "Receipt",
     Mail.Kind.ORDER_PLACED: "Order confirmation",
+    Mail.Kind.ORDER_CANCELLED: "Cancellation notice",
     Mail.Kind.SHIPMENT: "Shipping confirmation",
     Mail.Kind.REFUND: "Refund confirmation",
     Mail.Kind.REFUND_REVERSED: "Notice of the failed refund",

@@ -1,9 +1,10 @@
-"""The text of the emails that tell managers about new orders and buyers' requests."""
+"""The text of the emails that tell managers about orders and buyers' requests."""
 
 from __future__ import annotations
 
 from orders.accounting.price_rows import price_rows
 from orders.core.request_results import RequestResult
+from orders.currencies import format_amount
 from orders.mails.payment_notices import order_notice
 from orders.mails.write import MailContent
 from orders.models import Mail, Order, OrderRequest
@@ -16,6 +17,16 @@ def new_order(order: Order) -> MailContent:
     if order.payment_status == Order.Payment.AUTHORIZED:
         paragraphs.append("The payment is authorised, and has not been captured yet.")
     return order_notice(Mail.Kind.NEW_ORDER, order, subject, paragraphs)
+
+
+def expired(order: Order) -> MailContent:
+    money = format_amount(order.amount_total, order.currency)
+    subject = f"Authorisation of {money} expired for order {order.name}"
+    paragraphs = [
+        f"{subject} before it was captured.",
+        "The order is cancelled, and the buyer has not paid for it. Do not ship it.",
+    ]
+    return order_notice(Mail.Kind.ORDER_EXPIRED, order, subject, paragraphs)
 
 
 def new_request(order: Order, request: OrderRequest) -> MailContent | None:

@@ -16,7 +16,7 @@ from orders.base.order_items import RELEASED, ItemQuantity, ItemRefund, Parcel, 
 from orders.currencies import local_amount
 from orders.mails.receipts import receipt
 from orders.mails.write import MailContent
-from orders.models import Mail, Order
+from orders.models import Mail, Operation, Order
 
 _PARCEL_SUBJECTS = {
     "shipped": {
@@ -70,6 +70,29 @@ def placed_in_store(order: Order) -> MailContent:
     subject = _fill(_("Your order %(number)s from %(shop)s"), order)
     summary = _("Keep this email. Its links let you view your order or withdraw from the contract.")
     return _content(Mail.Kind.ORDER_PLACED, order, subject, summary=summary)
+
+
+def cancelled(order: Order) -> MailContent:
+    """Return the notice of a voided or expired authorisation."""
+    subject = _fill(_("Your order %(number)s from %(shop)s was cancelled"), order)
+    summary = f"{subject}."
+    if order.operations.filter(reversal_reason=Operation.EXPIRED).exists():
+        summary += " " + _("The payment's authorisation expired before the shop charged it.")
+    return _content(
+        Mail.Kind.ORDER_CANCELLED,
+        order,
+        subject,
+        summary=summary,
+        paragraphs=[release_message(order)],
+        destinations={},
+    )
+
+
+def release_message(order: Order) -> str:
+    return _(
+        "The %(amount)s reserved for this order was released, and will not be charged. Your bank"
+        " can take several days to show this."
+    ) % {"amount": local_amount(order.amount_total, order.currency)}
 
 
 def shipped(order: Order, parcel: Parcel) -> MailContent:

@@ -44,7 +44,7 @@ def address_to_confirm(request: OrderRequest) -> MailContent | None:
     )
 
 
-def decided(request: OrderRequest) -> MailContent:
+def decided(request: OrderRequest, *, payment_message: str = "") -> MailContent:
     """Return the notice of a decision, of a closure, or of a return's approval."""
     order, result = request.order, RequestResult(request)
     names = {"shop": order.merchant.name, "order": order.name, "request": result.subject}
@@ -57,6 +57,7 @@ def decided(request: OrderRequest) -> MailContent:
         "\n".join([_("Requested address:"), *result.address]) if result.address else "",
         _("Send the items back. You are refunded once they have arrived.") if is_approval else "",
         result.shortfall_message,
+        payment_message,
         f"{heading}\n{request.message}" if request.message else "",
     ]
     return _content(

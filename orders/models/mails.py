@@ -55,6 +55,8 @@ class Mail(QuickInit):
         BUDGET_PAUSED = "budget_paused"
         ITEMS_REMOVED = "items_removed"
         WITHDRAWAL = "withdrawal"
+        ORDER_CANCELLED = "order_cancelled"
+        ORDER_EXPIRED = "order_expired"
 
     # These come from the shop's name, and replies go to the shop.
     TO_BUYERS = (
@@ -70,6 +72,7 @@ class Mail(QuickInit):
         Kind.REFUND_REVERSED,
         Kind.REQUEST_DECIDED,
         Kind.WITHDRAWAL,
+        Kind.ORDER_CANCELLED,
     )
 
     # A user or a payment waits for these, so they are sent before any backlog.

@@ -191,7 +191,8 @@ def voided(order: Order, *, has_expired: bool = False, origin: Origin) -> Rows:
         stock.release(order.checkout, is_test=order.livemode is False)
     if order.mandate_id:
         sync_order_reservation(order)
-    return [entry, *order_updated(order, origin=origin)]
+    notices = mail_events.order_voided(order, charge, traceparent=origin.traceparent)
+    return [entry, *order_updated(order, origin=origin), *notices]
 
 
 def reopen(checkout: CheckoutSession) -> None:
