@@ -229,7 +229,7 @@ def _missing_details(order: Order) -> Hold | None:
     missing = names and blank_fields(names, order.buyer, order.shipping_address or {})
     if missing and _has_goods(order):
         message = f"The order lacks details that the store requires: {', '.join(missing)}."
-        advice = "“Edit shipping” can add all but an email address. You can also ship anyway."
+        advice = "Add them with “Edit shipping”, or ship anyway. Adding an email needs a manager."
         return Hold(Code.ADDRESS_MISSING, "incomplete address", message, advice)
     return None
 

@@ -8,7 +8,7 @@ import unicodedata
 from orders.base.emails import spellings
 from orders.core.revocation_log import Kind, hints, log_revocation
 from orders.erasure.selection import Selection
-from orders.models import Buyer, CheckoutSession, Operation, Order, Revocation
+from orders.models import Buyer, CheckoutSession, Operation, Order, Revocation, ShippingCorrection
 
 # Ids of each kind in one entry. Log collectors cut or split long lines.
 BATCH_SIZE = 20
@@ -52,11 +52,13 @@ def _email_of(entry: Revocation, account_emails: tuple[str, ...]) -> str:
     details = entry.details
     ids = [*details["own"], *details["shared"]]
     attempts = Operation.objects.filter(checkout__in=ids)
+    corrections = ShippingCorrection.objects.filter(order__checkout__in=ids)
     emails = [
         *account_emails,
         *Order.objects.filter(checkout__in=ids).values_list("buyer__email", flat=True),
         *CheckoutSession.objects.filter(id__in=ids).values_list("buyer__email", flat=True),
         *attempts.values_list("handler_request__buyer__email", flat=True),
+        *corrections.values_list("previous__buyer__email", flat=True),
     ]
     for email in filter(None, emails):
         if details["hint"] in _hints(str(email), details["salt"]):

@@ -13,7 +13,7 @@ from django.db.models.lookups import Exact
 from orders.base.emails import spellings
 from orders.errors import NotFound
 from orders.handlers.registry import known_handlers
-from orders.models import CheckoutSession, Operation, Order
+from orders.models import CheckoutSession, Operation, Order, ShippingCorrection
 from orders.models.buyers import BuyerEmail, RequestedBuyerEmail
 
 
@@ -52,13 +52,17 @@ def _capital(letter: str) -> str:
 
 
 def by_email(selection: Selection) -> set[str]:
-    """Return the checkouts with the email in their basket, a payment attempt or an order."""
+    """Return the checkouts with the email in their basket, a payment, an order or a correction."""
     found: set[str | None] = set()
     for email in selection.emails:
         wanted, merchant = Lower(Value(email)), Q(merchant=selection.merchant_id)
         is_buyer = Exact(BuyerEmail("buyer"), wanted)
         is_payer = Exact(RequestedBuyerEmail("handler_request"), wanted)
+        replaced = ShippingCorrection.objects.filter(
+            Exact(RequestedBuyerEmail("previous"), wanted), order__merchant=selection.merchant_id
+        )
         found.update(
+            replaced.values_list("order__checkout", flat=True),
             CheckoutSession.objects.filter(merchant, is_buyer).values_list("id", flat=True),
             Order.objects.filter(merchant, is_buyer).values_list("checkout", flat=True),
             Operation.objects.filter(merchant, is_payer).values_list("checkout", flat=True),

@@ -1,4 +1,4 @@
-"""Correct an order's shipping address or one of its parcels."""
+"""Correct an order's shipping address, its email or one of its parcels."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.order_units import parcels_of
 from orders.accounting.shipping_holds import shipping_holds
+from orders.base.erased import may_be_erased
 from orders.core import audit_entries
 from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_entries import Origin
@@ -32,6 +33,7 @@ from orders.models import Order, ShippingCorrection
 from orders.payments.effects.shipping_corrections import (
     PARCEL_FIELDS,
     record_correction,
+    set_email,
     set_parcel,
 )
 from orders.payments.modify import order_of
@@ -39,17 +41,19 @@ from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 
 FIELDS = (*PARCEL_FIELDS, "shipping_address")
+NO_BUYER = "The order has no buyer details, or they were erased."
 
 
 def update_shipping(
     *, claim: Claim, changes: Mapping[str, Any], expected_version: str = "", now: datetime
 ) -> ActionResponse:
-    """Replace the `shipping_address` or a parcel's `SHIPMENT_FIELDS`; 200 with the order.
+    """Replace the `shipping_address`, `email` or a parcel's `SHIPMENT_FIELDS`; 200 with the order.
 
     `changes` can name the parcel with `shipment_id`. The default is the newest.
 
     `expected_version` is the `shipping_version` that a user saw. Values that the order already has
-    write no audit entry and no event. The checkout keeps the address that the buyer gave.
+    write no audit entry and no event. The checkout keeps the addresses that the buyer gave.
+    The `email` can change in any status, unless the buyer was erased.
 
     Raises:
         Invalid: `changes` has no value, a wrong one, or an unknown `shipment_id`.
@@ -60,7 +64,8 @@ def update_shipping(
     def update(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
         if not changes.keys() - {"shipment_id"}:
-            message = f"Send at least one of {', '.join(SHIPMENT_FIELDS)} and shipping_address."
+            fields = ", ".join(SHIPMENT_FIELDS)
+            message = f"Send at least one of {fields}, shipping_address and email."
             raise Invalid(message, errors={"body": [message]})
         check_tracking_number(changes.get("tracking_number"))
         parcel, values = named_parcel(order, changes), parcel_values(order, changes, now=now)
@@ -70,7 +75,8 @@ def update_shipping(
         new["shipping_address"] = changes.get("shipping_address") or None
         names = [name for name in (*SHIPMENT_FIELDS, "shipping_address") if name in changes]
         changed = {name: new[name] for name in names if new[name] != old.get(name)}
-        _raise_violations(order, "status", shipping_violations(order, changed))
+        if changed or "email" not in changes:
+            _raise_violations(order, "status", shipping_violations(order, changed))
         if changed and expected_version not in ("", shipping_version(order)):
             _raise_violations(
                 order, "shipping_as_expected", ["They changed after you opened this form."]
@@ -82,6 +88,12 @@ def update_shipping(
             set_parcel(order, corrected)
             if len(parcels_of(order)) > 1:
                 previous["shipment_id"] = changed["shipment_id"] = corrected["id"]
+        if "email" in changes and changes["email"] != order.buyer.get("email"):
+            _raise_violations(order, "buyer_is_known", email_violations(order))
+            # An erasure looks for personal data under `buyer`.
+            previous["buyer"] = {"email": order.buyer.get("email", "")}
+            changed["buyer"] = {"email": changes["email"]}
+            set_email(order, changes["email"])
         origin = keys.origin(claim, key, now=now)
         rows = record_correction(order, previous, changed, origin=origin) if changed else []
         document = order_document(order, holds=shipping_holds(order))
@@ -116,6 +128,10 @@ def shipping_violations(order: Order, fields: Collection[str] = ()) -> list[str]
     if any(name in fields for name in SHIPMENT_FIELDS):
         return ["The order has not shipped. Give the carrier and tracking number when you ship it."]
     return []
+
+
+def email_violations(order: Order) -> list[str]:
+    return [NO_BUYER] if may_be_erased(order.buyer, order.shipping_address) else []
 
 
 def shipping_version(order: Order) -> str:

@@ -91,7 +91,7 @@ def _order_mail(event: OutboxEvent, order: Order, *, skips_written: bool = True)
     kind = event.payload["kind"]
     if kind in Mail.TO_BUYERS:
         content, cause = buyer_mail(event.payload, order) or (None, "")
-        recipients = buyer_recipients(event.payload, order)
+        recipients = buyer_recipients(event.payload, order, cause)
     else:
         with use_locale("en"):
             content, cause = _notice(event.payload, order), event.event_id

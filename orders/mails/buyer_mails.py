@@ -21,7 +21,7 @@ from orders.core.messages.destinations import destinations
 from orders.core.request_results import latest_operations
 from orders.core.rules import request_rules
 from orders.mails import order_updates, request_updates
-from orders.mails.order_facts import store_kind
+from orders.mails.order_facts import earlier_emails, store_kind
 from orders.mails.order_links import with_order_links
 from orders.mails.receipts import receipt
 from orders.mails.shop_profile import stored_profile
@@ -53,8 +53,13 @@ def buyer_mail(payload: dict[str, Any], order: Order) -> DueMail | None:
     return with_order_links(content, order), cause
 
 
-def buyer_recipients(payload: dict[str, Any], order: Order) -> list[str]:
-    """Return the order's email, its account's or both, as the event asks."""
+def buyer_recipients(payload: dict[str, Any], order: Order, cause: str) -> list[str]:
+    """Return the order's email, its account's or both, as the event asks.
+
+    A corrected email does not repeat what was written for the address that it replaced.
+    """
+    if any(was_written(cause, email) for email in earlier_emails(order)):
+        return []
     if "needs_buyer" in payload:
         return [confirmation_email(order)]
     emails = [order.buyer.get("email", "")] if payload.get("to_order", True) else []
@@ -93,6 +98,11 @@ def _due(payload: dict[str, Any], order: Order) -> DueMail | None:
         return _removal(order, payload["items_id"])
     if kind == Kind.SHIPMENT:
         return _shipment(order, payload["parcel_id"])
+    return _receipt_or_refund(payload, order)
+
+
+def _receipt_or_refund(payload: dict[str, Any], order: Order) -> DueMail | None:
+    kind = payload["kind"]
     if payload.get("is_reversed"):
         return _reversal(payload, order)
     if store_emails_buyer(order):
@@ -126,7 +136,7 @@ def _request(order: Order, payload: dict[str, Any]) -> DueMail | None:
 def _cancellation(order: Order) -> DueMail:
     """A void and the decision that caused it share one email, unless the decision's came first."""
     request, cause = _voiding_request(order), f"cancelled:{order.id}"
-    if request is None or was_written(f"decision:{request.id}", order.buyer["email"]):
+    if request is None or _was_emailed(order, f"decision:{request.id}"):
         return order_updates.cancelled(order), cause
     release = order_updates.release_message(order)
     return request_updates.decided(request, payment_message=release), cause
@@ -139,6 +149,11 @@ def _voiding_request(order: Order) -> OrderRequest | None:
     requests = list(order.requests.all())
     voids = latest_operations(requests)
     return next((request for request in requests if request.id in voids), None)
+
+
+def _was_emailed(order: Order, cause: str) -> bool:
+    emails = [order.buyer["email"], *earlier_emails(order)]
+    return any(was_written(cause, email) for email in emails)
 
 
 def store_emails_buyer(order: Order) -> bool:
@@ -213,7 +228,7 @@ def _reversal(payload: dict[str, Any], order: Order) -> DueMail | None:
     else:
         refund = order.external_movements.get(id=payload["movement_id"])
         cause = _refund_cause(order, refund.reference)
-    if not (was_written(cause, order.buyer["email"]) or store_emails_buyer(order)):
+    if not (_was_emailed(order, cause) or store_emails_buyer(order)):
         return None
     return order_updates.refund_reversed(order, refund.amount, refund.currency), f"reversed:{cause}"
 

@@ -14,7 +14,14 @@ from django.db.models.functions import Cast, Now
 
 from idempotency.rows import track_changes, version_of
 from orders.mails.shop_profile import profile_subquery
-from orders.models import CheckoutSession, Merchant, Operation, Order, StoreOrder
+from orders.models import (
+    CheckoutSession,
+    Merchant,
+    Operation,
+    Order,
+    ShippingCorrection,
+    StoreOrder,
+)
 from orders.models.compiled import all_rows, next_object
 
 # An email names the order, so it waits this long for a store to number it.
@@ -33,6 +40,14 @@ def awaits_number(order: Order) -> bool:
 
 def payment_method(order: Order) -> dict[str, Any]:
     return dict(orjson.loads(_related_value(order, "mail_payment_method") or "{}"))
+
+
+def earlier_emails(order: Order) -> list[str]:
+    """Return the emails that corrections have replaced. Only a corrected order costs a query."""
+    if not _related_value(order, "mail_correction"):
+        return []
+    emails = order.shipping_corrections.values_list("previous__buyer__email", flat=True)
+    return list(filter(None, emails))
 
 
 def read_orders(ids: list[str]) -> dict[str, Order]:
@@ -76,7 +91,9 @@ def _annotations() -> dict[str, Subquery]:
         reference=OuterRef("payment_reference"),
     )
     methods = charges.annotate(method=Cast("payment_method", TextField())).exclude(method="{}")
+    corrections = ShippingCorrection.objects.filter(order=OuterRef("pk"))
     return {
+        "mail_correction": Subquery(corrections.values("mutation_id")[:1]),
         "mail_store_kind": Subquery(copies.values("store__kind")[:1]),
         "mail_sync_state": Subquery(syncing.values("state")[:1]),
         "mail_payment_method": Subquery(methods.order_by("created_at").values("method")[:1]),

@@ -37,6 +37,7 @@ def send_mail(mail_id: str) -> None:
         # The sending process was killed, or has outlasted the event's lease.
         _rows(mail, Status.SENDING).update(status=Status.UNKNOWN, ended_at=Now(), error=INTERRUPTED)
         return
+    mail.refresh_from_db(fields=["recipient"])  # it can be corrected while the email is queued
     shop = mail.merchant
     name, email = (shop.name, shop.support_email) if shop else ("", "")
     with closing(Session()) as session:

@@ -75,6 +75,9 @@ class Mail(QuickInit):
         Kind.ORDER_CANCELLED,
     )
 
+    # These go to the verified email of a buyer's account, if there is one, and not the order's.
+    TO_ACCOUNTS = (Kind.BUDGET_GRANTED, Kind.BUDGET_PURCHASE, Kind.BUDGET_PAUSED, Kind.WITHDRAWAL)
+
     # A user or a payment waits for these, so they are sent before any backlog.
     URGENT_KINDS = (
         Kind.SIGN_IN_CODE,

@@ -72,7 +72,7 @@ class ShipmentLine(models.Model):
 
 
 class ShippingCorrection(models.Model):
-    """The old and new values of a change to an order's carrier, tracking number or address.
+    """The old and new values of a change to an order's carrier, tracking number, address or email.
 
     It outlives its audit entry, `mutation_id`, because a dispute can come later.
     """

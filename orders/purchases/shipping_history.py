@@ -11,6 +11,7 @@ from audit.models import MutationAttempt
 from orders.accounting.order_units import parcels_of
 from orders.accounting.replacements import parcel_purpose
 from orders.accounting.shipments import item_names
+from orders.base.erased import ERASED
 from orders.core.messages.wording import address_lines
 from orders.models import Order, ShippingCorrection
 
@@ -59,6 +60,14 @@ def describe_correction(correction: ShippingCorrection) -> str:
             sentences.append(f"Delivered on {new}.")
         else:
             sentences.append(f"{label} “{old or new}” {'removed' if old else 'added'}.")
+    if "buyer" in correction.previous | correction.corrected:
+        old, new = (
+            values.get("buyer", {}).get("email", ERASED)
+            for values in (correction.previous, correction.corrected)
+        )
+        sentences.append(
+            f"Email changed from “{old}” to “{new}”." if old else f"Email “{new}” added."
+        )
     return " ".join(sentences)
 
 

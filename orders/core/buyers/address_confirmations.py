@@ -13,6 +13,8 @@ from orders.core.buyers.buyer_links import SEPARATOR
 from orders.core.buyers.connection_buyers import buyer_id_of
 from orders.models import Buyer, Order
 
+PATH_PREFIX = "/buyer/address/"
+
 
 def can_email_link(order: Order) -> bool:
     return bool(settings.SENDS_MAIL and settings.SARVEX_URL and order.buyer.get("email"))
@@ -25,7 +27,7 @@ def confirmation_email(order: Order) -> str:
 
 
 def confirmation_path(request_id: str) -> str:
-    return f"/buyer/address/{request_id}{SEPARATOR}{_secret(request_id, settings.SECRET_KEY)}"
+    return f"{PATH_PREFIX}{request_id}{SEPARATOR}{_secret(request_id, settings.SECRET_KEY)}"
 
 
 def is_confirmation_secret(request_id: str, secret: str) -> bool:

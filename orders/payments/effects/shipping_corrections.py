@@ -1,4 +1,4 @@
-"""Record a correction to a locked order's address or parcel, made in Sarvex or in its store."""
+"""Record a correction to a locked order's address, email or parcel, made in Sarvex or a store."""
 
 from __future__ import annotations
 
@@ -10,7 +10,9 @@ from orders.accounting.shipments import shipments_of
 from orders.base.order_items import Parcel
 from orders.core import audit_entries, events, mail_events
 from orders.core.audit_entries import Origin
-from orders.models import Operation, Order, ShippingCorrection
+from orders.core.buyers import address_confirmations
+from orders.core.buyers.address_books import buyers_of
+from orders.models import Mail, Operation, Order, ShippingCorrection
 from orders.search.searchable_fields import order_search
 
 PARCEL_FIELDS = ("carrier", "tracking_number")
@@ -20,6 +22,21 @@ def set_parcel(order: Order, parcel: Parcel) -> None:
     parcels = [parcel if other["id"] == parcel["id"] else other for other in parcels_of(order)]
     order.parcels = parcels
     order.carrier, order.tracking_number = parcels[-1]["carrier"], parcels[-1]["tracking_number"]
+
+
+def set_email(order: Order, email: str) -> None:
+    """Change the order's email and readdress its queued emails, except those for an account."""
+    queued = Mail.objects.filter(
+        checkout=order.checkout_id,
+        kind__in=Mail.TO_BUYERS,
+        status=Mail.Status.QUEUED,
+        recipient__iexact=order.buyer.get("email", ""),
+    )
+    if buyers_of(order):
+        queued = queued.exclude(kind__in=Mail.TO_ACCOUNTS)
+        queued = queued.exclude(text__contains=address_confirmations.PATH_PREFIX)
+    queued.update(recipient=email, error="")
+    order.buyer = order.buyer | {"email": email}
 
 
 def record_correction(

@@ -1,4 +1,4 @@
-"""The form that corrects an order's carrier, tracking number or shipping address."""
+"""The form that corrects an order's carrier, tracking number, shipping address or email."""
 
 from __future__ import annotations
 
@@ -12,16 +12,19 @@ from orders.accounting.order_units import parcels_of
 from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
 from orders.fulfilment.corrections import address_errors
 from orders.fulfilment.update_shipping import (
+    email_violations,
     shipping_version,
     shipping_violations,
     update_shipping,
 )
 from orders.models import Order, StoreOrder
 from orders.payments.effects.shipping_corrections import PARCEL_FIELDS
+from orders.ui.forms.email_field import EmailField
 from orders.ui.forms.order_actions import OrderAction
 from orders.ui.forms.parcel_form import ParcelForm
 
 ADDRESS_FIELDS = ("name", "line1", "line2", "city", "state", "postal_code", "country", "phone")
+EMAIL_PERMISSION = "orders.delete_buyer"  # managers and finance staff
 UPDATE_THE_STORE = "Sarvex sends this to your store if it accepts corrections. Check it there too."
 
 
@@ -36,12 +39,20 @@ class ShippingForm(ParcelForm):
         label="Country", required=False, max_length=100, help_text="A name, or a code such as US."
     )
     phone = forms.CharField(label="Phone", required=False, max_length=40)
+    email = EmailField(label="Buyer's email", help_text="Later emails about this order go here.")
+    shown_email = forms.CharField(widget=forms.HiddenInput, required=False)
     version = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         for name in PARCEL_FIELDS:
             self.show_only_if(name, condition=len(parcels_of(self.action.row)) == 1)
+        for name in ADDRESS_FIELDS:
+            self.show_only_if(name, condition=not shipping_violations(self.action.row))
+        if not self.action.may_change_email:
+            del self.fields["email"], self.fields["shown_email"]
+        elif self.data.get("email", "").strip() == self.data.get("shown_email", "").strip():
+            self.fields["email"].required, self.fields["email"].validators = False, []
 
     def body(self) -> dict[str, Any]:
         """Fingerprint the country as typed, so that "UK" matches a form that 0.5.0 accepted."""
@@ -58,6 +69,9 @@ class ShippingForm(ParcelForm):
     def clean(self) -> dict[str, Any]:
         """An address can be added or changed, but not removed. A download's may have no street."""
         values = super().clean()
+        # An email that was not edited must not undo a correction made since the form was opened.
+        if values.pop("shown_email", None) == values.get("email"):
+            values.pop("email", None)
         if _changes_address(self.action.row, values):
             blank = [name for name in ("line1", "country") if values.get(name) == ""]
             errors = address_errors(self.action.row, _address(values))
@@ -72,13 +86,19 @@ class EditShipping(OrderAction):
     title, submit_label = "Edit shipping", "Save"
     form_class = ShippingForm
 
+    @property
+    def may_change_email(self) -> bool:
+        return self.viewer.has_permission(EMAIL_PERMISSION) and not email_violations(self.row)
+
     def get_violations(self) -> list[str]:
-        return shipping_violations(self.row)
+        return [] if self.may_change_email else shipping_violations(self.row)
 
     def initial(self) -> dict[str, Any]:
         order = self.row
         parcel = {name: getattr(order, name) for name in PARCEL_FIELDS}
-        return {**(order.shipping_address or {}), **parcel, "version": shipping_version(order)}
+        emails = dict.fromkeys(("email", "shown_email"), order.buyer.get("email", ""))
+        address = order.shipping_address or {}
+        return {**address, **parcel, **emails, "version": shipping_version(order)}
 
     def summary_rows(self) -> list[tuple[str, Any]]:
         return [*self.identity(), *self.shipping_rows()]
@@ -93,7 +113,7 @@ class EditShipping(OrderAction):
         return ["The total, tax and shipping cost stay the same."]
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
-        changes = {name: form_data[name] for name in PARCEL_FIELDS}
+        changes = {name: form_data[name] for name in (*PARCEL_FIELDS, "email") if name in form_data}
         if _changes_address(self.row, form_data):
             changes["shipping_address"] = _address(form_data)
         return update_shipping(

@@ -1,0 +1,237 @@
+"""A corrected email gets the order's later emails, and nothing of a buyer's account."""
+
+import re
+from datetime import timedelta
+
+import pytest
+from django.db.models.functions import Now
+from django.test import Client
+
+from audit.models import MutationAttempt
+from idempotency.delivery import deliver_due
+from idempotency.models import OutboxEvent
+from orders.buyers.shared_orders import orders_of_email
+from orders.mails.automatic import write_due_mail
+from orders.models import Buyer, Mail, Order
+from tests.orders.erasure.scans import erase, everything, places
+from tests.orders.mails.test_buyer_updates import new_mails
+from tests.support.buyers.budgets import Assistant, stocked
+from tests.support.buyers.buyer import ADDRESS, EMAIL
+from tests.support.buyers.buyer_accounts import a_buyer, sign_in
+from tests.support.buyers.order_requests import ask_for_address
+from tests.support.shops.shop import new_key
+from tests.support.shops.users import member_of, staff_of
+
+pytestmark = pytest.mark.slow
+
+TYPO, RIGHT = "bo@exmaple.com", "bo@example.com"
+
+
+def buy(shop, email=TYPO, **fields):
+    return shop.bought(buyer={"email": email, "name": "Bo"}, shipping_address=ADDRESS, **fields)
+
+
+def correct(shop, order_id, email=RIGHT):
+    response = shop.order_action(order_id, "shipping", {"email": email})
+    assert response.status == 200, response.content
+    return response.json()
+
+
+def queue_without_sending(shop):
+    for event in OutboxEvent.objects.filter(topic="mail.due", merchant=shop.id):
+        write_due_mail(event)
+
+
+class TestTheCorrection:
+    @pytest.mark.fast
+    def test_is_audited_without_the_addresses_and_is_searchable(self, acme):
+        order_id = buy(acme)
+
+        for _ in range(2):
+            assert correct(acme, order_id)["buyer"] == {"email": RIGHT, "name": "Bo"}
+
+        entry = MutationAttempt.objects.get(order_id=order_id, mutation_type="update_shipping")
+        assert entry.handler_response == {"changed": ["buyer"], "previous": {}}
+        for query in ({"email": RIGHT}, {"q": RIGHT}):
+            assert [order["order_id"] for order in acme.orders(**query)] == [order_id]
+        assert acme.orders(email=TYPO) == []
+        page = member_of(acme, "viewer").see(f"/orders/{order_id}")
+        assert f"Email changed from “{TYPO}” to “{RIGHT}”." in page
+
+    @pytest.mark.parametrize("action", ["void", "refund", "ship"])
+    def test_works_on_an_order_that_has_ended(self, acme, action):
+        order_id = buy(acme, capture="manual" if action == "void" else "automatic")
+        assert acme.order_action(order_id, action).status == 200
+
+        assert correct(acme, order_id)["buyer"]["email"] == RIGHT
+        member_of(acme, "manager").do(f"/orders/{order_id}/shipping", email="bo@example.org")
+
+        assert acme.order(order_id)["buyer"]["email"] == "bo@example.org"
+
+    def test_can_add_a_missing_email(self, acme):
+        order_id = acme.bought(buyer={}, shipping_address=ADDRESS)
+
+        assert correct(acme, order_id)["buyer"] == {"email": RIGHT}
+        assert f"Email “{RIGHT}” added." in member_of(acme, "viewer").see(f"/orders/{order_id}")
+
+    def test_does_not_unlock_a_cancelled_orders_address(self, acme):
+        order_id = buy(acme, capture="manual")
+        acme.order_action(order_id, "void")
+        body = {"email": RIGHT, "shipping_address": ADDRESS | {"city": "Salem"}}
+
+        assert acme.order_action(order_id, "shipping", body).status == 409
+        assert acme.order(order_id)["buyer"]["email"] == TYPO
+
+    @pytest.mark.parametrize("email", ["", None, "bo", "bo@example.com\nBcc: a@example.com"])
+    def test_needs_an_address(self, acme, email):
+        assert acme.order_action(buy(acme), "shipping", {"email": email}).status == 400
+
+
+class TestTheForm:
+    @pytest.mark.parametrize("role", ["manager", "shipper", "finance", "support"])
+    def test_lets_only_managers_and_finance_change_the_email(self, acme, role):
+        order_id, is_staff = buy(acme), role in ("finance", "support")
+        user = staff_of(role) if is_staff else member_of(acme, role)
+        path = (
+            f"/admin/purchases/{order_id}/shipping/" if is_staff else f"/orders/{order_id}/shipping"
+        )
+        form, is_allowed = user.form(path), role in ("manager", "finance")
+
+        user.send(path, form | {"email": RIGHT})
+
+        assert ("email" in form) == is_allowed
+        assert acme.order(order_id)["buyer"]["email"] == (RIGHT if is_allowed else TYPO)
+
+    def test_does_not_undo_a_correction_made_while_it_was_open(self, acme):
+        order_id = buy(acme)
+        form = member_of(acme, "manager").opens(f"/orders/{order_id}/shipping", line2="Flat 2")
+        correct(acme, order_id)
+
+        assert "Shipping details saved." in form.send().text
+        assert acme.order(order_id)["buyer"]["email"] == RIGHT
+
+    def test_checks_the_email_only_if_it_was_edited(self, acme):
+        order_id, manager = buy(acme), member_of(acme, "manager")
+        Order.objects.filter(id=order_id).update(buyer={"email": "bo at home"})
+        path = f"/orders/{order_id}/shipping"
+
+        assert "Shipping details saved." in manager.do(path, line2="Flat 2")
+        assert "valid email" in manager.do(path, email="bo at work")
+        assert "required" in manager.do(path, email="")
+
+
+class TestEmails:
+    def test_go_to_the_new_address_once_whether_queued_due_or_later(self, acme, mails):
+        order_id = buy(acme)
+        queue_without_sending(acme)
+        acme.order_action(order_id, "refund", {"amount": 100})
+
+        correct(acme, order_id)
+        acme.order_action(order_id, "ship")
+
+        assert len(new_mails(acme, mails, RIGHT)) == len(mails.received) == 3
+        form = member_of(acme, "manager").form(f"/orders/{order_id}/receipt")
+        assert form["recipient"] == RIGHT
+
+    def test_are_not_repeated_but_a_failed_refund_is_corrected(self, acme, mails, stripe):
+        order_id = buy(acme)
+        refund = acme.order_action(order_id, "refund", {"amount": 100}).json()["reference"]
+        assert len(new_mails(acme, mails, TYPO)) == 2
+        correct(acme, order_id)
+        events = OutboxEvent.objects.filter(topic="mail.due", merchant=acme.id)
+        events.update(delivered_at=None, attempts=0, due_at=Now())
+        deliver_due(time_limit=timedelta(minutes=1), for_senders=True)
+        assert len(mails.received) == 2
+
+        stripe.end_refund(refund, "failed")
+        acme.post_events(stripe)
+
+        [mail] = new_mails(acme, mails, RIGHT)
+        assert "failed and did not reach you" in mail
+
+    def test_of_an_account_stay_with_it(self, acme, mails):
+        assistant = Assistant.of(stocked(acme))
+        assistant.grant()
+        new_mails(acme, mails)
+        cart = assistant.cart()
+        assistant.pay_saved(cart)
+        order = Order.objects.get(checkout=cart)
+        address = ADDRESS | {"line1": "9 Pier Street"}
+        assistant.call("request_address_change", order_id=order.id, shipping_address=address)
+        queue_without_sending(acme)
+
+        correct(acme, order.id)
+
+        to_account = "".join(new_mails(acme, mails, EMAIL))
+        assert ("/buyer/address/" in to_account, "monthly budget" in to_account) == (True, True)
+        assert not Mail.objects.filter(recipient=RIGHT, merchant=acme.id).exists()
+
+    def test_with_a_guests_confirmation_link_follow_the_order(self, acme, mails):
+        order_id = buy(acme)
+        new_mails(acme, mails)
+        assert ask_for_address(acme, order_id, **ADDRESS | {"line1": "9 Pier Street"}).status == 201
+        queue_without_sending(acme)
+
+        correct(acme, order_id)
+
+        [mail] = new_mails(acme, mails, RIGHT)
+        assert "/buyer/address/" in mail
+
+
+class TestAccounts:
+    def test_list_a_guests_order_under_the_new_address_only(self, acme):
+        order_id = buy(acme)
+        correct(acme, order_id)
+
+        assert not orders_of_email(a_buyer(acme, TYPO)).exists()
+        assert orders_of_email(a_buyer(acme, RIGHT)).get().id == order_id
+
+    def test_keep_their_orders_email_and_addresses(self, acme, mails):
+        assistant = Assistant.of(stocked(acme))
+        assistant.grant()
+        order = Order.objects.get(merchant=acme.id)
+        correct(acme, order.id)
+        acme.order_action(order.id, "ship")
+        link = re.search(r"/buyer/\w+", new_mails(acme, mails, RIGHT)[0])[0]
+        owner, other = Client(), Client()
+        sign_in(owner, Buyer.objects.get(merchant=acme.id, email=EMAIL))
+        sign_in(other, a_buyer(acme, RIGHT))
+
+        account = other.get(f"/account/{acme.id}").text
+
+        assert not any(text in account for text in (order.name, "4242", ADDRESS["line1"]))
+        assert EMAIL not in other.get(link).text
+        assert order.name in owner.get(f"/account/{acme.id}").text
+
+
+class TestErasure:
+    @pytest.fixture
+    def emails(self):
+        return [f"{name}.{new_key()[-8:].lower()}@example.com" for name in ("one", "two", "three")]
+
+    @pytest.fixture
+    def order_id(self, acme, mails, emails):
+        order_id, manager = buy(acme, emails[0]), member_of(acme, "manager")
+        new_mails(acme, mails)
+        correct(acme, order_id, emails[1])
+        acme.order_action(order_id, "ship")
+        new_mails(acme, mails)
+        manager.do(f"/orders/{order_id}/shipping", email=emails[2])
+        return order_id
+
+    def test_of_the_current_address_erases_all_and_is_final(self, acme, order_id, emails):
+        erase(acme.id, "--email", emails[2], "--yes", "--force")
+
+        assert places(everything(), emails) == set()
+        assert acme.order_action(order_id, "shipping", {"email": RIGHT}).status == 409
+        assert "email" not in member_of(acme, "manager").form(f"/orders/{order_id}/shipping")
+        member_of(acme, "viewer").see(f"/orders/{order_id}")
+
+    @pytest.mark.parametrize("position", [0, 1])
+    def test_of_an_earlier_address_keeps_the_order(self, acme, order_id, emails, position):
+        erase(acme.id, "--email", emails[position], "--yes")
+
+        assert places(everything(), [emails[position]]) == set()
+        order = acme.order(order_id)
+        assert (order["buyer"]["email"], order["shipping_address"]) == (emails[2], ADDRESS)
+        assert "Email changed" in member_of(acme, "viewer").see(f"/orders/{order_id}")
