@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 # Hyphens, dots and apostrophes stay inside a word: "X-Large" is not "Large", nor "Men's" an "S".
@@ -44,3 +44,9 @@ def with_options(name: str, options: Mapping[str, str] | None) -> str:
 
 def _words(text: str) -> str:
     return f" {' '.join(_WORD.findall(text.casefold()))} "
+
+
+def product_of(lines: Sequence[Mapping[str, Any]], item: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the line that some units are of, or the product that was sent instead."""
+    product: Mapping[str, Any] = item.get("substitute") or lines[item["index"]]
+    return product

@@ -2,16 +2,16 @@
 
 A failed refund adds its amount, and every refund started afterwards subtracts its own, down to
 zero. So a replacement that fails too is owed once, and refunds that were open together add up.
-Of the attempts under one key, only the latest counts. A payment made another way counts
-as a refund. Money that is known to be for something else subtracts nothing (`max_repaid`).
+Of the attempts under one key, only the latest counts. A payment made another way, or a waiver,
+counts as a refund. Money that is known to be for something else subtracts nothing (`max_repaid`).
 """
 
 from __future__ import annotations
 
-from django.db.models import BigIntegerField, Case, F, Func, When
+from django.db.models import BigIntegerField, Case, Exists, F, Func, OuterRef, Q, When
 from django.db.models.functions import Least
 
-from orders.models import Order
+from orders.models import Order, RefundWaiver
 
 
 class UncoveredRefunds(Func):
@@ -50,8 +50,12 @@ class UncoveredRefunds(Func):
             WHERE theirs.order_id = %(expressions)s AND theirs.kind = 'refund'
                 AND theirs.operation_id IS NULL AND theirs.amount > 0
             UNION ALL
-            SELECT 'offline' || paid.id, paid.amount, paid.created_at, NULL, NULL, 0
+            SELECT 'offline' || paid.id, paid.amount, paid.created_at, NULL, NULL,
+                paid.amount_unrelated
             FROM orders_offlinerefund paid WHERE paid.order_id = %(expressions)s
+            UNION ALL
+            SELECT 'waived' || waived.id, waived.amount, waived.created_at, NULL, NULL, 0
+            FROM orders_refundwaiver waived WHERE waived.order_id = %(expressions)s
         )
         SELECT COALESCE(MAX((
             SELECT SUM(CASE
@@ -82,9 +86,10 @@ AMOUNT_KEPT = (
     - F("amount_disputed")
     - F("amount_refunded_offline")
 )
-# An order that was closed as refunded owes whatever the merchant still has.
+_IS_WAIVED = Exists(RefundWaiver.objects.filter(order=OuterRef("pk"), order_was_refunded=True))
+# An order that was closed as refunded owes whatever the merchant still has, until that is waived.
 AMOUNT_OWED = Case(
-    When(status=Order.Status.REFUNDED, then=AMOUNT_KEPT),
+    When(Q(status=Order.Status.REFUNDED) & ~_IS_WAIVED, then=AMOUNT_KEPT),
     default=Least(AMOUNT_KEPT, UncoveredRefunds("pk"), output_field=BigIntegerField()),
     output_field=BigIntegerField(),
 )

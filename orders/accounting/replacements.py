@@ -14,7 +14,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop, ngettext
 
 from orders.accounting.order_units import digital_lines, parcels_of, units_of
-from orders.base.order_items import Parcel
+from orders.base.order_items import Parcel, ParcelItem, Substitute
 from orders.models import Order
 
 _REPLACEMENT = gettext_noop("Replacement for parcel %(number)s")
@@ -29,6 +29,24 @@ def unreplaced_units(order: Order) -> dict[str, Counter[int]]:
         units[parcel["id"]] = packed
         if "replaces" in parcel:
             units[parcel["replaces"]] -= packed
+    return units
+
+
+def replacement_items(order: Order) -> list[ParcelItem]:
+    """Return the items of all replacements."""
+    replacements = (parcel for parcel in order.parcels or () if "replaces" in parcel)
+    return [item for parcel in replacements for item in parcel["line_items"]]
+
+
+def exchanged_units(order: Order) -> Counter[int]:
+    """Return how many units of each line were replaced by another product."""
+    packed: dict[tuple[str, int], Substitute | None] = {}
+    units: Counter[int] = Counter()
+    for parcel in parcels_of(order):
+        for item in parcel["line_items"]:
+            product = packed[parcel["id"], item["index"]] = item.get("substitute")
+            if product != packed[parcel.get("replaces", parcel["id"]), item["index"]]:
+                units[item["index"]] += item["quantity"]
     return units
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from orders.accounting.line_items import line_name
+from orders.accounting.line_items import line_name, product_of
 from orders.accounting.order_units import parcels_of, units_of
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.base.tracking_links import with_link
@@ -64,4 +64,4 @@ def removed_names(order: Order) -> list[str]:
 def item_names(order: Order, items: Iterable[ItemQuantity], *, times: str = "×") -> list[str]:
     """Return each item's quantity and name."""
     lines = order.line_items
-    return [f"{item['quantity']} {times} {line_name(lines[item['index']])}" for item in items]
+    return [f"{item['quantity']} {times} {line_name(product_of(lines, item))}" for item in items]

@@ -120,6 +120,12 @@ def amount_charged(order: Order) -> int:
     return 0 if order.capture_failed else max(order.amount_kept - order.amount_refunded_offline, 0)
 
 
+def amount_unlisted(order: Order) -> int:
+    """Return the money that was paid another way and that the store does not show."""
+    changes = StoreChanges.of(order)
+    return changes.unlisted if changes.entries else order.amount_refunded_offline
+
+
 def amount_unpaid(order: Order, *, covered: int = 0) -> int:
     """Return the amount that the store has taken off and the buyer still pays, less `covered`."""
     if not order.store_changes:

@@ -15,7 +15,7 @@ from orders.models import Order, RefundRequest
 from orders.refunds.approve_refund import approve_refund
 from orders.refunds.reject_refund import reject_refund
 from orders.ui.forms.action_forms import ActionForm
-from orders.ui.forms.earlier_refunds import ApprovalForm
+from orders.ui.forms.earlier_refunds import ApprovalForm, replacement_notice
 from orders.ui.forms.fields import reason_field
 
 Status = RefundRequest.Status
@@ -80,6 +80,9 @@ class Approve(RequestAction):
     def get_violations(self) -> list[str]:
         """Allow another approval if the refund was never sent."""
         return [] if was_not_sent(self.row) else super().get_violations()
+
+    def notice(self) -> str:
+        return replacement_notice(self.request)
 
     def get_effects(self) -> list[str]:
         sentences = [

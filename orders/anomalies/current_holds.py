@@ -39,7 +39,9 @@ from orders.models import (
 from orders.models.compiled import all_rows, ids_parameter
 from orders.search.merchant_scope import IsAnyOf
 
-_WAITING_REFUNDS = RefundRequest.objects.filter(status=Inline(RefundRequest.Status.WAITING))
+_WAITING_REFUNDS = RefundRequest.objects.filter(
+    status=Inline(RefundRequest.Status.WAITING), holds_shipping=True
+)
 _WITHDRAWALS = OrderRequest.objects.filter(
     status=Inline(OrderRequest.Status.PENDING), withdrawal__holds_order=True
 )
@@ -93,14 +95,14 @@ def find_holds(orders: Sequence[Order], *, resending: bool = False) -> dict[str,
             money = format_amount(request.amount, request.currency)
             detail = f"A refund of {money} is awaiting approval."
             found[request.order_id][Code.REFUND_TO_APPROVE] = detail
-    _name_withdrawals(found, by_id)
+    _name_cancelled_items(found, by_id)
     for order_id, duplicates in unresolved_duplicates(by_id.values()).items():
         found[order_id][Code.LIKELY_DUPLICATE] = duplicate_warning(duplicates)
     return found
 
 
-def _name_withdrawals(found: dict[str, dict[str, str]], orders: dict[str, Order]) -> None:
-    """Describe the holds that withdrawals cause, and drop those whose items are settled."""
+def _name_cancelled_items(found: dict[str, dict[str, str]], orders: dict[str, Order]) -> None:
+    """Name the items of each withdrawal or cancellation, and drop its hold if they are settled."""
     code = Code.CANCELLATION_REQUESTED
     if not (held := [order_id for order_id in found if code in found[order_id]]):
         return
@@ -110,11 +112,12 @@ def _name_withdrawals(found: dict[str, dict[str, str]], orders: dict[str, Order]
         del found[order_id][code]
     for request in requests.filter(order__in=held).order_by("id"):
         order = request.order = orders[request.order_id]
-        if not request.withdrawal:
+        items = ", ".join(item_names(order, request.line_items))
+        if not items:
             found[order.id].setdefault(code, "")
         elif is_open(request):
-            items = ", ".join(item_names(order, request.line_items))
-            found[order.id][code] = f"The buyer has withdrawn from the contract for {items}."
+            verb = "withdrawn from the contract for" if request.withdrawal else "asked to cancel"
+            found[order.id][code] = f"The buyer has {verb} {items}."
 
 
 def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:

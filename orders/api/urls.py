@@ -49,6 +49,7 @@ urlpatterns = [
     ),
     path(f"{MERCHANT_PATH}/orders/<order:order_id>/refund", order_actions.RefundOrder.as_view()),
     path(f"{MERCHANT_PATH}/orders/<order:order_id>/assign", order_actions.AssignAmount.as_view()),
+    path(f"{MERCHANT_PATH}/orders/<order:order_id>/restock", order_actions.RestockItems.as_view()),
     path(f"{MERCHANT_PATH}/orders/<order:order_id>/void", order_actions.VoidOrder.as_view()),
     path(f"{MERCHANT_PATH}/purchases/<purchase:purchase_id>", purchases.ReadPurchase.as_view()),
     path(f"{MERCHANT_PATH}/anomalies", anomalies.ListAnomalies.as_view()),

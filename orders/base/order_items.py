@@ -17,11 +17,34 @@ class ItemQuantity(TypedDict):
     quantity: int
 
 
+class Substitute(TypedDict):
+    """A product that is sent instead of the ordered one. Its keys are those of a line item."""
+
+    sku: str
+    name: str
+    shop_sku: NotRequired[str]
+
+
+class ParcelItem(ItemQuantity):
+    """Only a replacement's item can have a `substitute`."""
+
+    substitute: NotRequired[Substitute]
+
+
+class Restock(ItemQuantity):
+    """Units that were put back in stock. `unshipped` of them had never left."""
+
+    sku: str
+    unshipped: int
+    # They count as units that were refunded or replaced, but may be those that the buyer kept.
+    is_unclear: NotRequired[bool]
+
+
 class Parcel(TypedDict):
     """One shipment. Times are RFC 3339 text; an earlier release did not store `shipped_at`."""
 
     id: str
-    line_items: list[ItemQuantity]
+    line_items: list[ParcelItem]
     carrier: str | None
     tracking_number: str | None
     tracking_url: str | None
@@ -38,6 +61,8 @@ class Parcel(TypedDict):
     despite_refund: NotRequired[bool]
     # The id of the parcel that this one sends again. Its units are not counted twice.
     replaces: NotRequired[str]
+    # The replaced units came back, so a connected store's stock stays as it is.
+    came_back: NotRequired[bool]
 
 
 class PlannedParcel(TypedDict):
@@ -75,6 +100,8 @@ class ItemRefund(TypedDict):
     restock: bool
     # Without `restock`: the units that had not shipped still return to stock.
     restocks_unshipped: NotRequired[bool]
+    # What returned to stock when the refund succeeded. If absent, it was all of `restocked`.
+    restocks: NotRequired[list[Restock]]
     # `shipping_amount` for each fee and then the shipping option, if the order has fees.
     shipping_parts: NotRequired[list[int]]
     # The `id` of the failed refund that these items were first chosen for.
@@ -98,8 +125,15 @@ def money_of(refund: ItemRefund) -> int:
     return refund.get("paid", price_of(refund)) + sum(refund.get("covers", {}).values())
 
 
+def money_off(refund: ItemRefund) -> dict[int, int]:
+    """Return the money beyond the price of any units, by line."""
+    prices = {line["index"]: line["amount"] for line in refund["lines"]}
+    amounts = (amount - prices.get(i, 0) for i, amount in enumerate(refund.get("split", ())))
+    return {index: amount for index, amount in enumerate(amounts) if amount > 0}
+
+
 def restocked(refund: ItemRefund) -> dict[int, int]:
-    """Return the units of each line that a refund puts back in stock."""
+    """Return the units of each line that a refund is meant to put back in stock."""
     counts = {line["index"]: line["quantity"] - line["repeated"] for line in refund["lines"]}
     if not refund["restock"]:
         lines = refund["lines"] if refund.get("restocks_unshipped") else []

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, replace
 from datetime import datetime
 
 from django.db.models import Q
 
 from orders.accounting.order_units import units_of
-from orders.base.order_items import BOUNCED, ItemRefund, money_of, price_of
+from orders.base.order_items import BOUNCED, ItemRefund, money_of, money_off, price_of
 from orders.core.rules.item_rules import ItemChoice
 from orders.models import ExternalMovement, Operation, Order
 
@@ -33,12 +34,16 @@ class FailedRefund:
         return {line["index"] for entry in self.entries for line in entry["lines"]}
 
     @property
+    def money_off(self) -> Counter[int]:
+        return sum((Counter(money_off(entry)) for entry in self.entries), Counter())
+
+    @property
     def has_shipping(self) -> bool:
         return any(entry["shipping_amount"] for entry in self.entries)
 
     @property
     def has_goodwill(self) -> bool:
-        return any(money_of(entry) > price_of(entry) for entry in self.bounced)
+        return any(map(_goodwill_of, self.entries))
 
     @property
     def is_unassigned(self) -> bool:
@@ -50,7 +55,7 @@ class FailedRefund:
         if not self.items and list(map(money_of, self.bounced)) != [self.amount]:
             return None
         choice = ItemChoice.of(self.entries[0], has_bounced=bool(self.bounced))
-        if choice.is_everything:  # it named nothing
+        if choice.is_goodwill:  # it named nothing
             return None
         return choice if self.items else replace(choice, covers={})
 
@@ -104,7 +109,7 @@ def max_repaid(order: Order, entry: ItemRefund, *, retry_of: str = "") -> int | 
 
     The entry must not be on the order yet. Its own earlier attempts do not count.
     """
-    failures = [failure for failure in failed_refunds_of(order) if failure.reference != retry_of]
+    failures = [failure for failure in _open_failures(order) if failure.reference != retry_of]
     if not failures or any(failure.is_unassigned for failure in failures):
         return None
     unreplaced = [failure for failure in failures if not failure.is_replaced(order)]
@@ -113,12 +118,38 @@ def max_repaid(order: Order, entry: ItemRefund, *, retry_of: str = "") -> int | 
     repaid = sum(
         line["amount"] for line in entry["lines"] if line["repeated"] or line["index"] in released
     )
+    # A line's last unit pays all that is left of it, and so any money off that failed.
+    units = units_of(order)
+    last = [line for line in entry["lines"] if line["quantity"] >= units[line["index"]].refundable]
+    repaid += sum(failure.money_off[line["index"]] for failure in unreplaced for line in last)
     if any(failure.has_shipping for failure in failures):
         repaid += entry["shipping_amount"]
     # A replacement's shortfall has no units, so only goodwill can repay it.
-    if repaid or unreplaced != failures or any(failure.has_goodwill for failure in failures):
-        repaid += max(money_of(entry) - price_of(entry), 0)
+    takes_goodwill = repaid or unreplaced != failures or any(f.has_goodwill for f in failures)
+    if takes_goodwill:
+        repaid += _goodwill_of(entry)
+    if takes_goodwill or any(failure.money_off for failure in failures):
+        lines = {i for each in unreplaced or failures for i in (*each.indexes, *each.money_off)}
+        repaid += sum(amount for index, amount in money_off(entry).items() if index in lines)
     return repaid if repaid < money_of(entry) else None
+
+
+def _goodwill_of(entry: ItemRefund) -> int:
+    return max(money_of(entry) - price_of(entry) - sum(money_off(entry).values()), 0)
+
+
+def _open_failures(order: Order) -> list[FailedRefund]:
+    """Omit the failures that were waived, or sent again under their own key."""
+    if not (failures := failed_refunds_of(order)):
+        return []
+    sent = order.operations.filter(status=Operation.Status.SUCCEEDED, reversed_at=None)
+    resent = set(sent.values_list("root_id", flat=True))
+    waivers = order.refund_waivers.values_list("created_at", flat=True)
+    return [
+        failure
+        for failure in failures
+        if failure.reference not in resent and all(at < failure.failed_at for at in waivers)
+    ]
 
 
 def _bounced_with(order: Order, reference: str) -> list[ItemRefund]:

@@ -25,7 +25,7 @@ from orders.core.rules.request_rules import (
     closure_message,
     closure_of,
     is_open,
-    units_to_return,
+    requested_units,
 )
 from orders.core.rules.withdrawal_rules import units_to_send_back
 from orders.currencies import local_amount
@@ -138,7 +138,7 @@ class RequestResult:
 
     @property
     def items(self) -> list[str]:
-        """The quantity and name of each item to return."""
+        """The quantity and name of each item to return or cancel."""
         return item_names(self.request.order, self.request.line_items)
 
     @property
@@ -148,7 +148,8 @@ class RequestResult:
     @property
     def closure_message(self) -> str:
         closure = closure_of(self.request)
-        if closure == Closure.ITEMS_REFUNDED and self.request.withdrawal:  # or never captured
+        is_unshipped = self.request.withdrawal or self.request.type == Type.CANCEL
+        if closure == Closure.ITEMS_REFUNDED and is_unshipped and self.request.line_items:
             return _("These items are already cancelled or refunded.")
         return _(closure_message(closure, self.request.type, self.request.order)) if closure else ""
 
@@ -210,6 +211,8 @@ class RequestResult:
             total = local_amount(refunded, order.currency)
             others = _("Other refunds of this order come to %(total)s.") % {"total": total}
             return f"{message} {others}"
+        if order.refund_waivers.exists():
+            return message
         return " ".join([message, _("The merchant must try again.")])
 
 
@@ -252,9 +255,10 @@ def units_in_open_return(order: Order) -> Counter[int]:
     """Return the units, by line, that the buyer is asking to return."""
     units: Counter[int] = Counter()
     for request in filter(is_open, order.requests.filter(status=Status.PENDING)):
-        units |= Counter(
-            units_to_send_back(request) if request.withdrawal else units_to_return(request)
-        )
+        if request.withdrawal:
+            units |= Counter(units_to_send_back(request))
+        elif request.type == Type.RETURN:
+            units |= Counter(requested_units(request))
     return units
 
 

@@ -24,7 +24,8 @@ from orders.core.rules.order_rules import (
     require_allowed,
 )
 from orders.core.rules.restore_rules import reject_after_restore
-from orders.errors import ServiceError
+from orders.errors import Invalid, ServiceError
+from orders.fulfilment import exchanges
 from orders.fulfilment.overrides import reject_if_held
 from orders.fulfilment.parcel_contents import CHANGED, left_to_ship, parcel_contents, shipping_error
 from orders.fulfilment.replacement_contents import replacement_contents
@@ -45,6 +46,8 @@ def ship_order(
     tracking_url: str | None = None,
     quantities: Mapping[int, int] | None = None,
     replaces: str | None = None,
+    skus: Mapping[int, str] | None = None,
+    restock: bool | None = None,
     parcels: Sequence[PlannedParcel] = (),
     is_unchanged: Callable[[Order], bool] | None = None,
     expected_amount_disputed: int | None = None,
@@ -62,6 +65,9 @@ def ship_order(
     `shipped` once nothing is left. `is_unchanged` checks the locked order against what a user saw.
     `replaces` is the id of a parcel whose units are sent again. A batch's `parcels` ship together,
     in place of the single one. A shipped order still takes replacements and additional boxes.
+
+    A replacement sends the products in `skus` instead, by line. `restock` says whether the units
+    that it replaces have come back, and by default only exchanged ones have.
 
     `expected_amount_disputed` is the disputed amount that the caller saw, in minor units; None
     skips the check. `despite_refund` ships the items even if they are being refunded. Either of
@@ -89,6 +95,9 @@ def ship_order(
     def ship(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
         check_tracking_number(tracking_number)
+        if (skus or restock) and not replaces:
+            message = "Name the shipment to replace, or omit sku and restock."
+            raise Invalid(message, errors={"replaces": [message]})
         reject_after_restore(order.merchant)
         if not (replaces or parcels) or order.status != Order.Status.SHIPPED or order.is_excluded:
             require_allowed(order, "ship")
@@ -101,6 +110,7 @@ def ship_order(
         if is_unchanged and not is_unchanged(order):
             raise shipping_error(order, CHANGED)
         origin = keys.origin(claim, key, now=now)
+        products = exchanges.substitutes(order, replaces, skus or {}, now=now) if replaces else {}
         rows = override_entries(order, holds, despite=despite, origin=origin)
         for parcel in parcels:
             rows += _ship_planned(order, parcel, origin)
@@ -112,8 +122,11 @@ def ship_order(
                 quantities=resent or _contents(order, quantities, despite),
                 tracking_url=tracking_url or carrier_link(carrier, tracking_number),
                 replaces=replaces,
+                substitutes=products,
                 origin=origin,
             )
+        if replaces:
+            exchanges.move_stock(order, restock=restock)
         document = order_document(order, holds=shipping_holds(order))
         return Change(rows=rows, response=success_response(document), result_id=order.id)
 

@@ -157,8 +157,11 @@ def _was_emailed(order: Order, cause: str) -> bool:
 
 
 def store_emails_buyer(order: Order) -> bool:
-    """Whether the order's store sends its own emails about payments, refunds and its shipments."""
-    return _connector_flag(order, "emails_buyers")
+    """Whether the order's store sends its own emails about payments, refunds and its shipments.
+
+    It keeps the address that a correction replaced, so the buyer then needs Sarvex's emails.
+    """
+    return _connector_flag(order, "emails_buyers") and not earlier_emails(order)
 
 
 def _connector_flag(order: Order, name: str) -> bool:
@@ -228,7 +231,7 @@ def _reversal(payload: dict[str, Any], order: Order) -> DueMail | None:
     else:
         refund = order.external_movements.get(id=payload["movement_id"])
         cause = _refund_cause(order, refund.reference)
-    if not (_was_emailed(order, cause) or store_emails_buyer(order)):
+    if not (_was_emailed(order, cause) or _connector_flag(order, "emails_buyers")):
         return None
     return order_updates.refund_reversed(order, refund.amount, refund.currency), f"reversed:{cause}"
 

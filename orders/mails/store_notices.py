@@ -48,7 +48,7 @@ def _advice(order: Order, waiting: RefundRequest | None) -> str:
     if waiting:
         return "Another refund of this order awaits approval. You will be asked about any rest."
     if order.is_free:
-        return "The order was free. Remove its items in Sarvex, or reopen it in the store."
+        return "The order was free. Cancel it in Sarvex, or reopen it in the store."
     if not order.amount_captured:
         other = "" if amount_unpaid(order) == order.amount_total else ", or capture that much less"
         return f"The payment is only authorised. Void it on the order's page{other}."

@@ -44,6 +44,7 @@ from orders.models.provider_comparisons import ProviderComparison
 from orders.models.provider_credentials import ProviderCredential
 from orders.models.provider_events import ProviderEvent
 from orders.models.refund_requests import RefundRequest
+from orders.models.refund_waivers import RefundWaiver
 from orders.models.reservations import MandateDay, Reservation
 from orders.models.restores import LostSpend, Revocation, UnreadPeriod
 from orders.models.saved_views import SavedView
@@ -115,6 +116,7 @@ __all__ = [
     "ProviderCredential",
     "ProviderEvent",
     "RefundRequest",
+    "RefundWaiver",
     "Reservation",
     "Revocation",
     "SavedView",

@@ -19,6 +19,10 @@ class OfflineRefund(models.Model):
         Order, on_delete=models.PROTECT, related_name="offline_refunds", db_index=False
     )
     amount = models.BigIntegerField()
+    # The part that was for other items than those of a failed refund.
+    amount_unrelated = models.BigIntegerField(default=0, db_default=0)
+    # The id of its entry in the order's `item_refunds`, if a user chose its items.
+    items_id = models.CharField(max_length=16, default="", db_default="")
     note = models.CharField(max_length=500)
     recorded_by = models.CharField(max_length=255)
     created_at = models.DateTimeField()

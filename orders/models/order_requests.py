@@ -22,10 +22,10 @@ def new_order_request_id() -> str:
 class OrderRequest(ConcurrentTransitionMixin, models.Model):
     """A request and the merchant's decision. The request itself moves no money.
 
-    `line_items` is a list of `ItemQuantity`, empty for a cancellation. Each also has
-    `returned_before`: the line's shipped units that refunds had taken by then. `reason` is the
-    buyer's text, and `message` is the merchant's reply. `orders.core.rules.request_rules` says
-    when a request is closed.
+    `line_items` is a list of `ItemQuantity`, empty to cancel all unshipped units. Each also has the
+    line's counts by then: `returned_before`, and `exchanged_before` or `removed_before`.
+    `reason` is the buyer's text, and `message` is the merchant's reply.
+    `orders.core.rules.request_rules` says when a request is closed.
 
     A return stays pending from `approved_at` until its items arrive. `received_items` has the units
     that were accepted, if the merchant named them. `confirmed_at` is null until the buyer has

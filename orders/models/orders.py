@@ -17,7 +17,7 @@ from django_fsm import FSMField, transition
 
 from idempotency.quick_init import QuickInit, QuickTransitions
 from orders.base.actor_names import CONNECTIONS
-from orders.base.order_items import ItemRefund, Parcel
+from orders.base.order_items import ItemRefund, Parcel, Restock
 from orders.base.order_numbers import format_number
 from orders.models.buyers import BuyerEmail, name_key, phone_key
 from orders.models.checkouts import CheckoutSession
@@ -66,6 +66,14 @@ def is_in_stock(order: Any) -> bool:
 def is_refunded_in_full(order: Any) -> bool:
     """The captured amount is fully refunded. External refunds can exceed it."""
     return bool(0 < order.amount_captured <= order.amount_refunded)
+
+
+def is_paid_back(order: Any) -> bool:
+    """The order is refunded in full, or it was free and all of its units are taken off."""
+    if order.amount_total != 0:
+        return is_refunded_in_full(order)
+    removed = sum(line["quantity"] for entry in order.item_refunds or () for line in entry["lines"])
+    return removed > 0 and removed >= sum(item["quantity"] for item in order.line_items)
 
 
 # The prefix of `Order.provider_differs` after a failed capture.
@@ -151,6 +159,10 @@ class Order(QuickTransitions, QuickInit):
     )
     item_refunds: models.JSONField[list[ItemRefund] | None, list[ItemRefund] | None] = (
         models.JSONField(null=True)
+    )
+    # Units that a user put back in stock: see `accounting.line_stock`. Null if there are none.
+    restocks: models.JSONField[list[Restock] | None, list[Restock] | None] = models.JSONField(
+        null=True
     )
     # One count for each line, after a refund by item has failed: see `accounting.owed_units`.
     units_to_refund = models.JSONField(null=True)
@@ -490,7 +502,7 @@ class Order(QuickTransitions, QuickInit):
         field=status,
         source=[Status.CREATED, Status.CONFIRMED],
         target=Status.REFUNDED,
-        conditions=[is_refunded_in_full],
+        conditions=[is_paid_back],
     )
     def refund(self) -> None:
         """Close an unshipped order that is fully refunded."""
@@ -501,7 +513,7 @@ CONDITION_NAMES: dict[Callable[[Order], bool], str] = {
     is_captured: "captured",
     is_in_stock: "stock",
     nothing_is_captured: "nothing_captured",
-    is_refunded_in_full: "all_captured_money_back",
+    is_paid_back: "all_captured_money_back",
 }
 _TRANSITIONS = list(cast("Any", Order._meta.get_field("status")).get_all_transitions(Order))
 # Both are by target status.

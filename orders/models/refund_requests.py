@@ -50,6 +50,8 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
     reason = models.CharField(max_length=500)
     # An `ItemChoice`; null for a refund by amount.
     items = models.JSONField(null=True)
+    # False if the amount is too small to be for a unit.
+    holds_shipping = models.BooleanField(default=True, db_default=True)
     amount_refunded_seen = models.BigIntegerField()
     amount_refund_pending_seen = models.BigIntegerField(default=0, db_default=0)
     idempotency_key = models.CharField(max_length=255)
@@ -122,8 +124,11 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
     def needing_resend(cls) -> QuerySet[RefundRequest]:
         """Return recent unsent refunds that no others cover, so the buyer may still be waiting."""
         expected_refunded = F("amount_refunded_seen") + F("amount")
+        is_waived = Q(order__refund_waivers__created_at__gte=F("decided_at"))
         return cls.not_sent().filter(
-            order__amount_refunded__lt=expected_refunded, decided_at__gt=Now() - MAX_UNSENT_AGE
+            ~is_waived,
+            order__amount_refunded__lt=expected_refunded,
+            decided_at__gt=Now() - MAX_UNSENT_AGE,
         )
 
     @transition(field=status, source=Status.WAITING, target=Status.APPROVED)

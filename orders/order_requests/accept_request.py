@@ -20,9 +20,9 @@ from orders.core.request_results import (
     operation_key,
 )
 from orders.core.responses import success_response
-from orders.core.rules.item_rules import ItemChoice
+from orders.core.rules.item_rules import ItemChoice, quantities_of
 from orders.core.rules.order_rules import AmountRefundedChanged, amount_to_capture_or_void
-from orders.core.rules.request_rules import units_to_return
+from orders.core.rules.request_rules import is_full_cancellation, requested_units
 from orders.currencies import format_amount
 from orders.errors import Invalid, first_or_404
 from orders.fulfilment.update_shipping import change_address
@@ -37,10 +37,10 @@ from orders.order_requests.acceptance import (
 from orders.order_requests.records import OrderRequestError, origin_of, recorded, request_of
 from orders.payments.accept import move_money
 from orders.payments.effects import balance, refunded_items
-from orders.payments.modify import Modification, Refund, order_of
-from orders.refunds.refund_by_user import WITHIN_LIMIT_KEY, AboveLimit, left_within_limit
-from orders.refunds.refund_order import hold_refund
-from orders.refunds.refund_request_rules import RefundTotalsSnapshot, reject_unseen_offline_refund
+from orders.payments.modify import Modification, order_of
+from orders.refunds.refund_command import RefundCommand
+from orders.refunds.refund_request_rules import RefundTotalsSnapshot
+from orders.refunds.send_refund import send_refund
 from orders.refunds.unassigned_rules import double_refund_warning
 
 REFUND, VOID = Operation.Type.REFUND, Operation.Type.VOID
@@ -56,6 +56,7 @@ class Decision:
     expected_amount: int | None = None
     seen: RefundTotalsSnapshot | None = None
     is_limited: bool = False
+    despite_replacement: bool = False
 
 
 def accept_request(
@@ -89,10 +90,10 @@ def accept_request(
         ),
     )
     if action == VOID:
-        return move_money(Modification(type=VOID, hold=accept.hold, now=now), own_claim, now=now)
-    marks = {WITHIN_LIMIT_KEY: True} if decision.is_limited else {}
-    refund = Refund(hold=accept.hold, request=marks, compares_refunded=True, now=now)
-    return move_money(refund, own_claim, now=now)
+        return move_money(Modification(type=VOID, hold=accept.void, now=now), own_claim, now=now)
+    return send_refund(
+        accept.command, claim=own_claim, prepare=accept.prepare, on_held=accept.on_held, now=now
+    )
 
 
 def _with_implied_choice(request: OrderRequest, decision: Decision) -> Decision:
@@ -151,6 +152,8 @@ def _check_deduction(request: OrderRequest, plan: Acceptance, decision: Decision
 def _action_of(request: OrderRequest, decision: Decision) -> str:
     """Choose the operation without a lock. `_Accept` checks the choice under the lock."""
     latest = latest_operations([request]).get(request.id)
+    if latest is None and request.status == OrderRequest.Status.ACCEPTED:
+        return ""
     if latest is None:
         return plan_acceptance(request, decision.options).action
     has_failed = PaymentAction.of(latest).status == "failed"
@@ -158,10 +161,10 @@ def _action_of(request: OrderRequest, decision: Decision) -> str:
 
 
 def _check_received(request: OrderRequest, options: Options) -> None:
-    expected = units_to_return(request)
+    expected = requested_units(request)
     for index, quantity in (options.received or {}).items():
         if quantity > (limit := expected.get(index, 0)):
-            message = f"The request has {limit} of line {index} left to return, not {quantity}."
+            message = f"The request has {limit} of line {index} left, not {quantity}."
             raise Invalid(message, errors={"line_items": [message]})
     is_authorised = request.order.payment_status == Order.Payment.AUTHORIZED
     if is_authorised and options.received and options.received != expected:
@@ -194,33 +197,36 @@ class _Accept:
             write([*rows, *self._accepted(request, None)])
         return success_response(request_document(RequestResult(request)))
 
-    def hold(self, order: Order, earlier: Operation | None) -> tuple[int, Rows]:
+    @property
+    def command(self) -> RefundCommand:
+        decision = self.decision
+        return RefundCommand(
+            snapshot=decision.seen,
+            is_from_api=decision.seen is None,
+            is_limited=decision.is_limited,
+            despite_replacement=decision.despite_replacement,
+        )
+
+    def prepare(self, order: Order, earlier: Operation | None) -> RefundCommand:
         request = request_of(order, self.request_id)
-        planned = None
         if earlier is None or not earlier.contradicted_by:
             plan = self._checked_plan(request, earlier)
-            items, planned = plan.items, plan.amount
-        elif "items" in earlier.handler_request:  # the provider has made it, for these items
-            items = ItemChoice.of(earlier.handler_request["items"])
-        else:
-            items = plan_acceptance(request, self.decision.options).items
-        if self.action == VOID:
-            amount, rows = amount_to_capture_or_void(order, earlier, action="void")
-        else:
-            snapshot = self.decision.seen
-            amount, rows = hold_refund(
-                order,
-                earlier,
-                amount=planned,
-                expected=snapshot.refunded if snapshot else None,
-                expected_pending=snapshot.pending if snapshot else None,
-                items=items,
-                now=self.now,
-            )
-        if request.status == OrderRequest.Status.PENDING:
-            action = PaymentAction(type=self.action, status="pending", amount=amount)
-            rows = [*rows, *self._accepted(request, action)]
-        return amount, rows
+            return replace(self.command, amount=plan.amount, items=plan.items)
+        if held := earlier.handler_request.get("items"):  # the provider has made it, for these
+            return replace(self.command, items=ItemChoice.of(held))
+        return replace(self.command, items=plan_acceptance(request, self.decision.options).items)
+
+    def void(self, order: Order, earlier: Operation | None) -> tuple[int, Rows]:
+        self.prepare(order, earlier)
+        amount, rows = amount_to_capture_or_void(order, earlier, action="void")
+        return amount, [*rows, *self.on_held(order, amount)]
+
+    def on_held(self, order: Order, amount: int) -> Rows:
+        request = request_of(order, self.request_id)
+        if request.status != OrderRequest.Status.PENDING:
+            return []
+        action = PaymentAction(type=self.action, status="pending", amount=amount)
+        return self._accepted(request, action)
 
     def _checked_plan(self, request: OrderRequest, earlier: Operation | None) -> Acceptance:
         order, decision = request.order, self.decision
@@ -243,27 +249,17 @@ class _Accept:
                 preconditions=[{"name": "amount_as_expected", "passed": False}],
                 violations=[violation],
             )
-        if plan.action != REFUND:
-            return plan
-        if decision.seen:
-            reject_unseen_offline_refund(order, decision.seen)
-        if decision.is_limited and plan.amount > (
-            left := left_within_limit(order, retry_of=earlier)
-        ):
-            raise AboveLimit(
-                f"{money} is more than the {format_amount(left, order.currency)} that support may"
-                " refund of this order. Finance must accept this request.",
-                order=order,
-                preconditions=[{"name": "within_support_limit", "passed": False}],
-                amount_left=left,
-            )
         return plan
 
     def _accepted(self, request: OrderRequest, action: PaymentAction | None) -> Rows:
         request.accept()
         request.decided_by, request.decided_at = self.claim.actor, self.now
         request.message = self.decision.message
-        if received := self.decision.options.received:
+        received = self.decision.options.received
+        is_cancellation = request.type == OrderRequest.Type.CANCEL and not request.withdrawal
+        if is_cancellation and not (received or is_full_cancellation(request)):
+            received = quantities_of(request.line_items)  # the other units still ship
+        if received:
             request.received_items = [
                 {"index": i, "quantity": received[i]} for i in sorted(received)
             ]

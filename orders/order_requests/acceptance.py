@@ -3,29 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from orders.accounting.order_account import UNCAPTURED
 from orders.accounting.order_units import units_of
 from orders.accounting.refund_records import read_account
 from orders.accounting.refunds_owed import amounts_owed
+from orders.base.order_items import price_of
 from orders.core.request_results import PaymentAction
 from orders.core.rules.address_request_rules import address_obstacle, needs_buyer
 from orders.core.rules.item_rules import (
     ItemChoice,
+    amount_for_items,
     amounts_left,
     plan_item_refund,
     quantities_of,
-    value_of,
+    total_of,
 )
-from orders.core.rules.order_rules import pending_capture_or_void
+from orders.core.rules.order_rules import OrderStateError, amount_to_refund, pending_capture_or_void
 from orders.core.rules.request_rules import (
     CLOSURE_MESSAGES,
     Closure,
     closure_message,
     closure_of,
+    is_full_cancellation,
     order_closure,
-    units_to_return,
+    requested_units,
 )
 from orders.core.rules.withdrawal_rules import delivery_owed, is_full_withdrawal, units_to_send_back
 from orders.models import Operation, Order, OrderRequest
@@ -35,7 +39,7 @@ Type, Status = OrderRequest.Type, OrderRequest.Status
 ANOTHER_REFUND = "Another refund for these items is in progress. Wait for its result."
 CAPTURE_REMAINDER = (
     "The payment is only authorised. Capture the items that the buyer keeps, which releases the"
-    " others and closes this withdrawal."
+    " others and closes this request."
 )
 SHIPPED_SINCE = (
     "Items have shipped since this withdrawal. Approve it first, so that the buyer sends them back."
@@ -53,6 +57,7 @@ class Options:
     `refund_shipping` is for a return, as is `received`: the units that arrived, by line.
     `deduct` says whether unassigned money was for the items; None if the merchant has not chosen.
     A withdrawal that leaves the buyer nothing refunds the shipping, unless it `keeps_shipping`.
+    A user's form has `chosen` items instead of these defaults, and can have a lower `amount`.
     """
 
     restock: bool | None = None
@@ -60,6 +65,8 @@ class Options:
     deduct: bool | None = None
     received: Mapping[int, int] | None = None
     keeps_shipping: bool = False
+    chosen: ItemChoice | None = None
+    amount: int | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,37 +94,48 @@ class Acceptance:
 def plan_acceptance(
     request: OrderRequest, options: Options, *, earlier: Operation | None = None
 ) -> Acceptance:
-    """Return the refund or void for a request. A refund that was not sent keeps its options."""
+    """Return the refund or void for a request. A refund that was not sent keeps its items."""
     order = request.order
     if request.type == Type.ADDRESS or _needs_capture(request):
         return Acceptance()
     if order.payment_status == Order.Payment.AUTHORIZED:
         return Acceptance(action=Operation.Type.VOID, amount=order.amount_total)
-    if held := earlier and earlier.handler_request.get("items"):
-        has_shipping = bool(held["shipping_amount"])
-        options = Options(
-            restock=None if held.get("restocks_unshipped") else held["restock"],
-            refund_shipping=has_shipping,
-            keeps_shipping=not has_shipping,
-        )
-    if (items := _items(request, options)) is None:
+    if earlier and "items" in earlier.handler_request:
+        return _resend(order, earlier)
+    if options.chosen and options.chosen.is_everything:  # the form is empty
+        return Acceptance()
+    if (items := options.chosen or _items(request, options)) is None:
         return Acceptance()
     if items.is_everything or order.is_free:
         return _refund(order.amount_refundable, items)
-    price = value_of(order, plan_item_refund(order, items))
-    if not (earlier and held):
-        return _less_unassigned(request, items, price, deduct=bool(options.deduct))
+    price = total_of(order, items)
+    if options.amount:
+        price = amount_for_items(order, items, options.amount) or 0
+    if items.extra:
+        amount_to_refund(order, price)
+    if options.chosen and price >= sum(amounts_left(order)):  # nothing is left to deduct it from
+        return _refund(min(price, order.amount_refundable), items)
+    return _less_unassigned(request, items, price, deduct=bool(options.deduct))
+
+
+def _resend(order: Order, earlier: Operation) -> Acceptance:
+    """Plan nothing if the items, their price or the deductions have changed since."""
+    held = earlier.handler_request["items"]
+    unshipped = quantities_of(held["lines"], "unshipped")
+    items = replace(ItemChoice.of(held), unshipped=unshipped)
     left = {refund.reference: refund.unassigned for refund in read_account(order).unassigned}
-    covers = {name: min(n, left.get(name, 0)) for name, n in held.get("covers", {}).items()}
-    # 0.4.0 stored neither `paid` nor what it had deducted.
-    owed = price - sum(covers.values()) if "paid" in held else min(price, earlier.amount)
-    return _refund(min(max(owed, 0), order.amount_refundable), replace(items, covers=covers))
+    has_deductions = all(left.get(name, 0) >= amount for name, amount in items.covers.items())
+    with suppress(OrderStateError):
+        if has_deductions and price_of(plan_item_refund(order, items)) >= price_of(held):
+            return _refund(min(earlier.amount, order.amount_refundable), items)
+    return Acceptance()
 
 
 def _needs_capture(request: OrderRequest) -> bool:
     """A void would also cancel the items that the buyer keeps."""
-    is_authorised = request.order.payment_status == Order.Payment.AUTHORIZED
-    return bool(is_authorised and request.withdrawal and not is_full_withdrawal(request))
+    if request.order.payment_status != Order.Payment.AUTHORIZED:
+        return False
+    return not (is_full_withdrawal if request.withdrawal else is_full_cancellation)(request)
 
 
 def _refund(amount: int, items: ItemChoice) -> Acceptance:
@@ -156,7 +174,7 @@ def _less_unassigned(
 
 def _unshipped_value(order: Order) -> int:
     units = _units_to_ship(order)
-    return value_of(order, plan_item_refund(order, ItemChoice(quantities=units))) if units else 0
+    return total_of(order, ItemChoice(quantities=units)) if units else 0
 
 
 def _units_to_ship(order: Order) -> dict[int, int]:
@@ -218,7 +236,7 @@ def _retry_obstacle(request: OrderRequest, failed: Operation) -> str:
 
 
 def _accepted_units(request: OrderRequest, options: Options) -> dict[int, int]:
-    units = units_to_return(request)
+    units = requested_units(request)
     if received := quantities_of(request.received_items or ()) or options.received:
         return {i: min(count, received[i]) for i, count in units.items() if i in received}
     return units
@@ -231,7 +249,7 @@ def _withdrawn_items(request: OrderRequest, options: Options) -> ItemChoice | No
     shipping = 0
     if options.refund_shipping:
         shipping = amounts_left(order)[-1]
-    elif units == units_to_return(request) and not options.keeps_shipping:
+    elif units == requested_units(request) and not options.keeps_shipping:
         shipping = delivery_owed(request)
     restock = not units_to_send_back(request) if options.restock is None else options.restock
     choice = ItemChoice(quantities=units, shipping=shipping, restock=restock, skips_bounced=True)
@@ -246,14 +264,15 @@ def _items(request: OrderRequest, options: Options) -> ItemChoice | None:
         return _withdrawn_items(request, options)
     order, is_return = request.order, request.type == Type.RETURN
     restock = not is_return if options.restock is None else options.restock
-    if is_return:
-        units = _accepted_units(request, options)
-        shipping = amounts_left(order)[-1] if options.refund_shipping else 0
-        choice = ItemChoice(
-            quantities=units, returned=units, shipping=shipping, restock=restock, skips_bounced=True
-        )
-        return choice if units else None
-    if not any(line.shipped for line in units_of(order)):
-        return ItemChoice(restock=restock)
-    units = _units_to_ship(order)
-    return ItemChoice(quantities=units, restock=restock, skips_bounced=True) if units else None
+    units = _accepted_units(request, options)
+    has_shipped = any(line.shipped for line in units_of(order))
+    if not (is_return or has_shipped) and units == _units_to_ship(order):
+        return ItemChoice(restock=restock) if units or not request.line_items else None
+    choice = ItemChoice(
+        quantities=units,
+        returned=units if is_return else {},
+        shipping=amounts_left(order)[-1] if options.refund_shipping and is_return else 0,
+        restock=restock,
+        skips_bounced=True,
+    )
+    return choice if units else None

@@ -10,7 +10,13 @@ from idempotency.rows import track_changes, write
 from orders.core import locks
 from orders.core.audit_entries import Origin
 from orders.core.request_results import obsolete_requests, pending_requests
-from orders.core.rules.request_rules import CLOSED_BY, WITHDRAWN_BY, closure_of
+from orders.core.rules.request_rules import (
+    CLOSED_BY,
+    EXCHANGED_BY,
+    WITHDRAWN_BY,
+    Closure,
+    closure_of,
+)
 from orders.models import Order, OrderRequest
 from orders.order_requests.records import recorded
 
@@ -29,7 +35,8 @@ def close_if_obsolete(order: Order, *, now: datetime) -> None:
     origin = Origin(actor=ACTOR, request_id="", traceparent="", now=now)
     for request in order.requests.filter(status=OrderRequest.Status.PENDING):
         if closure := closure_of(request):
-            _close(request, f"{CLOSED_BY}{closure}", origin)
+            is_exchange = closure == Closure.EXCHANGED
+            _close(request, EXCHANGED_BY if is_exchange else f"{CLOSED_BY}{closure}", origin)
 
 
 def withdraw(request: OrderRequest, *, origin: Origin) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -13,6 +14,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.line_items import line_name
 from orders.accounting.order_units import units_of
+from orders.accounting.replacements import exchanged_units
 from orders.base.actor_names import connection_id_of
 from orders.base.geography.addresses import store_address
 from orders.core.api_objects.request_documents import request_document
@@ -22,7 +24,7 @@ from orders.core.request_results import RequestResult, results_of
 from orders.core.responses import created, success_response
 from orders.core.rules.address_request_rules import address_obstacle, needs_buyer, recipient_of
 from orders.core.rules.item_rules import quantities_of, require_lines
-from orders.core.rules.request_rules import is_open, request_obstacle
+from orders.core.rules.request_rules import is_open, request_obstacle, requested_units
 from orders.errors import Invalid
 from orders.fulfilment.corrections import require_valid_address
 from orders.models import Order, OrderRequest
@@ -32,20 +34,27 @@ from orders.order_requests.records import OrderRequestError, recorded
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 
+TOO_MANY: dict[str, str] = {
+    OrderRequest.Type.RETURN: gettext_noop(
+        "%(limit)s of %(name)s can be returned, not %(quantity)s."
+    ),
+    OrderRequest.Type.CANCEL: gettext_noop(
+        "%(limit)s of %(name)s can be cancelled, not %(quantity)s."
+    ),
+}
+
 
 class TooManyUnits(OrderRequestError):
     """Keeps its values, so that the buyer's page can translate the message."""
 
-    template = gettext_noop("%(limit)s of %(name)s can be returned, not %(quantity)s.")
-
-    def __init__(self, order: Order, **values: int | str) -> None:
-        super().__init__(self.template % values, order)
-        self.values = values
+    def __init__(self, order: Order, template: str, **values: int | str) -> None:
+        super().__init__(template % values, order)
+        self.template, self.values = template, values
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NewRequest:
-    """`quantities` maps a line's index to the units to return. `buyer_id` is who is signed in."""
+    """`quantities` maps a line's index to its units. `buyer_id` is who is signed in."""
 
     type: str
     quantities: Mapping[int, int] = field(default_factory=dict)
@@ -61,13 +70,15 @@ def create_request(
     """Make a request for the claim's order, which the caller must be allowed to read; 201.
 
     Under any key, a request for the same items or address returns the earlier one with 200 if that
-    is still pending, or is younger than `retry_window`. Another address replaces a pending one.
+    is still pending, or is younger than `retry_window`. Other items or another address replace a
+    pending request of the same type. A cancellation without items is for all that have not shipped.
 
     Raises:
         OrderRequestError, Invalid, NotFound, KeyReused
     """
-    if (new.type == OrderRequest.Type.RETURN) != bool(new.quantities):
-        message = "Name the items for a return, and none for another request."
+    is_return = new.type == OrderRequest.Type.RETURN
+    if new.type != OrderRequest.Type.CANCEL and is_return != bool(new.quantities):
+        message = "Name the items for a return, and none for an address change."
         raise Invalid(message, errors={"line_items": [message]})
     if (new.type == OrderRequest.Type.ADDRESS) != bool(new.address):
         message = "Send the address for an address change, and none for another request."
@@ -94,10 +105,10 @@ def create_request(
             return keys.Change(response=response, result_id=last.id)
         if obstacle := request_obstacle(order, new.type, earlier):
             raise OrderRequestError(obstacle, order)
-        request.line_items = _returned_lines(order, new.quantities)
+        request.line_items = _lines(order, new)
         if request.shipping_address:
             _check_address(order, request.shipping_address)
-            _replace_pending(last, request, origin)
+        _replace_pending(last, request, origin)
         location = f"/merchants/{order.merchant_id}/orders/{order.id}/requests/{request.id}"
         return keys.Change(
             response=created(request_document(RequestResult(request)), location=location),
@@ -164,17 +175,24 @@ def _replace_pending(last: OrderRequest | None, request: OrderRequest, origin: O
             "The buyer has approved another address. Wait for the merchant's decision."
         )
         raise OrderRequestError(message, request.order)
+    if last.approved_at and not Counter(requested_units(last)) <= Counter(requested_units(request)):
+        message = gettext_noop("The order has an approved return. Include its items to add others.")
+        raise OrderRequestError(message, request.order)
     withdraw(last, origin=origin)
 
 
-def _returned_lines(order: Order, quantities: Mapping[int, int]) -> list[dict[str, Any]]:
-    require_lines(order, quantities)
-    lines, items = units_of(order), []
-    for index, quantity in sorted(quantities.items()):
+def _lines(order: Order, new: NewRequest) -> list[dict[str, Any]]:
+    require_lines(order, new.quantities)
+    lines, exchanged, items = units_of(order), exchanged_units(order), []
+    for index, quantity in sorted(new.quantities.items()):
         line = lines[index]
-        if quantity > line.returnable:
+        if new.type == OrderRequest.Type.CANCEL:
+            limit, before = line.to_ship, {"removed_before": line.removed + line.removing}
+        else:
+            limit, before = line.returnable, {"exchanged_before": exchanged[index]}
+        if quantity > limit:
             name = line_name(order.line_items[index])
-            raise TooManyUnits(order, limit=line.returnable, name=name, quantity=quantity)
-        returned_before = line.shipped - line.returnable
-        items.append({"index": index, "quantity": quantity, "returned_before": returned_before})
+            raise TooManyUnits(order, TOO_MANY[new.type], limit=limit, name=name, quantity=quantity)
+        before["returned_before"] = line.shipped - line.returnable
+        items.append({"index": index, "quantity": quantity, **before})
     return items

@@ -97,14 +97,15 @@ class Modification:
 class Refund(Modification):
     """A refund request. Syncs the payment first if the provider may have unrecorded refunds.
 
-    The sync runs if the client states the refunded amount that it expects, an earlier attempt was
-    not sent, or the database may have lost a refund. A disputed payment is synced too: only the
-    provider knows whether the rest can be refunded.
+    The sync runs if the caller `compares_refunded`, an earlier attempt was not sent, or the
+    database may have lost a refund. A disputed payment is synced too: only the provider knows
+    whether the rest can be refunded.
     """
 
     type: Operation.Type = Operation.Type.REFUND
     compares_refunded: bool = False
     is_payment_read: bool = False
+    has_read_failed: bool = False
 
     def read(self, context: AttemptContext) -> ModificationSnapshot:
         """Lock the order, and find any refund that this request has already created.
@@ -156,6 +157,7 @@ class NeedsPaymentSync(NeedsPrerequisite):
                 raise StillMisconfigured(not_sent_message(earlier)) from error
             if self.is_doubtful:
                 raise
+            self.refund.has_read_failed = True
 
 
 class StillMisconfigured(ServiceError):

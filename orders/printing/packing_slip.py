@@ -6,10 +6,11 @@ from typing import Any
 
 from django.utils.translation import gettext_noop
 
-from orders.accounting.line_items import line_name, shop_sku
+from orders.accounting.line_items import line_name, product_of, shop_sku
 from orders.accounting.order_units import digital_lines, parcels_of
 from orders.accounting.shipments import paid_option
 from orders.base.locales import active_locale
+from orders.base.order_items import ParcelItem
 from orders.core.messages.destinations import destinations
 from orders.errors import NotFound
 from orders.fulfilment.parcel_contents import left_to_ship
@@ -31,10 +32,10 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
     unshipped = _goods(left_to_ship(order), order) if order.status in Order.UNSHIPPED else {}
     packed_at = [number for number, each in enumerate(parcels, start=1) if each["line_items"]]
     position = int(parcel) if parcel else 0 if unshipped else max(packed_at, default=0)
-    quantities = unshipped
+    items: list[ParcelItem] = [{"index": i, "quantity": n} for i, n in unshipped.items()]
     if position:
         packed = parcels[position - 1]["line_items"]
-        quantities = _goods({item["index"]: item["quantity"] for item in packed}, order)
+        items = [item for item in packed if item["index"] not in digital_lines(order)]
     option = paid_option(order.checkout)
     return {
         "order": order,
@@ -50,13 +51,12 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
         "has_rest": bool(unshipped),
         "lines": [
             {
-                "name": line_name(item),
-                "sku": shop_sku(item),
-                "quantity": quantities[index],
-                "ordered": item["quantity"],
+                "name": line_name(product_of(order.line_items, item)),
+                "sku": shop_sku(product_of(order.line_items, item)),
+                "quantity": item["quantity"],
+                "ordered": order.line_items[item["index"]]["quantity"],
             }
-            for index, item in enumerate(order.line_items)
-            if index in quantities
+            for item in items
         ],
     }
 

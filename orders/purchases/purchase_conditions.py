@@ -77,6 +77,9 @@ def _late_charges(**of: OuterRef) -> QuerySet[Operation]:
     return Operation.late_charges().filter(~Q(contradicted_by=Inline("")), **of)
 
 
+_WAITING_REFUNDS = RefundRequest.objects.filter(
+    order=OuterRef("pk"), status=Inline(RefundRequest.Status.WAITING)
+)
 ORDER_FLAGS: dict[StatusFlag, Q] = {
     StatusFlag.CHARGED_TWICE: Q(
         Exists(
@@ -96,13 +99,9 @@ ORDER_FLAGS: dict[StatusFlag, Q] = {
     StatusFlag.DIFFERS_AT_PROVIDER: ~Q(provider_differs=Inline("")),
     StatusFlag.REFUND_FAILED: OWES_REFUND,
     StatusFlag.RESTORING: IS_RESTORING & Q(status__in=MAY_HAVE_CHANGED),
-    StatusFlag.REFUND_TO_APPROVE: Q(
-        Exists(
-            RefundRequest.objects.filter(
-                order=OuterRef("pk"), status=Inline(RefundRequest.Status.WAITING)
-            )
-        )
-    ),
+    # A request that holds nothing must not take an order out of the queue to ship.
+    StatusFlag.REFUND_TO_APPROVE: Q(Exists(_WAITING_REFUNDS.filter(holds_shipping=True)))
+    | (~Q(status__in=Order.UNSHIPPED) & Q(Exists(_WAITING_REFUNDS))),
     StatusFlag.INQUIRY: Q(_disputes(ExternalMovement.Status.INQUIRY)),
     StatusFlag.WAITING_FOR_PROVIDER: _has_operation(WAITS_FOR_PROVIDER, order=OuterRef("pk")),
     StatusFlag.UNDER_WAY: Q(_being_sent(order=OuterRef("pk"))),
@@ -119,7 +118,8 @@ ORDER_FLAGS: dict[StatusFlag, Q] = {
     ),
     StatusFlag.REFUNDED: IS_REFUNDED_OR_PENDING,
     StatusFlag.CANCELLED: Q(status=Order.Status.CANCELLED),
-    StatusFlag.ITEMS_REFUNDED: HAS_NOTHING_TO_SHIP,
+    # An order can end as refunded without money going back: it was free, or the refund is waived.
+    StatusFlag.ITEMS_REFUNDED: HAS_NOTHING_TO_SHIP | Q(status=Order.Status.REFUNDED),
     StatusFlag.FRAUD_WARNING: ~Q(fraud_warning=Inline(""))
     & Q(status__in=[Inline(status) for status in Order.UNSHIPPED]),
     StatusFlag.AUTHORISED: Q(payment_status=Inline(Order.Payment.AUTHORIZED)),

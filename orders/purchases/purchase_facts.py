@@ -6,7 +6,7 @@ purchases costs one query, plus a few for unusual states.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -27,6 +27,7 @@ from django.db.models import (
     prefetch_related_objects,
 )
 
+from orders.accounting.order_account import OFFLINE
 from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.shipping_holds import Code
 from orders.accounting.store_changes import is_cancelled_in_store, store_notice
@@ -383,7 +384,15 @@ def _refunded_after_offline(order_ids: list[str]) -> set[str]:
         amount__gt=0,
         order__offline_refunds__created_at__lte=F("created_at"),
     )
-    return set(refunds.values_list("order_id", flat=True))
+    return {row.order_id for row in refunds.select_related("order") if not _are_both_assigned(row)}
+
+
+def _are_both_assigned(refund: ExternalMovement) -> bool:
+    """Whether the refund and the money paid another way are known to be for different things."""
+    both = Counter({refund.reference: refund.amount, OFFLINE: refund.order.amount_refunded_offline})
+    for entry in refund.order.item_refunds or ():
+        both -= Counter(entry.get("covers"))
+    return not both
 
 
 def pending_elsewhere(orders: Iterable[Order]) -> dict[str, int]:

@@ -15,10 +15,9 @@ from orders.core.rules.order_rules import OrderStateError
 from orders.errors import first_or_404
 from orders.mails.notices import refund_decided
 from orders.models import Operation, Order, RefundRequest
-from orders.payments.accept import move_money
-from orders.payments.modify import Refund
-from orders.refunds.refund_order import hold_refund
+from orders.refunds.refund_command import RefundCommand
 from orders.refunds.refund_request_rules import require_undecided
+from orders.refunds.send_refund import send_refund
 from orders.refunds.store_request_rules import confirm_with_store, reject_outdated
 
 
@@ -48,13 +47,22 @@ def approve_refund(*, request_id: str, claim: Claim, now: datetime) -> ActionRes
         request.status == RefundRequest.Status.WAITING or RefundRequest.not_sent().contains(request)
     ):
         confirm_with_store(request)
-    refund = Refund(
-        hold=partial(_hold, request_id=request.id, claim=claim, now=now),
-        request={"reason": request.reason, "refund_request": request.id},
-        compares_refunded=True,
+    command = RefundCommand(
+        amount=request.amount,
+        items=ItemChoice.load(request.items) if request.items else None,
+        reason=request.reason,
+        expected_refunded=request.amount_refunded_seen,
+        expected_pending=request.amount_refund_pending_seen,
+        despite_replacement=True,  # the approval's form states it
+    )
+    return send_refund(
+        command,
+        claim=_claim_of(request, claim),
+        prepare=partial(_check, command=command, request_id=request.id, claim=claim),
+        on_held=lambda order, _: _approve(locks.refund_request(request_id), order, claim, now=now),
+        request_id=request.id,
         now=now,
     )
-    return move_money(refund, _claim_of(request, claim), now=now)
 
 
 def _claim_of(request: RefundRequest, claim: Claim) -> Claim:
@@ -74,9 +82,14 @@ def _claim_of(request: RefundRequest, claim: Claim) -> Claim:
     )
 
 
-def _hold(
-    order: Order, earlier: Operation | None, *, request_id: str, claim: Claim, now: datetime
-) -> tuple[int, Rows]:
+def _check(
+    order: Order,
+    earlier: Operation | None,
+    *,
+    command: RefundCommand,
+    request_id: str,
+    claim: Claim,
+) -> RefundCommand:
     request = locks.refund_request(request_id)
     if request.asked_by == claim.actor:
         raise OwnRequest(
@@ -84,24 +97,16 @@ def _hold(
             order=order,
             preconditions=[{"name": "second_person", "passed": False}],
         )
-    is_waiting = request.status == RefundRequest.Status.WAITING
-    if not is_waiting and earlier is None:
+    if earlier is None:
         require_undecided(request)
     if request.is_from_store and not (earlier and earlier.contradicted_by):
         reject_outdated(request, order)
-    held_amount, rows = hold_refund(
-        order,
-        earlier,
-        amount=request.amount,
-        expected=request.amount_refunded_seen,
-        expected_pending=request.amount_refund_pending_seen,
-        items=ItemChoice.load(request.items) if request.items else None,
-        now=now,
-    )
-    return held_amount, [*rows, *(_approve(request, order, claim, now=now) if is_waiting else [])]
+    return command
 
 
 def _approve(request: RefundRequest, order: Order, claim: Claim, *, now: datetime) -> Rows:
+    if request.status != RefundRequest.Status.WAITING:
+        return []
     request.approve()
     request.decided_by, request.decided_at = claim.actor, now
     facts = {"refund_request": request.id, "amount": request.amount, "currency": request.currency}

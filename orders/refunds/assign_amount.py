@@ -85,13 +85,14 @@ def plan_assignment(
 
 
 def remove_free_items(*, claim: Claim, items: ItemChoice, now: datetime) -> ActionResponse:
-    """Remove free units; 200 with the order. Raises the same errors as a refund of them."""
+    """Remove free units, or all of a free order; 200 with the order. Raises as a refund does."""
 
     def choose(order: Order) -> ItemChoice:
         assert are_free(order, items)
         if not is_captured(order):
             require_allowed(order, "refund")
-        plan_item_refund(order, items)
+        if not plan_item_refund(order, items)["lines"]:
+            raise _conflict(order, "The order was free, and none of its items is left.")
         return items
 
     return _remove_units(claim, "remove_items", choose, now=now)

@@ -1,4 +1,4 @@
-"""Close a failed refund or a store's request as paid another way. Moves no money."""
+"""Record a refund that was paid another way, such as in cash. Moves no money."""
 
 from __future__ import annotations
 
@@ -10,16 +10,13 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.order_account import OFFLINE
-from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.store_changes import StoreChanges
 from orders.clock import database_now
 from orders.core import audit_entries, events, locks
 from orders.core.noted_holds import update_refund_request_holds
 from orders.core.responses import success_response
 from orders.core.rules.item_rules import ItemChoice
-from orders.core.rules.order_rules import InvalidTransition
-from orders.currencies import format_amount
-from orders.errors import Invalid, ServiceError
+from orders.errors import ServiceError
 from orders.models import OfflineRefund, Order, RefundRequest
 from orders.payments.effects import balance, refunded_items
 from orders.payments.effects.code_uses import return_code_uses
@@ -27,39 +24,46 @@ from orders.payments.effects.reservations import sync_order_reservation
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
-from orders.refunds.refund_request_rules import require_undecided
+from orders.refunds.refund_command import RefundCommand, confirmed_plan
+from orders.refunds.refund_request_rules import owed_as_expected, owed_error, require_undecided
 from orders.refunds.store_request_rules import reject_outdated
 
-NOTHING_OWED = "No failed refund is owed to the buyer."
+NOTHING_LEFT = "Nothing is left to refund."
 REQUEST_PENDING = "A refund of this order is awaiting approval. Finance must decide it first."
 
 
 def why_no_offline_refund(order: Order, *, owed: int) -> str:
     """Return why a payment made another way cannot be recorded now, or ""."""
-    if not owed:
-        return NOTHING_OWED
+    if not owed and order.amount_undisputed <= order.amount_refunded_offline:
+        return NOTHING_LEFT
     is_requested = order.refund_requests.filter(status=RefundRequest.Status.WAITING).exists()
     return REQUEST_PENDING if is_requested else ""
 
 
-def record_offline_refund(
-    *, amount: int, note: str, expected_owed: int, claim: Claim, now: datetime
+def record_as_paid(
+    command: RefundCommand, *, expected_owed: int, claim: Claim, now: datetime
 ) -> ActionResponse:
-    """Record the refund once per key. The amount is then neither owed nor refundable.
+    """Record a refund that `is_offline`, once per key. Its amount is then not owed or refundable.
 
     Raises:
-        InvalidTransition: nothing is owed, the amount owed has changed, or a request is pending.
-        Invalid: the amount is more than is owed.
-        NotFound, KeyReused, RequestInProgress
+        InvalidTransition: the amount owed has changed, or a request is pending.
+        NotFound, KeyReused, RequestInProgress, and the errors of `confirmed_plan`.
     """
 
-    def pay(order: Order) -> tuple[int, Rows]:
-        _check(order, amount, expected_owed)
+    def pay(order: Order) -> tuple[OfflineRefund, Rows]:
+        owed = owed_as_expected(order, expected_owed)
+        if problem := why_no_offline_refund(order, owed=owed):
+            raise owed_error(order, problem)
+        amount = confirmed_plan(order, command).amount
         order.amount_refunded_offline += amount
-        refunded_items.paid_another_way(amount, order)
-        return amount, []
+        refunded_items.paid_another_way(amount, order, command.items)
+        if not (command.items and order.item_refunds):
+            return OfflineRefund(amount=amount), []
+        entry = order.item_refunds[-1]
+        unrelated = max(amount - entry.get("repays", amount), 0)
+        return OfflineRefund(amount=amount, amount_unrelated=unrelated, items_id=entry["id"]), []
 
-    return _record(pay, note, claim, now=now)
+    return _record(pay, command.reason, claim, now=now)
 
 
 def record_request_as_paid(
@@ -72,7 +76,7 @@ def record_request_as_paid(
         AlreadyDecided, NotFound, KeyReused, RequestInProgress
     """
 
-    def pay(order: Order) -> tuple[int, Rows]:
+    def pay(order: Order) -> tuple[OfflineRefund, Rows]:
         request = locks.refund_request(request_id)
         require_undecided(request)
         reject_outdated(request, order)
@@ -88,28 +92,23 @@ def record_request_as_paid(
         rows = update_refund_request_holds(
             order, is_waiting=False, origin=keys.origin(claim, None, now=now)
         )
-        return request.amount, [request, *rows]
+        return OfflineRefund(amount=request.amount), [request, *rows]
 
     return _record(pay, note, claim, now=now)
 
 
 def _record(
-    pay: Callable[[Order], tuple[int, Rows]], note: str, claim: Claim, *, now: datetime
+    pay: Callable[[Order], tuple[OfflineRefund, Rows]], note: str, claim: Claim, *, now: datetime
 ) -> ActionResponse:
     def record(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
-        amount, rows = pay(order)
-        refund = OfflineRefund(
-            order=order,
-            amount=amount,
-            note=note,
-            recorded_by=claim.actor,
-            # It must sort after the failures that it covers, which either clock may have dated.
-            created_at=max(now, database_now()),
-        )
+        refund, rows = pay(order)
+        refund.order, refund.note, refund.recorded_by = order, note, claim.actor
+        # It must sort after the failures that it covers, which either clock may have dated.
+        refund.created_at = max(now, database_now())
         return_code_uses(order)
         order.updated_at = now
-        facts = {"amount": amount, "currency": order.currency}
+        facts = {"amount": refund.amount, "currency": order.currency}
         entry = audit_entries.decided(
             claim, "offline_refund", order=order, facts=facts, reason=note, now=now
         )
@@ -125,21 +124,3 @@ def _record(
     except ServiceError as error:
         keys.record_rejection(claim, error, None, now=now)
         raise
-
-
-def _check(order: Order, amount: int, expected_owed: int) -> None:
-    owed = amounts_owed([order.id])[order.id]
-    money = format_amount(owed, order.currency)
-    problem = why_no_offline_refund(order, owed=owed)
-    if not problem and owed != expected_owed:
-        problem = f"The amount owed to the buyer has changed to {money}. Nothing was recorded."
-    if problem:
-        raise InvalidTransition(
-            problem,
-            order=order,
-            preconditions=[{"name": "refund_owed", "passed": False}],
-            violations=[problem],
-        )
-    if not 0 < amount <= owed:
-        message = f"Enter an amount above zero and up to the {money} that is owed."
-        raise Invalid(message, errors={"amount": [message]})

@@ -10,12 +10,11 @@ from django.db.models import Q
 
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import ActionResponse, Claim
-from idempotency.rows import Rows
 from orders.accounting.fees import fees_of
 from orders.accounting.line_items import line_name
 from orders.accounting.order_account import Account
 from orders.accounting.refund_records import read_account
-from orders.accounting.store_changes import StoreChanges, rounding_of
+from orders.accounting.store_changes import amount_unlisted, rounding_of
 from orders.base.digests import Record, digest_of
 from orders.base.shares import spread
 from orders.core.request_results import units_in_open_return
@@ -25,14 +24,13 @@ from orders.core.rules.order_rules import AmountRefundedChanged
 from orders.currencies import format_amount, get_currency
 from orders.errors import Invalid
 from orders.models import Operation, Order
-from orders.payments.accept import move_money
-from orders.payments.modify import Refund
-from orders.refunds.refund_order import hold_refund
+from orders.refunds.refund_command import RefundCommand, plan_refund
+from orders.refunds.send_refund import send_refund
 from orders.refunds.store_questions import (
+    confirmation_questions,
     goodwill_questions,
     repeat_questions,
     require_answers,
-    unassigned_questions,
     unit_questions,
     with_answers,
 )
@@ -85,20 +83,17 @@ def refund_from_store(*, claim: Claim, refund: StoreRefund, now: datetime) -> Ac
     """Refund exactly the form's amount, if the store showed the same refunds as Sarvex has.
 
     Raises:
-        AnswersNeeded, and any error from `refund_order`.
+        AnswersNeeded, and any error from `send_refund`.
     """
-    request = Refund(
-        hold=partial(_hold, refund=refund, now=now),
-        request={"reason": refund.reason} if refund.reason else {},
-        compares_refunded=True,
-        now=now,
-    )
-    return move_money(request, claim, now=now)
+    command = RefundCommand(amount=refund.amount, reason=refund.reason)
+    prepare = partial(_with_items, command=command, refund=refund)
+    return send_refund(command, claim=claim, prepare=prepare, now=now)
 
 
-def _hold(
-    order: Order, earlier: Operation | None, *, refund: StoreRefund, now: datetime
-) -> tuple[int, Rows]:
+def _with_items(
+    order: Order, earlier: Operation | None, *, command: RefundCommand, refund: StoreRefund
+) -> RefundCommand:
+    """Return the command with the form's items, once staff have answered every question."""
     entered = _item_choice(order, refund)
     items = entered and with_answers(entered, refund.answers)
     if not (earlier and earlier.contradicted_by):
@@ -112,11 +107,13 @@ def _hold(
             _check_charges(order, account, refund)
             questions += unit_questions(order, account, entered)
             questions += goodwill_questions(order, account, entered)
-        if items and (unassigned := list(unassigned_questions(order, account, items))):
-            questions += unassigned
-            items = replace(items, despite_unassigned=True)
+        warnings = plan_refund(order, replace(command, items=items), earlier).warnings
+        questions += confirmation_questions(account, refund.amount, warnings)
         require_answers(order, questions, refund.answers)
-    return hold_refund(order, earlier, amount=refund.amount, expected=None, items=items, now=now)
+        # A refund that a restore lost may have had items, so a manager must assign it instead.
+        if items and not any(unassigned.is_lost for unassigned in account.unassigned):
+            items = replace(items, despite_unassigned=True)
+    return replace(command, items=items, despite_replacement=True)
 
 
 def _describe_discrepancy(order: Order, refund: StoreRefund) -> str:
@@ -134,10 +131,7 @@ def _describe_discrepancy(order: Order, refund: StoreRefund) -> str:
     in_store = refund.refunded + (removed if removed > rounding else 0)
     uncaptured = max(order.amount_total - order.amount_captured, 0)
     in_sarvex = uncaptured + order.amount_refunded + order.amount_refunded_offline
-    # The store never gets a failed refund that was paid another way. This form must not repeat it.
-    changes = StoreChanges.of(order)
-    unlisted = changes.unlisted if changes.entries else order.amount_refunded_offline
-    if in_store + unlisted == in_sarvex and refund.amount != unlisted:
+    if in_store + amount_unlisted(order) == in_sarvex:
         return ""
     if in_store < in_sarvex:
         return (

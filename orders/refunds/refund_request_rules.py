@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from orders.accounting.refunds_owed import amounts_owed
 from orders.core.rules.order_rules import InvalidTransition, OrderStateError
 from orders.currencies import format_amount
 from orders.models import Order, RefundRequest
@@ -42,6 +43,22 @@ def reject_unseen_offline_refund(order: Order, snapshot: RefundTotalsSnapshot) -
     """Raise `AlreadyRefundedOffline` if the offline total has changed since the form was shown."""
     if order.amount_refunded_offline != snapshot.offline:
         raise AlreadyRefundedOffline(order)
+
+
+def owed_as_expected(order: Order, expected: int) -> int:
+    """Return what is owed after failed refunds. Raises `InvalidTransition` if it has changed."""
+    if (owed := amounts_owed([order.id])[order.id]) != expected:
+        money = format_amount(owed, order.currency)
+        message = f"The amount owed to the buyer has changed to {money}. Nothing was recorded."
+        raise owed_error(order, message)
+    return owed
+
+
+def owed_error(order: Order, violation: str) -> InvalidTransition:
+    preconditions = [{"name": "refund_owed", "passed": False}]
+    return InvalidTransition(
+        violation, order=order, preconditions=preconditions, violations=[violation]
+    )
 
 
 def require_undecided(request: RefundRequest) -> None:

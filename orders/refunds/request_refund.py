@@ -2,26 +2,27 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import datetime
 
 from django.db import transaction
 
-from idempotency.responses import Claim
+from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import write
+from orders.accounting.order_account import account_of
 from orders.core import audit_entries
-from orders.core.rules.item_rules import ItemChoice, amount_for_items
-from orders.core.rules.order_rules import OrderStateError, amount_to_refund, check_expected_refunded
+from orders.core.rules.item_rules import ItemChoice
+from orders.core.rules.order_rules import OrderStateError
 from orders.errors import ServiceError
 from orders.mails.notices import refund_requested
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import new_refund_request_id
 from orders.payments.modify import order_of, record_order_rejection
 from orders.payments.retries.keys import KeyReused
-from orders.refunds.refund_request_rules import (
-    RefundTotalsSnapshot,
-    reject_unseen_offline_refund,
-    require_undecided,
-)
+from orders.refunds.refund_command import RefundCommand, RefundPlan, confirmed_plan
+from orders.refunds.refund_request_rules import require_undecided
+from orders.refunds.send_refund import send_refund
+from orders.refunds.support_limit import AboveLimit
 
 
 class AlreadyRequested(OrderStateError):
@@ -30,65 +31,65 @@ class AlreadyRequested(OrderStateError):
     code = "operation_in_progress"
 
 
-def request_refund(
-    *,
-    claim: Claim,
-    amount: int | None,
-    reason: str,
-    snapshot: RefundTotalsSnapshot,
-    items: ItemChoice | None = None,
-    now: datetime,
-) -> RefundRequest:
+def refund_or_request(
+    command: RefundCommand, *, claim: Claim, now: datetime
+) -> ActionResponse | RefundRequest:
+    """Send a user's refund, or request approval if it exceeds their limit. A key does only one."""
+    with suppress(AboveLimit):
+        return send_within_limit(command, claim=claim, now=now)
+    return request_approval(command, claim=claim, now=now)
+
+
+def send_within_limit(command: RefundCommand, *, claim: Claim, now: datetime) -> ActionResponse:
+    """Raises `AboveLimit` also if the key has a request, and `AlreadyDecided` after that."""
+    requests = RefundRequest.objects.filter(merchant_id=claim.merchant, idempotency_key=claim.key)
+
+    def unless_requested(*_: object) -> RefundCommand:
+        for request in requests.all():
+            require_undecided(request)
+            raise AboveLimit("This refund awaits approval.", order=request.order, preconditions=[])
+        return command
+
+    unless_requested()  # once approved, the key has the approver's fingerprint
+    return send_refund(command, claim=claim, prepare=unless_requested, now=now)
+
+
+def request_approval(command: RefundCommand, *, claim: Claim, now: datetime) -> RefundRequest:
     """Create a refund request at most once per key. No money moves until it is approved.
 
-    The refund will use the claim's key. `amount` is in minor units of the order's currency; None
-    fixes it at the current refundable amount. The order's refund totals must match `snapshot`, both
-    now and at approval.
+    The refund will use the claim's key, and the order's refund totals must not change before then.
 
     Raises:
-        InvalidTransition, RefundExceedsCaptured, AmountRefundedChanged, OperationInProgress: the
-            refund itself would be rejected.
         AlreadyRequested: the order has another pending request.
         AlreadyDecided: the key belongs to a request that has been decided.
-        NotFound, KeyReused
+        NotFound, KeyReused, and the errors of `confirmed_plan`.
     """
     try:
-        return _request(claim, amount, items, reason, snapshot, now=now)
+        return _request(command, claim, now=now)
     except ServiceError as error:
         record_order_rejection(claim, error, action="refund", now=now)
         raise
 
 
 @transaction.atomic(durable=True)
-def _request(
-    claim: Claim,
-    amount: int | None,
-    items: ItemChoice | None,
-    reason: str,
-    snapshot: RefundTotalsSnapshot,
-    *,
-    now: datetime,
-) -> RefundRequest:
+def _request(command: RefundCommand, claim: Claim, *, now: datetime) -> RefundRequest:
     order = order_of(claim)
     earlier = RefundRequest.objects.filter(
         merchant_id=claim.merchant, idempotency_key=claim.key
     ).first()
     if earlier is not None:
-        return _repeated(earlier, claim, amount, items)
-    check_expected_refunded(order, snapshot.refunded, expected_pending=snapshot.pending)
-    reject_unseen_offline_refund(order, snapshot)
-    requested_amount = amount_to_refund(
-        order, amount_for_items(order, items, amount) if items else amount
-    )
+        return _repeated(earlier, claim, command.amount, command.items)
+    plan = confirmed_plan(order, command)
     _reject_second_request(order)
     request = RefundRequest(
         id=new_refund_request_id(),
         merchant_id=order.merchant_id,
         order=order,
-        amount=requested_amount,
+        amount=plan.amount,
         currency=order.currency,
-        reason=reason,
-        items=items.dump() if items else None,
+        reason=command.reason,
+        items=plan.items.dump() if plan.items else None,
+        holds_shipping=_may_be_for_units(order, plan),
         amount_refunded_seen=order.amount_refunded,
         amount_refund_pending_seen=order.amount_refund_pending,
         idempotency_key=claim.key,
@@ -96,12 +97,21 @@ def _request(
         asked_at=now,
     )
     request.save(force_insert=True)
-    facts = {"refund_request": request.id, "amount": requested_amount, "currency": order.currency}
+    facts = {"refund_request": request.id, "amount": plan.amount, "currency": order.currency}
     entry = audit_entries.decided(
-        claim, "request_refund", order=order, facts=facts, reason=reason, now=now
+        claim, "request_refund", order=order, facts=facts, reason=command.reason, now=now
     )
     write([entry, *refund_requested(request, traceparent=claim.traceparent)])
     return request
+
+
+def _may_be_for_units(order: Order, plan: RefundPlan) -> bool:
+    """Whether the refund names units, or reaches the price of the cheapest one that could ship."""
+    account = account_of(order)
+    lines = [line for line in account.lines if line.to_ship] or account.lines
+    cheapest = min(filter(None, (account.unit_price(line.index) for line in lines)), default=0)
+    has_units = bool(plan.items and plan.items.quantities)
+    return has_units or plan.amount + account.amount_unassigned >= cheapest
 
 
 def _repeated(

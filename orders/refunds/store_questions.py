@@ -6,17 +6,17 @@ An answer names the amount or units that it was given for, so it is void once th
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from orders.accounting.line_items import line_name
 from orders.accounting.order_account import Account
-from orders.accounting.store_changes import rounding_of
+from orders.accounting.store_changes import amount_unlisted, rounding_of
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
 from orders.models import Order
-from orders.refunds.unassigned_rules import double_refund_warning
+from orders.refunds.refund_command import REPLACED, UNASSIGNED
 
 # The line's index and quantity, and then its returned and unshipped units.
 UNITS_ANSWER = re.compile(r"units:([0-9]+):([0-9]+):([0-9]+):([0-9]+)")
@@ -67,6 +67,12 @@ def repeat_questions(order: Order, account: Account, amount: int) -> Iterator[Qu
             f"{money} has already been refunded {times} on this order.",
             {f"repeat:{amount}:{count}": "Refund the same amount again"},
         )
+    if amount == amount_unlisted(order):
+        yield Question(
+            f"The buyer has already had {format_amount(amount, order.currency)} back another way,"
+            " which this page does not show.",
+            {f"offline:{amount}": "This refund is in addition"},
+        )
 
 
 def unit_questions(order: Order, account: Account, items: ItemChoice) -> Iterator[Question]:
@@ -111,9 +117,12 @@ def goodwill_questions(order: Order, account: Account, items: ItemChoice) -> Ite
         )
 
 
-def unassigned_questions(order: Order, account: Account, items: ItemChoice) -> Iterator[Question]:
-    """A refund that a restore lost may have had items, so a manager must assign it instead."""
-    is_lost = any(refund.is_lost for refund in account.unassigned)
-    if not is_lost and (warning := double_refund_warning(order, items, is_strict=True)):
-        answer = f"unrelated:{account.amount_unassigned}:{sum(items.split) + items.shipping}"
-        yield Question(warning, {answer: "That money was for something else"})
+def confirmation_questions(
+    account: Account, amount: int, warnings: Mapping[str, str]
+) -> Iterator[Question]:
+    """Ask for the confirmations in a `RefundPlan`, except about a refund that a restore lost."""
+    if UNASSIGNED in warnings and not any(refund.is_lost for refund in account.unassigned):
+        answer = f"unrelated:{account.amount_unassigned}:{amount}"
+        yield Question(warnings[UNASSIGNED], {answer: "That money was for something else"})
+    if REPLACED in warnings:
+        yield Question(warnings[REPLACED], {f"replaced:{amount}": "Refund it as well"})

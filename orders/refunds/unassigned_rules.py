@@ -1,4 +1,4 @@
-"""Block a refund by item when an unassigned amount may already have covered those items."""
+"""Find the unassigned amounts that may already have covered a refund's items."""
 
 from __future__ import annotations
 
@@ -11,13 +11,8 @@ from orders.base.order_items import ItemRefund, price_of
 from orders.base.shares import prorate
 from orders.core.failed_refunds import failed_refunds_of
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
-from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
 from orders.models import Order
-
-
-class PossiblyRefunded(InvalidTransition):
-    """The buyer may already have been refunded for the items."""
 
 
 def describe_unassigned(refund: SplitRefund, currency: str) -> str:
@@ -27,33 +22,20 @@ def describe_unassigned(refund: SplitRefund, currency: str) -> str:
     return f"{format_amount(refund.unassigned, currency)} {verb}"
 
 
-def reject_if_possibly_refunded(order: Order, choice: ItemChoice, *, is_strict: bool) -> None:
-    """Raise `PossiblyRefunded` if the refund needs a confirmation that it lacks.
+def double_refund_warning(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
+    """Return why the buyer may already have been refunded for these items, or "".
 
     Unless `is_strict`, only money with a particular link to the items counts. Programs that were
     written for earlier releases refund items after goodwill without a confirmation.
     """
-    if not choice.despite_unassigned and (
-        warning := double_refund_warning(order, choice, is_strict=is_strict)
-    ):
-        raise PossiblyRefunded(
-            f"{warning} Nothing was refunded. Assign that money first, or confirm this refund with"
-            " despite_unassigned.",
-            order=order,
-            preconditions=[{"name": "nothing_unassigned", "passed": False}],
-            violations=[warning],
-        )
-
-
-def double_refund_warning(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
-    """Return why the buyer may already have been refunded for these items, or ""."""
     if not account_of(order).amount_unassigned:
         return ""
     account, items = read_account(order), plan_item_refund(order, choice)
-    price = price_of(items)
+    price = price_of(items) + sum(choice.amounts.values())
     if choice.is_everything or order.amount_refundable <= price - account.amount_unassigned:
         return ""  # the refundable amount leaves the unassigned money out
     prices = [account.unit_price(line["index"]) for line in items["lines"]]
+    prices += choice.amounts.values()
     cheapest = min(filter(None, prices), default=items["shipping_amount"])
     failed_since = _first_failure(order, items)
     is_unshipped = any(line["unshipped"] for line in items["lines"])
@@ -67,6 +49,7 @@ def double_refund_warning(order: Order, choice: ItemChoice, *, is_strict: bool) 
         fits = _fits(amount, items, account) or (
             amount == refund.unassigned and _fits(account.amount_unassigned, items, account)
         )
+        fits |= amount in (price, *choice.amounts.values())
         if refund.is_lost or fits or (failed_since and refund.at >= failed_since):
             certain.append(refund)
         elif (refund.id == UNCAPTURED and is_unshipped) or is_strict:

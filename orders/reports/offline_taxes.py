@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator
+from copy import copy
 from datetime import UTC, datetime
 
 from orders.accounting.order_account import OFFLINE, SplitRefund, account_of
@@ -27,10 +28,12 @@ def offline_taxes(order_ids: Collection[str]) -> Iterator[tuple[str, int, ByRate
     for order, account in orders_with_accounts(order_ids):
         kept, total = sum(part.total for part in account.kept), 0
         earlier: ByRate = {}
-        for refund in refunds[order.id]:
+        for count, refund in enumerate(refunds[order.id], start=1):
             amount = min(refund.amount, kept - total)
             total += amount
             paid = SplitRefund(id=OFFLINE, reference=OFFLINE, amount=total, at=LAST)
-            rates = tax_by_rate(order.checkout, account_of(order, [*account.history, paid]))
+            before, later = copy(order), {each.items_id for each in refunds[order.id][count:]}
+            before.item_refunds = [e for e in order.item_refunds or () if e["id"] not in later]
+            rates = tax_by_rate(order.checkout, account_of(before, [*account.history, paid]))
             yield str(refund.id), amount, less(rates.refunds[OFFLINE], earlier)
             earlier = rates.refunds[OFFLINE]

@@ -43,6 +43,13 @@ def unrecorded_restocks(order: OrderSnapshot, stored: StoredOrder) -> list[Refun
     return unrecorded
 
 
+def is_all_restocked(order: OrderSnapshot) -> bool:
+    """Whether a free order has ended so that its copy can be cancelled, which restocks it all."""
+    removals = order.items.removals if order.items else ()
+    lines = (line for removal in removals for line in removal.lines)
+    return order.is_emptied and all(line.restocked == line.quantity for line in lines)
+
+
 def may_repeat_restock(order: OrderSnapshot) -> bool:
     """Whether units to restock may be in the store's record of a refund that a restore lost."""
     return any(refund.is_lost for refund in order.refunds) and bool(restocks(order))
@@ -83,7 +90,8 @@ def replacements(order: OrderSnapshot) -> list[Parcel]:
 
 def deductions(parcel: Parcel) -> dict[str, ItemQuantity]:
     """Return a replacement's lines by the name of their adjustment."""
-    return {f"{parcel['id']}_{item['index']}": item for item in parcel["line_items"]}
+    items = [] if parcel.get("came_back") else parcel["line_items"]
+    return {f"{parcel['id']}_{item['index']}": item for item in items}
 
 
 def limited_codes(order: OrderSnapshot) -> list[str]:

@@ -19,7 +19,8 @@ SHIPPED_SHORT = (
 def is_closed(order: OrderSnapshot) -> bool:
     """Whether the order was voided or fully refunded, so the store may delete its copy."""
     offline = order.refunded_offline
-    return order.is_cancelled or (order.refunded + offline > 0 and order.kept <= offline)
+    is_refunded = order.refunded + offline > 0 and order.kept <= offline
+    return order.is_cancelled or order.is_emptied or is_refunded
 
 
 def is_repaid(order: OrderSnapshot) -> bool:

@@ -11,7 +11,7 @@ from copy import copy
 
 from orders.accounting.order_account import OFFLINE, RefundPart, uncaptured_reference
 from orders.accounting.refund_records import read_account
-from orders.base.order_items import PENDING, ItemRefund, restocked
+from orders.base.order_items import PENDING, ItemRefund, money_off, restocked
 from orders.models import Operation, Order
 from orders.models.refund_requests import STORE
 from orders.stores.records import ItemsUpdate, Refund, Removal, RemovedUnits
@@ -49,6 +49,8 @@ def offline_parts(order: Order) -> tuple[RefundPart, ...]:
     for line in (line for entry in entries for line in entry["lines"]):
         amounts[line["index"]] += line["amount"]
         units[line["index"]] += line["quantity"]
+    for entry in entries:
+        amounts.update(money_off(entry))
     count = len(order.line_items)
     amounts[count] = sum(entry["shipping_amount"] for entry in entries)
     return tuple(RefundPart(amount=amounts[i], tax=0, quantity=units[i]) for i in range(count + 1))
@@ -59,6 +61,7 @@ def _refunds(order: Order) -> tuple[Refund, ...]:
     approved = [refund.request_id for refund in account.refunds if refund.request_id]
     requests = order.refund_requests.filter(id__in=approved, asked_by=STORE)
     from_store = set(requests.values_list("id", flat=True))
+    kept = {entry["id"]: tuple(money_off(entry)) for entry in order.item_refunds or ()}
     return tuple(
         Refund(
             reference=r.reference,
@@ -66,6 +69,7 @@ def _refunds(order: Order) -> tuple[Refund, ...]:
             reason=r.reason,
             parts=r.parts,
             is_by_item=bool(r.items_id),
+            kept_lines=kept.get(r.items_id, ()),
             is_lost=r.is_lost,
             is_store_request=r.request_id in from_store,
         )

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from orders.accounting.line_items import line_name
 from orders.accounting.replacements import parcel_purpose
@@ -207,7 +207,7 @@ def _describe(order: OrderSnapshot, parcel: Parcel) -> str:
     return f"{items} ({' '.join(filter(None, details))})" if any(details) else items
 
 
-def _items(order: OrderSnapshot, units: list[ItemQuantity]) -> str:
+def _items(order: OrderSnapshot, units: Iterable[ItemQuantity]) -> str:
     return ", ".join(
         f"{item['quantity']} × {line_name(order.line_items[item['index']])}" for item in units
     )

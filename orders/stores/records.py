@@ -34,6 +34,7 @@ class Refund:
     is_lost: bool = field(default=False, compare=False)  # a restore lost its items
     stored_id: str = field(default="", compare=False)  # the store's key, if it gives one
     is_by_item: bool = field(default=False, compare=False)
+    kept_lines: tuple[int, ...] = field(default=(), compare=False)  # those with money off
     # Whether it pays the request that a change by the store's staff opened.
     is_store_request: bool = field(default=False, compare=False)
     entered: tuple[int, ...] = field(default=(), compare=False)
@@ -142,6 +143,7 @@ class OrderSnapshot:
     created_at: datetime
     is_paid: bool = True
     is_cancelled: bool = False
+    is_emptied: bool = False  # it was free, and every unit was taken off
     is_shipped: bool = False
     refunds: tuple[Refund, ...] = ()
     # The captured amount less refunds, and their sum with any amount that was never captured.

@@ -64,6 +64,7 @@ class Matching:
             amount=order.refunded_offline,
             parts=order.offline_parts,
             is_by_item=bool(order.offline_parts),
+            kept_lines=tuple(i for i, part in enumerate(order.offline_parts[:-1]) if part.amount),
         )
         self.offline = Repayment(cash, cash.amount)
         self.repayments = [self.offline, *self.refunds]
@@ -102,8 +103,13 @@ class Matching:
         for each in repayments:
             lines = _lines(each.refund)
             for key in self._keys(each, pool):
-                if (index := line_of(key)) is not None and index in lines:
-                    each.take(pool, [key], each.refund.parts[index].amount - each.on_line(index))
+                if (index := line_of(key)) is None or index not in lines:
+                    continue
+                part = each.refund.parts[index]
+                # Money off a line is not a part of the price of units that staff took off.
+                has_units = self._stored.edits and self._stored.edits.units(index)
+                if part.quantity or not has_units or pool[key] <= part.amount + self._rounding:
+                    each.take(pool, [key], part.amount - each.on_line(index))
         for each in repayments:
             each.take(pool, self._of_same_amount(each, pool))
 
@@ -163,7 +169,11 @@ class Matching:
 
 def _lines(refund: Refund) -> list[int]:
     """Return the indexes of the parts that a refund is for. A refund by amount has none."""
-    lines = [index for index, part in enumerate(refund.parts) if part.quantity]
+    lines = [
+        index
+        for index, part in enumerate(refund.parts)
+        if part.quantity or index in refund.kept_lines
+    ]
     has_shipping = (lines or refund.is_by_item) and refund.parts[-1].amount
     return [*lines, len(refund.parts) - 1] if has_shipping else lines
 

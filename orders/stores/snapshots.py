@@ -52,6 +52,7 @@ def snapshot_of(
         created_at=order.created_at,
         is_paid=is_captured(order) and not order.capture_failed,
         is_cancelled=order.status == Order.Status.CANCELLED,
+        is_emptied=order.is_free and order.status == Order.Status.REFUNDED,
         refunds=refunds,
         items=items,
         kept=captured - order.amount_refunded,

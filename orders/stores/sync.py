@@ -140,7 +140,8 @@ class _Sync:
 
     def _write_changes(self, stored: StoredOrder) -> StoredOrder | None:
         connector, order = self._connector, self.order
-        if stored.status == StoredStatus.OPEN and order.is_cancelled:
+        has_ended = isinstance(connector, Adjustments) and adjustments.is_all_restocked(order)
+        if stored.status == StoredStatus.OPEN and (order.is_cancelled or has_ended):
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
             stored = self._write(writes.PAY, partial(connector.record_payment, order, stored))

@@ -14,7 +14,7 @@ from orders.ui.forms.accept_request_action import AcceptRequest
 from orders.ui.forms.actions import ActionView
 from orders.ui.forms.available_actions import ORDER_ACTIONS
 from orders.ui.forms.end_authentication_action import EndAuthentication
-from orders.ui.forms.offline_refund_action import RecordOfflineRefund
+from orders.ui.forms.offline_refund_action import RecordOfflineRefund, WaiveRefund
 from orders.ui.forms.order_actions import OrderAction
 from orders.ui.forms.parcel_actions import PARCEL_ACTIONS, ParcelView
 from orders.ui.forms.request_actions import ApproveReturn, DeclineRequest, RequestView
@@ -72,7 +72,12 @@ register_converter(CheckoutId, "checkout-id")
 register_converter(CommentId, "comment-id")
 
 
-ACTIONS: list[type[OrderAction]] = [*ORDER_ACTIONS, RecordOfflineRefund, *STORE_REQUEST_ACTIONS]
+ACTIONS: list[type[OrderAction]] = [
+    *ORDER_ACTIONS,
+    RecordOfflineRefund,
+    WaiveRefund,
+    *STORE_REQUEST_ACTIONS,
+]
 OPERATION = "payments/<operation-id:operation_id>"
 PURCHASE = "<checkout-id:checkout_id>"
 ORDER = "<order-id:order_id>"

@@ -79,11 +79,12 @@ def begin(stack: CrashStack, users: Users, action_name: str) -> Action:
         return _settle(stack, shop, user, colleague)
     name = "refund" if action_name == "approve" else action_name
     order_id = shop.bought(**SPECS[name].changes)
-    fields = {"reason": "Never arrived"} if action_name == "refund" else {}
+    refund = {"extra": "35.00", "reason": "Never arrived"}
+    fields = refund if action_name == "refund" else {}
     path, decision = f"/admin/purchases/{order_id}/{action_name}/", ""
     if action_name == "approve":
         refund_page = f"/admin/purchases/{order_id}/refund/"
-        form = users.support.opens(refund_page, reason="Never arrived")
+        form = users.support.opens(refund_page, **refund)
         assert "You have asked finance" in form.send().text
         refund_request = RefundRequest.objects.get(order_id=order_id)
         path, decision = (

@@ -11,9 +11,13 @@ from tests.support.shops.shop import new_key
 def double_click_refund(visitor, button, stripe, shop):
     """Press a refund button twice, and return the URLs of the forms that the browser sent."""
     gate, urls = new_key("gate"), []
-    visitor.page.on(
-        "request", lambda request: urls.append(request.url) if request.method == "POST" else None
-    )
+
+    def note(request):
+        if request.method == "POST" and request.is_navigation_request():
+            urls.append(request.url)
+
+    visitor.page.on("request", note)
+    visitor.page.get_by_role("button", name=button, exact=True).wait_for()
     stripe.gate(gate, account=shop.account, method="POST", path="/v1/refunds")
     try:
         with visitor.page.expect_request(lambda _: len(urls) == 2, timeout=TEST_TIMEOUT * 1000):

@@ -69,7 +69,7 @@ class TestFinance:
         visitor.act_as(finance)
         visitor.go(f"{ORDERS}/{order.id}/")
         visitor.follow("Refund")
-        visitor.fill("Amount in USD", "10.00")
+        visitor.fill("Extra amount in USD", "10.00")
         visitor.fill("Reason", "Zip broken")
 
         sent = double_click_refund(visitor, "Refund 10.00 USD", stripe, acme)
@@ -119,7 +119,7 @@ class TestFinance:
         requester, approver = visit(), visit()
         requester.act_as(staff_of("support"))
         requester.go(f"{PURCHASES}/{order.id}/refund/")
-        requester.fill("Amount in USD", "35.00")
+        requester.fill("Extra amount in USD", "35.00")
         requester.fill("Reason", "Never arrived")
         requester.press("Ask finance to refund 35.00 USD")
         requester.see("is awaiting approval")

@@ -93,7 +93,7 @@ class TestEveryPageOfTheBackOffice:
         support.examine()
         support.show("office-sign-in")
         support.act_as(staff_of("support"))
-        support.go(f"/admin/purchases/{orders['to ship'].id}/refund/")
+        support.go(f"/admin/purchases/{orders['to ship'].id}/refund-all/")
         support.fill("Reason", "Never arrived")
         support.press("Ask finance to refund 23.90 USD")
         support.see("is awaiting approval")

@@ -110,11 +110,12 @@ class TestEveryPage:
             visitor.follow(action)
             check_page(f"{name}-form")
             if action == "Refund":
-                visitor.fill("Amount in USD", "1.234")
+                visitor.fill("Extra amount in USD", "1.234")
                 visitor.page.locator("main form button").click()
                 check_page("refund-form-refused")
-                visitor.fill("Amount in USD", "15.00")
+                visitor.fill("Extra amount in USD", "15.00")
                 visitor.fill("Reason (optional)", "One tee came back")
+                visitor.see("The refund comes to 15.00 USD")
             url = visitor.page.url
             visitor.page.locator("main form button").click()
             visitor.see("Payments and refunds")

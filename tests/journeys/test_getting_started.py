@@ -122,6 +122,7 @@ def test_an_invited_manager_refunds_a_first_order(visit, size, stripe, woo, mail
     manager.follow(re.compile("TEST-"))
     inspect(manager, "order", "Test purchase")
     manager.follow("Refund")
+    manager.follow("Fill in everything that is left")
     manager.press("Refund 10.00 USD")
     manager.see("10.00 USD refunded.")
     manager.follow(re.compile(r"View\ssetup"))

@@ -142,7 +142,7 @@ class TestDailyTasks:
 
         reader.search(number)
         reader.follow("Refund")
-        reader.fill("Amount in USD", "10,50")
+        reader.fill("Extra amount in USD", "10,50")
         reader.page.get_by_label(re.compile("^Reason")).fill("Zip broken")
         reader.press(re.compile("^Refund 10.50 USD"))
 
@@ -159,6 +159,7 @@ class TestDailyTasks:
 
         support.search(number)
         support.follow("Ask finance to refund")
+        support.fill("Extra amount in USD", "35.00")
         support.fill("Reason", "Never arrived")
         support.press(re.compile("^Ask finance to refund 35.00 USD"))
         support.see("awaiting approval")

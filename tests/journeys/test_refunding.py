@@ -7,11 +7,13 @@ import re
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.journeys.browser import Visitor
+from tests.journeys.browser import DESKTOP, PHONE, Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.double_click import double_click_refund
 from tests.journeys.goods import SampleOrder
 from tests.orders.admin.conftest import set_support_limit
+from tests.support.buyers.order_requests import requested
+from tests.support.shops import bookshop
 from tests.support.shops.shop import Shop
 from tests.support.shops.users import member_of, staff_of
 
@@ -25,20 +27,51 @@ def refunds(stripe: SandboxControl, shop: Shop) -> int:
 
 def fill_in_refund(visitor: Visitor, order: SampleOrder, amount: str) -> None:
     visitor.go(f"/orders/{order.id}/refund")
-    visitor.fill("Amount in USD", amount)
+    visitor.fill("Extra amount in USD", amount)
     visitor.fill("Reason (optional)", "Sleeve torn")
 
 
 class TestRefunding:
+    def test_shows_the_total_and_its_tax_while_the_user_types(
+        self, acme: Shop, stripe: SandboxControl, manager: Visitor
+    ) -> None:
+        manager.go(f"/orders/{bookshop.buy(acme, ships=True)}/refund")
+
+        manager.page.get_by_role("group", name="Book").get_by_label("Money off").fill("5")
+
+        manager.see("comes to 5.00 EUR, including 0.33 EUR of tax")
+        manager.examine()
+        assert refunds(stripe, acme) == 0
+        manager.press("Refund 5.00 EUR")
+        manager.see("5.00 EUR refunded.")
+
+    @pytest.mark.extended
+    @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
+    def test_forms_for_money_and_goods_are_accessible(self, acme, stripe, visit, size):
+        order_id, manager = bookshop.buy(acme, ships=True), visit(size=size)
+        manager.act_as(member_of(acme, "manager"))
+        requested(acme, order_id, 0, 1)
+        owed = acme.bought("pm_card_pendingRefund")
+        stripe.end_refund(acme.order_action(owed, "refund").json()["reference"], "failed")
+        acme.post_events(stripe)
+        forms = ("refund", "paid-another-way", "restock", "parcels/1/resend")
+
+        for path in (*(f"{order_id}/{form}" for form in forms), f"{owed}/waive-refund"):
+            manager.go(f"/orders/{path}")
+
+            assert manager.page.locator("input[name=intent]").count() == 1, path
+            manager.examine()
+            manager.show(f"form-{path.rpartition('/')[2]}")
+
     @pytest.mark.extended
     def test_full_refund_takes_three_keystrokes(
         self, acme: Shop, order: SampleOrder, stripe: SandboxControl, manager: Visitor
     ) -> None:
         manager.go(f"/orders/{order.id}")
-        manager.page.get_by_role("link", name="Refund", exact=True).focus()
+        manager.page.get_by_role("link", name="Cancel order", exact=True).focus()
 
         manager.page.keyboard.press("Enter")
-        manager.page.wait_for_url("**/refund?intent=*")
+        manager.page.wait_for_url("**/cancel-order?intent=*")
         # A browser applies autofocus when it first draws a page, which may be after it has loaded.
         manager.page.locator("form:focus").wait_for()
         manager.page.keyboard.press("Tab")
@@ -53,11 +86,13 @@ class TestRefunding:
         set_support_limit(acme, 2500)
         visitor.act_as(staff_of("support"))
         visitor.go(f"/admin/purchases/{order.id}/refund/")
-        visitor.see("Ask finance to refund 35.00 USD")
-        for typed, label in (("25", "Refund 25 USD"), ("25,01", "Ask finance to refund 25,01 USD")):
-            visitor.fill("Amount in USD", typed)
+        for typed, label in (
+            ("25", "Refund 25.00 USD"),
+            ("25,01", "Ask finance to refund 25.01 USD"),
+        ):
+            visitor.fill("Extra amount in USD", typed)
             visitor.page.get_by_role("button", name=label, exact=True).wait_for()
-        visitor.fill("Amount in USD", "20.00")
+        visitor.fill("Extra amount in USD", "20.00")
         visitor.fill("Reason", "Late")
         visitor.show("refund-within-limit")
 
@@ -89,7 +124,7 @@ class TestRefunding:
         visitor.act_as(member_of(acme, "manager"))
         fill_in_refund(visitor, order, "12.50")
 
-        visitor.press("Refund 35.00 USD")
+        visitor.press("Calculate refund")
         visitor.see("Not done yet.")
         assert refunds(stripe, acme) == 0
         visitor.press("Refund 12.50 USD")
@@ -150,11 +185,11 @@ class TestRefunding:
     @pytest.mark.extended
     def test_rejects_invalid_amounts(self, order: SampleOrder, manager: Visitor) -> None:
         manager.go(f"/orders/{order.id}/refund")
-        for text in ("0", "-5", "1e1", "", "٣"):
-            manager.fill("Amount in USD", text)
+        for text in ("-5", "1e1", "٣"):
+            manager.fill("Extra amount in USD", text)
             with manager.page.expect_navigation():
                 manager.page.locator("main form button").click()
-            field = manager.page.get_by_label("Amount in USD")
+            field = manager.page.get_by_label("Extra amount in USD")
             manager.page.locator("main .errorlist").wait_for()
             assert field.get_attribute("aria-invalid") == "true"
             assert field.input_value() == text

@@ -57,10 +57,8 @@ def ship_half(manager, shop, order_id):
 def refund_one_of_two(manager, shop, order_id):
     open_order(manager, "#1002")
     manager.follow("Refund")
-    manager.follow("By item")
     manager.fill("Not shipped (up to 2)", "1")
     manager.page.get_by_label("Restock the items").check()
-    manager.press("Calculate refund")
     manager.see("1 × The tee comes to 18.00 USD")
     manager.examine()
     manager.show("week-refund")
@@ -86,7 +84,7 @@ def accept_a_return(manager, shop, order_id):
     manager.examine()
     manager.show("week-request")
     manager.follow("Accept")
-    manager.press("Accept and refund")
+    manager.press("Accept and refund 9.99 USD")
     manager.see("9.99 USD refunded")
     [request] = agent.call("get_order", order_id=order_id)["requests"]
     assert (request["status"], "9.99 USD" in request["status_message"]) == ("accepted", True)

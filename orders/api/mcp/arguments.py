@@ -89,17 +89,23 @@ class OrderQuery(StrictSerializer):
     order_id = Matching(OrderId.regex, "Must be an order's `order_id` or number.")
 
 
-class CancellationArguments(OrderQuery):
+class RequestArguments(OrderQuery):
     reason = Text(required=False)
 
 
-class ReturnArguments(CancellationArguments):
+class CancellationArguments(RequestArguments):
+    line_items = ItemQuantityInput(  # type: ignore[call-arg]
+        required=False, many=True, allow_empty=False, max_length=500, error_messages=LIST_MESSAGES
+    )
+
+
+class ReturnArguments(RequestArguments):
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
         many=True, max_length=500, error_messages=LIST_MESSAGES
     )
 
 
-class AddressChangeArguments(CancellationArguments):
+class AddressChangeArguments(RequestArguments):
     shipping_address = CartAddress()
 
 

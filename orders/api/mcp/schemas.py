@@ -82,7 +82,7 @@ ADDRESS_FIELDS = {
 ADDRESS = _object(
     ADDRESS_FIELDS,
     "country",
-    description="Replaces the whole earlier address. A part is enough for an estimate.",
+    description="Replaces the whole address. A part is enough for an estimate.",
 )
 ITEM = _object(
     {"sku": _text("From find_products."), "quantity": {"type": "integer", "minimum": 1}},
@@ -99,10 +99,10 @@ CART = {
 }
 PAYMENT = _object(
     {
-        "handler": _text("One of the checkout's `payment_handlers`, such as stripe or saved."),
+        "handler": _text("From `payment_handlers`, such as stripe or saved."),
         "token": _text("The provider's token, unless the handler is saved. Never a card number."),
         "method": _text(f"The kind of token, if not a card's: {', '.join(PAYMENT_METHODS)}."),
-        "return_url": _text("Where the buyer lands after an approval. Default: the order's page."),
+        "return_url": _text("Where the buyer lands after an approval."),
     },
     "handler",
     description="Required unless the total is zero. Never invent a token.",
@@ -131,7 +131,7 @@ UPDATE_CHECKOUT = _object(
     {
         "checkout_id": CHECKOUT_ID,
         **CART,
-        "remove": _array(_text(enum=list(EMPTY)), description="The fields to clear, if any."),
+        "remove": _array(_text(enum=list(EMPTY)), description="Fields to clear, if any."),
         "idempotency_key": KEY,
     },
     "checkout_id",
@@ -148,7 +148,7 @@ COMPLETE_CHECKOUT = _object(
             "description": "The `amount_total` that you mean to pay. Always send it: nothing is"
             " charged if the total differs.",
         },
-        "mandate": _text("The id of the mandate to spend under, from get_mandate. Not for saved."),
+        "mandate": _text("A mandate's id, from get_mandate. Not for saved."),
         "repeat_of": _text(
             "Only if the buyer knows of a recent purchase of the same items, and wants them again:"
             " the `repeat_of` that a result gave you."
@@ -159,7 +159,7 @@ COMPLETE_CHECKOUT = _object(
     "checkout_id",
 )
 LIST_ORDERS = _object({"limit": LIMIT, "cursor": CURSOR})
-NAMED_ORDER = {"order_id": _text("The order's id or number."), "email": _text("Only if asked for.")}
+NAMED_ORDER = {"order_id": _text("Its id or number."), "email": _text("Only if asked for.")}
 GET_ORDER = _object(NAMED_ORDER, "order_id")
 REQUEST = {
     **NAMED_ORDER,
@@ -168,16 +168,15 @@ REQUEST = {
 }
 RETURNED_ITEM = _object(
     {
-        "index": {"type": "integer", "minimum": 0, "description": "From get_order."},
+        "index": {"type": "integer", "description": "From get_order."},
         "quantity": {"type": "integer", "minimum": 1},
     },
     "index",
     "quantity",
 )
-REQUEST_CANCELLATION = _object(REQUEST, "order_id")
-REQUEST_RETURN = _object(
-    {**REQUEST, "line_items": _array(RETURNED_ITEM, minItems=1)}, "order_id", "line_items"
-)
+REQUESTED_ITEMS = _array(RETURNED_ITEM, minItems=1, description="Replaces a pending request.")
+REQUEST_CANCELLATION = _object({**REQUEST, "line_items": REQUESTED_ITEMS}, "order_id")
+REQUEST_RETURN = _object({**REQUEST, "line_items": REQUESTED_ITEMS}, "order_id", "line_items")
 NEW_ADDRESS = _object(ADDRESS_FIELDS, "line1", "country", description="The whole new address.")
 REQUEST_ADDRESS_CHANGE = _object(
     {**REQUEST, "shipping_address": NEW_ADDRESS}, "order_id", "shipping_address"

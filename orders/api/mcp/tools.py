@@ -56,7 +56,7 @@ TOOLS = (
     _tool(
         checkouts.update_checkout,
         "Update a checkout",
-        "Change an open checkout and get its current total. Each field that you send replaces the"
+        "Change an open checkout and get its total. Each field sent replaces the"
         " old value, so `line_items` must list every item. Leave out the others.",
         schemas.UPDATE_CHECKOUT,
         schemas.CHECKOUT,
@@ -76,8 +76,7 @@ TOOLS = (
         "Pay for a checkout",
         "Charge the buyer and place the order, when the checkout's `next_step` says so. Pay with"
         ' {"handler": "saved"} within the budget that the buyer has given you, or with a'
-        " provider's token once the buyer has agreed to the total. If you have neither, `next_step`"
-        " says whether the buyer can pay at `buyer_url` instead."
+        " provider's token once the buyer has agreed to the total. Otherwise follow `next_step`."
         " It is safe to retry: a checkout is charged at most once, even with a new"
         " idempotency_key, and a retry returns the same order. After a timeout or the status"
         " `pending`, call it again with the same arguments, and never create another checkout. For"
@@ -108,8 +107,7 @@ TOOLS = (
     _tool(
         lookups.get_order,
         "Get an order",
-        "Read an order's status, items, payment, parcels, refunds and requests. get_checkout"
-        " gives a checkout's order_id.",
+        "Read an order's status, items, payment, parcels, refunds and requests.",
         schemas.GET_ORDER,
         schemas.ORDER,
         read_only=True,
@@ -117,8 +115,9 @@ TOOLS = (
     _tool(
         order_requests.request_cancellation,
         "Ask to cancel an order",
-        "Ask the merchant to cancel an order's unshipped items, when the buyer wants that. This"
-        " moves no money: get_order shows the decision later. It is safe to retry.",
+        "Ask the shop to cancel an order's unshipped items, or only `line_items`, when the"
+        " buyer wants that. This moves no money: get_order shows the decision later. It is safe to"
+        " retry.",
         schemas.REQUEST_CANCELLATION,
         schemas.ORDER_REQUEST,
         destructive=True,
@@ -126,7 +125,7 @@ TOOLS = (
     _tool(
         order_requests.request_return,
         "Ask to return items",
-        "Ask the merchant to take back and refund shipped items, when the buyer wants that. This"
+        "Ask the shop to take back and refund shipped items, when the buyer wants that. This"
         " moves no money: get_order shows the decision later. It is safe to retry."
         " If the buyer withdraws and get_order has a `withdrawal_url`, give them that instead.",
         schemas.REQUEST_RETURN,
@@ -136,7 +135,7 @@ TOOLS = (
     _tool(
         order_requests.request_address_change,
         "Ask for another address",
-        "Ask the merchant to send an unshipped order elsewhere in the same country, when the"
+        "Ask the shop to send an unshipped order elsewhere in the same country, when the"
         " buyer wants that. get_order shows the decision later. It is safe to retry.",
         schemas.REQUEST_ADDRESS_CHANGE,
         schemas.ORDER_REQUEST,
@@ -153,7 +152,7 @@ TOOLS = (
     _tool(
         lookups.get_request_status,
         "Get a request's status",
-        "Find out what happened to a call whose result you did not get, by its idempotency_key."
+        "Find a call's result by its idempotency_key, if you got none."
         " If you sent no key, call get_checkout instead.",
         schemas.GET_REQUEST_STATUS,
         schemas.REQUEST_STATUS,
@@ -162,7 +161,7 @@ TOOLS = (
     _tool(
         shop_info.get_shop_info,
         "Get the shop's policies and contact",
-        "Read the shop's return and shipping policies, contact details, FAQ and legal links.",
+        "Read the shop's policies, contact details, FAQ and legal links.",
         schemas.GET_SHOP_INFO,
         schemas.SHOP_INFO,
         read_only=True,

@@ -31,6 +31,7 @@ from orders.api.validation.order_inputs import (
     CaptureInput,
     ConfirmInput,
     RefundInput,
+    RestockInput,
     ShipInput,
     ShippingInput,
 )
@@ -182,9 +183,9 @@ UPDATE_SHIPPING = _action(
     "updateOrderShipping",
     "Correct an order's shipping details",
     description=(
-        "Corrects the shipping address, or a parcel's tracking details and delivery time,"
-        " and sends `sync.order.updated`. Omitted fields keep their values; `null` clears a"
-        " parcel's field."
+        "Corrects the shipping address, the buyer's email, or a parcel's tracking details and"
+        " delivery time, and sends `sync.order.updated`. Omitted fields keep their values; `null`"
+        " clears a parcel's field."
     ),
     request=ShippingInput,
     example=examples.SHIP,
@@ -214,7 +215,7 @@ REFUND_ORDER = _payment_action(
     "Refund an order",
     description=(
         "Refunds all or part of a captured payment. The body is required: send `{}` to refund"
-        " the full remaining amount. If you name only free items, they are taken off without an"
+        " the full remaining amount. Free items, or all of a free order, are taken off without an"
         " operation, and the response is the order."
     ),
     type_="refund",
@@ -223,6 +224,18 @@ REFUND_ORDER = _payment_action(
     done=examples.REFUNDED,
     document=OperationWithOrderDocument | OrderDocument,
     codes=("refund_exceeds_captured", "amount_changed", "payment_not_settled"),
+)
+RESTOCK_ITEMS = _action(
+    "restockItems",
+    "Restock items",
+    description=(
+        "Restocks units that came back or will not leave. Moves no money. Unshipped units are"
+        " taken off the order, so their money must have been refunded or lost in a dispute."
+    ),
+    request=RestockInput,
+    example={"line_items": [{"index": 0, "quantity": 1}]},
+    order=examples.ORDER,
+    codes=("refund_exceeds_captured",),
 )
 ASSIGN_AMOUNT = _action(
     "assignAmount",

@@ -18,7 +18,7 @@ from orders.accounting.order_account import Account, uncaptured_reference
 from orders.accounting.order_units import units_of
 from orders.accounting.refund_records import read_account
 from orders.accounting.replacements import parcel_purpose
-from orders.accounting.shipments import shipments_of
+from orders.accounting.shipments import item_names, shipments_of
 from orders.api.protocols.sessions import Session
 from orders.base.json_documents import time_text
 from orders.base.order_items import ItemQuantity, Parcel
@@ -98,7 +98,10 @@ class PlacedOrder:
     @property
     def is_cancelled(self) -> bool:
         """Whether the order was cancelled or refunded before it was fully shipped."""
-        return self.order.status in (Order.Status.CANCELLED, Order.Status.REFUNDED)
+        has_ended = self.order.status in (Order.Status.CANCELLED, Order.Status.REFUNDED)
+        is_closed = not any(line.shipped or line.unpacked for line in units_of(self.order))
+        repaid = self.order.amount_disputed + self.order.amount_refunded_offline
+        return has_ended or (is_closed and repaid > 0)
 
     @property
     def shipping_description(self) -> str:
@@ -187,12 +190,13 @@ def _shipment(order: Order, position: int, parcel: Parcel) -> Shipment:
     source = parcel["id"] if position else order.id
     parts = [source, parcel["carrier"], parcel["tracking_number"], custom_link(parcel)]
     shipped_id = _opaque_id("shp", *filter(None, parts))
+    others = item_names(order, (item for item in parcel["line_items"] if "substitute" in item))
     return Shipment(
         quantities=_quantities(parcel["line_items"]),
         tracking={name: value for name, value in details.items() if value},
         shipped_at=parcel["shipped_at"] or time_text(_shipped_at(order)),
         delivered_at=parcel["delivered_at"],
-        description=parcel_purpose(parcel),
+        description=", ".join([parcel_purpose(parcel), *others]),
         shipped_id=shipped_id,
         delivered_id=_opaque_id("dlv", shipped_id, parcel["delivered_at"] or ""),
     )

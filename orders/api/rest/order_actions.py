@@ -30,21 +30,23 @@ from orders.api.validation.order_inputs import (
     CaptureInput,
     ConfirmInput,
     RefundInput,
+    RestockInput,
     ShipInput,
     ShippingInput,
 )
 from orders.core import access
 from orders.core.rules.fee_rules import with_fees
-from orders.core.rules.item_rules import ItemChoice, are_free, quantities_of
+from orders.core.rules.item_rules import ItemChoice, quantities_of
 from orders.errors import Invalid
 from orders.fulfilment.capture_order import capture_order
 from orders.fulfilment.confirm_order import confirm_order
+from orders.fulfilment.restock_items import restock_items
 from orders.fulfilment.ship_order import ship_order
 from orders.fulfilment.update_shipping import update_shipping
 from orders.fulfilment.void_order import void_order
 from orders.models import Order
 from orders.payments.retries import keys
-from orders.refunds.assign_amount import assign_amount, remove_free_items
+from orders.refunds.assign_amount import assign_amount
 from orders.refunds.refund_order import refund_order
 
 
@@ -123,6 +125,8 @@ class ShipOrder(OrderActionEndpoint):
             quantities=None if items is None else quantities_of(items),
             despite_refund=request.fields.get("despite_refund", False),
             replaces=request.fields.get("replaces"),
+            skus=_skus(items or []),
+            restock=request.fields.get("restock"),
             despite_dispute=request.fields.get("despite_dispute", False),
             despite_failed_capture=request.fields.get("despite_failed_capture", False),
             despite_cancellation=request.fields.get("despite_cancellation", False),
@@ -133,7 +137,7 @@ class ShipOrder(OrderActionEndpoint):
 
 @extend_schema_view(post=extend_schema(**schemas.UPDATE_SHIPPING))
 class UpdateShipping(OrderActionEndpoint):
-    """Correct a parcel or the shipping address; 200 with the order."""
+    """Correct a parcel, the shipping address or the email; 200 with the order."""
 
     route, serializer_class, requires_body = "update_shipping", ShippingInput, True
 
@@ -186,18 +190,27 @@ class RefundOrder(OrderActionEndpoint):
         if fields.get("currency", currency) != currency:
             message = f"The refund currency must match the order's currency, {currency}."
             raise Invalid(message, errors={"currency": [message]})
-        items = _item_choice(request.order, fields)
-        if items and are_free(request.order, items) and "amount" not in fields:
-            return remove_free_items(claim=request.claim, items=items, now=request.now)
         return refund_order(
             claim=request.claim,
             amount=fields.get("amount"),
             reason=fields.get("reason", ""),
             expected_amount_refunded=fields.get("expected_amount_refunded"),
             expected_amount_refunded_offline=fields.get("expected_amount_refunded_offline"),
-            items=items,
+            items=_item_choice(request.order, fields),
             respond_async=request.respond_async,
             now=request.now,
+        )
+
+
+@extend_schema_view(post=extend_schema(**schemas.RESTOCK_ITEMS))
+class RestockItems(OrderActionEndpoint):
+    """Restock units that came back or will not leave; 200 with the order."""
+
+    route, serializer_class, requires_body = "restock_items", RestockInput, True
+
+    def perform(self, request: OrderActionRequest) -> ActionResponse:
+        return restock_items(
+            claim=request.claim, items=request.fields["line_items"], now=request.now
         )
 
 
@@ -217,11 +230,20 @@ class AssignAmount(OrderActionEndpoint):
         )
 
 
+def _skus(items: list[dict[str, Any]]) -> dict[int, str]:
+    skus = {item["index"]: item["sku"] for item in items if "sku" in item}
+    if any(item.get("sku") != skus.get(item["index"]) for item in items):
+        message = "A parcel can have only one product for each line."
+        raise Invalid(message, errors={"line_items": [message]})
+    return skus
+
+
 def _items(order: Order, fields: dict[str, Any]) -> ItemChoice:
     items = fields.get("line_items", ())
     choice = ItemChoice(
         quantities=quantities_of(items),
         returned=quantities_of(items, "quantity_returned"),
+        amounts=quantities_of(items, "amount"),
         shipping=fields.get("shipping_amount", 0),
         adds_shipping_tax=True,
         restock=fields.get("restock", False),

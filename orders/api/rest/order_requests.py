@@ -87,7 +87,7 @@ class OrderRequests(Endpoint):
         """Asks the merchant to cancel or redirect unshipped items, or to take back shipped ones.
 
         Nothing changes until the merchant accepts. The buyer must first confirm an address that
-        they have not approved.
+        they have not approved. A request replaces a pending one of the same type.
         """
         body, key = self.body, required_key(self.http_request)
         fields = validated(OrderRequestInput, body)

@@ -139,11 +139,22 @@ class LineItem(StrictSerializer):
         max_value=1_000_000,
         help_text="Orders only. Present if refunded after shipping.",
     )
+    quantity_restocked = Integer(
+        read_only=True,
+        min_value=1,
+        max_value=1_000_000_000,
+        help_text="Orders only. Present if units, or their replacements, were restocked.",
+    )
 
     def to_internal_value(self, data: Any) -> Any:
         """Ignore the order-only fields, so that a client can send an order's lines again."""
         if isinstance(data, dict) and data.keys() >= ORDER_LINE_FIELDS:
-            added = {*ORDER_LINE_FIELDS, "quantity_released", "quantity_returned"}
+            added = {
+                *ORDER_LINE_FIELDS,
+                "quantity_released",
+                "quantity_returned",
+                "quantity_restocked",
+            }
             data = {name: value for name, value in data.items() if name not in added}
         return super().to_internal_value(data)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from rest_framework import serializers
 
 from orders.accounting.shipping_holds import Code
@@ -58,16 +60,56 @@ class RefundItemInput(ItemQuantityInput):
     )
 
 
+class RefundLineInput(RefundItemInput):
+    """A line to refund: by `quantity`, or by an `amount` while the buyer keeps it."""
+
+    quantity = Integer(required=False, min_value=1, max_value=1_000_000)
+    amount = Amount(required=False, min_value=1, help_text="Instead of quantity. Includes tax.")
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
+        if ("quantity" in attrs) == ("amount" in attrs):
+            raise serializers.ValidationError({"quantity": "Send either a quantity or an amount."})
+        return attrs
+
+
+class RestockItemInput(RefundItemInput):
+    """Units to restock. Shipped units are taken first, unless `quantity_returned` is lower."""
+
+    sku = Text(
+        required=False, max_length=100, help_text="The product that was sent instead of the line's."
+    )
+
+
+class RestockInput(StrictSerializer):
+    """Units that came back or will not leave."""
+
+    line_items = RestockItemInput(  # type: ignore[call-arg]
+        many=True, allow_empty=False, max_length=500, error_messages=LIST_MESSAGES
+    )
+
+
+class ShipItemInput(ItemQuantityInput):
+    """Units to ship."""
+
+    sku = Text(
+        required=False, max_length=100, help_text="With replaces: send this product instead."
+    )
+
+
 class ShipInput(StrictSerializer):
     """Parameters for shipping a parcel. Without `line_items`, it has all that is left to ship."""
 
-    line_items = ItemQuantityInput(  # type: ignore[call-arg]
+    line_items = ShipItemInput(  # type: ignore[call-arg]
         required=False, many=True, allow_empty=False, max_length=500, error_messages=LIST_MESSAGES
     )
     carrier = Text(required=False, allow_null=True, max_length=100)
     tracking_number = Text(required=False, allow_null=True, max_length=200)
     tracking_url = ReturnUrl(required=False, allow_null=True, max_length=MAX_URL_LENGTH)
     replaces = Text(required=False, max_length=100, help_text="The id of a shipment to send again.")
+    restock = StrictBooleanField(
+        required=False,
+        help_text="With replaces: restocks the replaced units. Defaults to true if exchanged.",
+    )
     despite_refund = StrictBooleanField(required=False)
     despite_dispute = StrictBooleanField(required=False)
     despite_failed_capture = StrictBooleanField(required=False)
@@ -132,6 +174,9 @@ class AssignInput(RefundedItemsInput):
 class RefundInput(RefundedItemsInput):
     """Parameters for a refund. Without an amount, items or shipping, it is for all that is left."""
 
+    line_items = RefundLineInput(  # type: ignore[call-arg]
+        required=False, many=True, max_length=500, error_messages=LIST_MESSAGES
+    )
     amount = Amount(required=False, min_value=1)
     despite_unassigned = StrictBooleanField(
         required=False, help_text="Confirms that amount_unassigned was not for these items."

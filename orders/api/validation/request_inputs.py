@@ -16,7 +16,7 @@ from orders.models import OrderRequest
 
 
 class OrderRequestInput(StrictSerializer):
-    """A request to cancel an order, to return some of its shipped units, or for another address."""
+    """A request to cancel all or some unshipped units, to return units, or for another address."""
 
     type = Choice(OrderRequest.Type.values)
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
@@ -45,7 +45,7 @@ class AcceptRequestInput(DeclineRequestInput):
         allow_empty=False,
         max_length=500,
         error_messages=LIST_MESSAGES,
-        help_text="For a return: the units that arrived. Defaults to all of them.",
+        help_text="The units to accept, such as those that arrived. Defaults to all of them.",
     )
     restock = StrictBooleanField(
         required=False,

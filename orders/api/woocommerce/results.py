@@ -11,8 +11,8 @@ import orjson
 from idempotency.responses import ActionResponse
 from orders.errors import ServiceError
 from orders.handlers.base import NOT_SETTLED, REFUND_PENDING
+from orders.refunds.refund_command import ConfirmationNeeded
 from orders.refunds.store_questions import AnswersNeeded, Question
-from orders.refunds.unassigned_rules import PossiblyRefunded
 
 
 class Result(NamedTuple):
@@ -63,7 +63,7 @@ def result_of_error(error: ServiceError) -> Result:
         return UNKNOWN
     reason = " ".join(error.extra_fields.get("violations", ())) or error.detail
     advice = (
-        " Open the order in Sarvex to assign it." if isinstance(error, PossiblyRefunded) else ""
+        " Open the order in Sarvex to assign it." if isinstance(error, ConfirmationNeeded) else ""
     )
     return _rejected(reason + advice)
 

@@ -5,10 +5,12 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Annotated, Any, Literal
 
+from orders.accounting.line_stock import stock_of
 from orders.accounting.order_account import Account, account_of
 from orders.accounting.shipments import paid_option, shipments_of
 from orders.accounting.shipping_holds import Code, Hold, shipping_holds
 from orders.base.json_documents import GIVEN, OPTIONAL, SAME_ROW, Document, source
+from orders.base.order_items import Parcel
 from orders.core.api_objects.documents import (
     Address,
     Amount,
@@ -45,11 +47,18 @@ class ItemQuantityDocument(Document):
     quantity: int
 
 
+class ShipmentItemDocument(ItemQuantityDocument):
+    """Some units in a parcel."""
+
+    sku: Annotated[str, "Present if another product than the line's was sent."] = OPTIONAL
+    name: Annotated[str, "The name of that product."] = OPTIONAL
+
+
 class ShipmentDocument(Document):
     """One parcel of an order."""
 
     id: str
-    line_items: list[ItemQuantityDocument]
+    line_items: list[ShipmentItemDocument]
     carrier: str | None
     tracking_number: str | None
     tracking_url: Annotated[str | None, "The link that was given, or else a known carrier's."]
@@ -157,15 +166,7 @@ def order_document(
         line_items=_order_lines(order, account),
         livemode=order.livemode,
         number=order.number,
-        shipments=[
-            {
-                name: value
-                for name, value in parcel.items()
-                if name
-                not in ("source", "despite_refund", "stored_id", "stored_version", "is_final")
-            }
-            for parcel in shipments_of(order)
-        ],
+        shipments=list(map(_shipment, shipments_of(order))),
         shipping_holds=[{"code": hold.code.value, "message": hold.message} for hold in holds],
         shipping_option=option and PaidShippingOptionDocument.of(option),
         **fee_fields(order.checkout),
@@ -173,7 +174,21 @@ def order_document(
     )
 
 
+def _shipment(parcel: Parcel) -> dict[str, Any]:
+    hidden = ("source", "despite_refund", "stored_id", "stored_version", "is_final", "came_back")
+    items: list[dict[str, Any]] = [dict(item) for item in parcel["line_items"]]
+    for item in items:
+        if product := item.pop("substitute", None):
+            item.update(sku=product["sku"], name=product["name"])
+    shown = {name: value for name, value in parcel.items() if name not in hidden}
+    return shown | {"line_items": items}
+
+
 def _order_lines(order: Order, account: Account) -> list[dict[str, Any]]:
+    stock = stock_of(order) if order.restocks or order.item_refunds else ()
+    restocked = {
+        line.units.index: {"quantity_restocked": line.restocked} for line in stock if line.restocked
+    }
     lines = zip(order.line_items, account.ordered[:-1], account.lines, strict=True)
     return [
         item
@@ -185,5 +200,6 @@ def _order_lines(order: Order, account: Account) -> list[dict[str, Any]]:
         }
         | ({"quantity_released": units.released} if units.released else {})
         | ({"quantity_returned": units.returned} if units.returned else {})
+        | restocked.get(units.index, {})
         for item, paid, units in lines
     ]

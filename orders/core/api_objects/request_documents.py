@@ -41,15 +41,15 @@ class OrderRequestDocument(Document):
     type: OrderRequest.Type
     status: Annotated[
         Literal["pending", "accepted", "declined", "closed"],
-        "`closed` means that the order was shipped, refunded, voided or disputed first, or that"
-        " the request was withdrawn.",
+        "`closed` means that the order was shipped, refunded, voided or disputed first, that the"
+        " items were exchanged, or that the request was withdrawn or replaced.",
     ] = GIVEN
     waiting_for: Annotated[
         str | None,
         "While pending: `merchant`, `buyer` (to confirm an address) or `items` (to arrive).",
     ] = GIVEN
     status_message: Annotated[str, "The state in words that you can show to the buyer."] = GIVEN
-    line_items: Annotated[list[ItemQuantityDocument], "The units to return."] = GIVEN
+    line_items: Annotated[list[ItemQuantityDocument], "The units to return or cancel."] = GIVEN
     received_items: Annotated[
         list[ItemQuantityDocument] | None, "The accepted units, if the merchant named them."
     ] = GIVEN

@@ -41,6 +41,7 @@ class ItemChoice:
     `covers` is unassigned money that counts towards the items. A choice that `is_goodwill` can be
     empty. `despite_unassigned` confirms that other unassigned money was not for the items.
 
+    `amounts` is money off lines that the buyer keeps, with tax, and `extra` is goodwill on top.
     `split` is the money for each line, if a user entered it instead of taking the units' prices.
     It decides the refund's tax, and any of it beyond those prices is goodwill, which comes off
     the line's last unit.
@@ -49,12 +50,14 @@ class ItemChoice:
     quantities: Mapping[int, int] = field(default_factory=dict)
     returned: Mapping[int, int] = field(default_factory=dict)
     unshipped: Mapping[int, int] = field(default_factory=dict)
+    amounts: Mapping[int, int] = field(default_factory=dict)
+    extra: int = 0
     shipping: int = 0
     shipping_parts: list[int] = field(default_factory=list)
     adds_shipping_tax: bool = False
     restock: bool = False
     restocks_unshipped: bool = False  # see `ItemRefund`
-    cancels: bool = False
+    cancels: bool = False  # only in the forms and stored requests of earlier releases
     covers: Mapping[str, int] = field(default_factory=dict)
     is_goodwill: bool = False
     despite_unassigned: bool = False
@@ -64,7 +67,8 @@ class ItemChoice:
 
     @property
     def is_everything(self) -> bool:
-        return not (self.quantities or self.shipping or self.is_goodwill or self.split)
+        has_money = self.shipping or self.amounts or self.extra or self.split
+        return not (self.quantities or self.is_goodwill or has_money)
 
     @classmethod
     def of(cls, refund: ItemRefund, *, has_bounced: bool = False) -> ItemChoice:
@@ -79,6 +83,7 @@ class ItemChoice:
             restocks_unshipped=refund.get("restocks_unshipped", False),
             covers=refund.get("covers", {}),
             split=refund.get("split", ()),
+            is_goodwill=not (lines or refund["shipping_amount"] or refund.get("split")),
             skips_bounced=not (has_bounced or any(line["repeated"] for line in lines)),
             replaces=refund.get("replaces", refund["id"]),
         )
@@ -91,10 +96,13 @@ class ItemChoice:
             f"{quantity} × {line_name(order.line_items[index])}"
             for index, quantity in sorted(self.quantities.items())
         ]
+        names += amount_names(order, self.amounts)
         if self.shipping:
             parts = chosen_parts(order, self)
             rows = shipping_rows(order.checkout, self.shipping, parts, in_sentence=True)
             names += [name for name, _ in rows]
+        if self.extra:
+            names.append(f"an extra {format_amount(self.extra, order.currency)}")
         names += ["goodwill"] * self.is_goodwill
         return str(get_text_list([*names], "and")) or "goodwill"
 
@@ -108,6 +116,7 @@ class ItemChoice:
             "restocks_unshipped",
             "split",
             "shipping_parts",
+            "extra",
         )
         return {
             "quantities": sorted(map(list, self.quantities.items())),
@@ -117,13 +126,22 @@ class ItemChoice:
             "adds_shipping_tax": self.adds_shipping_tax,
             "restock": self.restock,
             "cancels": self.cancels,
+            **({"amounts": sorted(map(list, self.amounts.items()))} if self.amounts else {}),
             **{name: value for name in newer if (value := getattr(self, name))},
         }
 
     @classmethod
     def load(cls, stored: Mapping[str, Any]) -> ItemChoice:
-        counts = {name: dict(stored[name]) for name in ("quantities", "returned", "unshipped")}
-        return cls(**{**stored, **counts})
+        by_line = ("quantities", "returned", "unshipped", "amounts")
+        return cls(**{**stored, **{name: dict(stored.get(name, ())) for name in by_line}})
+
+
+def amount_names(order: Order, amounts: Mapping[int, int]) -> list[str]:
+    """Return text such as "5.00 EUR off Book" for each line."""
+    return [
+        f"{format_amount(amount, order.currency)} off {line_name(order.line_items[index])}"
+        for index, amount in sorted(amounts.items())
+    ]
 
 
 def quantities_of(items: Iterable[Mapping[str, Any]], name: str = "quantity") -> dict[int, int]:
@@ -153,7 +171,7 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
         InvalidTransition: the choice is for unshipped units, and they have shipped.
         RefundExceedsCaptured: the units or the shipping are refunded, or being refunded.
     """
-    require_lines(order, choice.quantities)
+    require_lines(order, [*choice.quantities, *choice.amounts])
     if choice.cancels and parcels_of(order) and not is_made:
         raise _has_shipped(order, "cancelled", HAS_SHIPPED)
     account, lines = account_of(order), []
@@ -179,6 +197,8 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
     )
     if choice.restocks_unshipped:
         refund["restocks_unshipped"] = True
+    if split := list(choice.split) or _split(order, choice, lines, None if is_made else left):
+        refund["split"] = split
     if parts := chosen_parts(order, choice, account.shipping_left):
         refund["shipping_amount"], refund["shipping_parts"] = sum(parts), parts
     return refund
@@ -191,10 +211,12 @@ def amounts_left(order: Order) -> list[int]:
 
 def are_free(order: Order, choice: ItemChoice) -> bool:
     """Whether the choice has only units that cost nothing. This never changes for an order."""
+    if choice.shipping or choice.amounts or choice.extra:
+        return False
     free = {
         index for index, paid in enumerate(paid_amounts(order.checkout).lines) if not paid.total
     }
-    return bool(choice.quantities) and not choice.shipping and choice.quantities.keys() <= free
+    return choice.quantities.keys() <= free if choice.quantities else order.is_free
 
 
 def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
@@ -250,6 +272,12 @@ def value_of(order: Order, refund: ItemRefund) -> int:
     return prorate(before + price_of(refund), 1, 1, step) - prorate(before, 1, 1, step)
 
 
+def total_of(order: Order, choice: ItemChoice) -> int:
+    """Return the price of the choice's units and shipping, plus its `amounts` and `extra`."""
+    price = value_of(order, plan_item_refund(order, choice))
+    return price + sum(choice.amounts.values()) + choice.extra
+
+
 def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> int | None:
     """Return the amount to refund for the items; None for all that is left.
 
@@ -257,7 +285,7 @@ def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> in
     a restocking fee, and a higher one needs `is_goodwill`. Raises `Invalid` if `amount` does not
     fit the choice, and the errors of `plan_item_refund`.
     """
-    refundable, refund = order.amount_refundable, plan_item_refund(order, choice)
+    refundable, value = order.amount_refundable, total_of(order, choice)
     if choice.is_everything:
         if amount is not None and amount < refundable:
             message = "To restock with a partial refund, name the items in line_items."
@@ -265,7 +293,6 @@ def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> in
         return amount
     if choice.split and amount:
         return amount
-    value = value_of(order, refund)
     if not value:
         message = "The buyer paid nothing for these items, so there is nothing to refund."
         raise Invalid(message, errors={"line_items": [message]})
@@ -273,7 +300,11 @@ def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> in
         paid = format_amount(value, order.currency)
         message = f"The amount must be at most the {paid} that the buyer paid for these items."
         raise Invalid(message, errors={"amount": [message]})
-    return amount or min(value, refundable) or value
+    if choice.amounts and amount and amount + sum(choice.covers.values()) < min(value, refundable):
+        message = "To refund less, lower the amount of a line instead of the total."
+        raise Invalid(message, errors={"amount": [message]})
+    # A mistyped extra amount must be rejected, and not lowered to all that is left.
+    return amount or (value if choice.extra else min(value, refundable) or value)
 
 
 def chosen_parts(order: Order, choice: ItemChoice, left: list[int] | None = None) -> list[int]:
@@ -294,6 +325,20 @@ def chosen_parts(order: Order, choice: ItemChoice, left: list[int] | None = None
     return parts
 
 
+def _split(
+    order: Order, choice: ItemChoice, lines: list[RefundedLine], left: list[int] | None
+) -> list[int]:
+    """Return each line's money if the choice has `amounts`. They must fit in what is `left`."""
+    prices = Counter({line["index"]: line["amount"] for line in lines})
+    for index, amount in choice.amounts.items():
+        if left:
+            _require_amount(
+                order, line_name(order.line_items[index]), amount, left[index] - prices[index]
+            )
+        prices[index] += amount
+    return [prices[index] for index in range(len(order.line_items))] if choice.amounts else []
+
+
 def _require_units(order: Order, units: Units, wanted: int, unshipped: int) -> None:
     name = line_name(order.line_items[units.index])
     if wanted > units.refundable:
@@ -307,9 +352,13 @@ def _require_shipping(order: Order, choice: ItemChoice, account: Account) -> Non
     names = [*(fee.name for fee in fees_of(order.checkout)), "the shipping"]
     parts = zip(names, choice.shipping_parts, account.shipping_left, strict=False)
     for name, wanted, left in (*parts, (names[-1], choice.shipping, account.left[-1])):
-        if wanted > left:
-            limit, wanted_text = (format_amount(n, order.currency) for n in (left, wanted))
-            raise _exceeds(order, f"{limit} of {name} can be refunded, not {wanted_text}.")
+        _require_amount(order, name, wanted, left)
+
+
+def _require_amount(order: Order, name: str, wanted: int, left: int) -> None:
+    if wanted > left:
+        limit, wanted_text = (format_amount(n, order.currency) for n in (left, wanted))
+        raise _exceeds(order, f"{limit} of {name} can be refunded, not {wanted_text}.")
 
 
 def _price(left: int, quantity: int, refundable: int, step: int) -> int:

@@ -9,7 +9,7 @@ from enum import StrEnum
 from django.utils.translation import gettext_noop
 
 from orders.accounting.order_units import units_of
-from orders.accounting.replacements import last_shipped_at
+from orders.accounting.replacements import exchanged_units, last_shipped_at
 from orders.accounting.shipments import is_pickup
 from orders.core.rules.address_request_rules import address_obstacle
 from orders.core.rules.withdrawal_rules import delivery_owed, withdrawn_units
@@ -20,8 +20,8 @@ Type, Status = OrderRequest.Type, OrderRequest.Status
 MAX_REQUESTS = 5  # a message in `request_obstacle` repeats it
 # A closed request is stored as declined, with this prefix and its `Closure` in `decided_by`.
 CLOSED_BY = "system:order-"
-# It lacks the prefix, because 0.4.0 fails on a `Closure` that it does not know.
-WITHDRAWN_BY = "system:withdrawn"
+# These lack the prefix, because earlier releases fail on a `Closure` that they do not know.
+WITHDRAWN_BY, EXCHANGED_BY = "system:withdrawn", "system:exchanged"
 
 
 class Closure(StrEnum):
@@ -33,6 +33,7 @@ class Closure(StrEnum):
     SHIPPED = "shipped"
     ITEMS_REFUNDED = "items-refunded"
     WITHDRAWN = "withdrawn"
+    EXCHANGED = "exchanged"
 
 
 CLOSURE_MESSAGES = {
@@ -43,6 +44,7 @@ CLOSURE_MESSAGES = {
     Closure.SHIPPED: gettext_noop("The order has shipped. Ask for a return instead."),
     Closure.ITEMS_REFUNDED: gettext_noop("The items are already refunded."),
     Closure.WITHDRAWN: gettext_noop("It was withdrawn, or replaced by a newer request."),
+    Closure.EXCHANGED: gettext_noop("The items were exchanged."),
 }
 
 
@@ -60,6 +62,8 @@ def order_closure(order: Order, request_type: str) -> Closure | None:
         return Closure.CANCELLED
     if 0 < order.amount_captured <= order.amount_refunded + order.amount_refunded_offline:
         return Closure.REFUNDED
+    if order.is_free and order.status == Order.Status.REFUNDED:
+        return Closure.CANCELLED
     if order.amount_disputed and not order.amount_refundable:
         return Closure.DISPUTED
     is_too_late = request_type != Type.RETURN and order.status == Order.Status.SHIPPED
@@ -68,8 +72,8 @@ def order_closure(order: Order, request_type: str) -> Closure | None:
 
 def closure_of(request: OrderRequest) -> Closure | None:
     """Return why a request is closed, also if that is not stored yet."""
-    if request.decided_by == WITHDRAWN_BY:
-        return Closure.WITHDRAWN
+    if request.decided_by in (WITHDRAWN_BY, EXCHANGED_BY):
+        return Closure(request.decided_by.removeprefix("system:"))
     if request.decided_by.startswith(CLOSED_BY):
         return Closure(request.decided_by.removeprefix(CLOSED_BY))
     if request.status != Status.PENDING:
@@ -81,7 +85,7 @@ def closure_of(request: OrderRequest) -> Closure | None:
         return Closure.ITEMS_REFUNDED
     if closure:
         return closure
-    return _items_closure(request) if request.type == Type.RETURN else None
+    return _items_closure(request) if request.line_items else None
 
 
 def _withdrawal_closure(request: OrderRequest) -> Closure | None:
@@ -93,11 +97,20 @@ def _withdrawal_closure(request: OrderRequest) -> Closure | None:
 
 
 def _items_closure(request: OrderRequest) -> Closure | None:
-    if units_to_return(request):
-        return None
     lines = units_of(request.order)
-    is_undecided = any(lines[item["index"]].pending for item in request.line_items)
-    return None if is_undecided else Closure.ITEMS_REFUNDED
+    if requested_units(request) or any(lines[item["index"]].pending for item in request.line_items):
+        return None
+    if request.withdrawal:
+        return Closure.ITEMS_REFUNDED
+    exchanged = exchanged_units(request.order)
+    for item in request.line_items:
+        line = lines[item["index"]]
+        if request.type == Type.CANCEL:
+            if line.removed - item["removed_before"] < item["quantity"]:
+                return Closure.SHIPPED
+        elif exchanged[line.index] > item.get("exchanged_before", 0):
+            return Closure.EXCHANGED
+    return Closure.ITEMS_REFUNDED
 
 
 def _has_shipped_since(request: OrderRequest) -> bool:
@@ -114,26 +127,47 @@ def is_open(request: OrderRequest) -> bool:
     return request.status == Status.PENDING and closure_of(request) is None
 
 
-def units_to_return(request: OrderRequest) -> dict[int, int]:
-    """Return a return's units by line, less the shipped units that refunds have taken since."""
+def requested_units(request: OrderRequest) -> dict[int, int]:
+    """Return a request's units by line, less those that refunds and exchanges have taken since.
+
+    A cancellation is only for unshipped units, and for all of them if it names none.
+    """
     if request.withdrawal:
         return withdrawn_units(request)
-    lines, left = units_of(request.order), {}
+    lines, exchanged = units_of(request.order), exchanged_units(request.order)
+    is_whole = request.type == Type.CANCEL and not request.line_items
+    left = {line.index: line.to_ship for line in lines if is_whole}
     for item in request.line_items:
         line = lines[item["index"]]
-        returned_since = max(line.shipped - line.returnable - item["returned_before"], 0)
-        left[line.index] = min(item["quantity"] - returned_since, line.returnable)
+        if request.type == Type.CANCEL:
+            taken, limit = line.removed + line.removing - item["removed_before"], line.to_ship
+        else:
+            taken = max(line.shipped - line.returnable - item["returned_before"], 0)
+            taken += exchanged[line.index] - item.get("exchanged_before", 0)
+            limit = line.returnable
+        left[line.index] = min(item["quantity"] - max(taken, 0), limit)
     return {index: quantity for index, quantity in left.items() if quantity > 0}
 
 
+def is_full_cancellation(request: OrderRequest) -> bool:
+    """Whether a cancellation leaves nothing to ship."""
+    to_ship = {line.index: line.to_ship for line in units_of(request.order) if line.to_ship}
+    return requested_units(request) == to_ship
+
+
 def request_obstacle(order: Order, request_type: str, earlier: Sequence[OrderRequest]) -> str:
-    """Return why the buyer cannot make a request now, and what to do instead; "" if they can."""
+    """Return why the buyer cannot make a request now, and what to do instead; "" if they can.
+
+    An open request of the same type is no reason, because the new one replaces it.
+    """
     if closure := order_closure(order, request_type):
         return closure_message(closure, request_type, order)
     # Address requests are counted apart, so that they never block a cancellation or a return.
     is_address = request_type == Type.ADDRESS
     related = [request for request in earlier if (request.type == Type.ADDRESS) == is_address]
-    for request in () if is_address else filter(is_open, related):
+    for request in filter(is_open, related):
+        if request.type == request_type and not request.withdrawal:
+            continue
         if not request.approved_at:
             return gettext_noop(
                 "The order already has a request. Wait for the merchant's decision."
@@ -167,6 +201,6 @@ def _return_obstacle(order: Order) -> str:
 
 
 def is_accepted_cancellation(request: OrderRequest) -> bool:
-    """A withdrawal that is accepted for only some units leaves the others to ship."""
+    """A request that is accepted for only some units leaves the others to ship."""
     is_accepted = (request.type, request.status) == (Type.CANCEL, Status.ACCEPTED)
     return is_accepted and not request.received_items

@@ -15,7 +15,7 @@ from orders.core import audit_entries
 from orders.core.audit_entries import Origin
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Order
-from orders.models.orders import PRECONDITIONS, REACHED_FROM, is_refunded_in_full
+from orders.models.orders import PRECONDITIONS, REACHED_FROM, is_paid_back
 
 VIOLATION_MESSAGES = {
     "captured": "the payment has not been captured",
@@ -167,7 +167,7 @@ def ends_refunded(order: Order) -> bool:
 
     False while an external refund awaits the bank's confirmation, because it can still fail.
     """
-    if not is_refunded_in_full(order) or can_transition(order, Order.Status.REFUNDED):
+    if not is_paid_back(order) or can_transition(order, Order.Status.REFUNDED):
         return False
     return not ExternalMovement.pending_refunds(order).exists()
 

@@ -18,7 +18,7 @@ from orders.accounting.order_account import uncaptured_reference
 from orders.accounting.order_units import is_fully_shipped, parcel_id, parcels_of, units_of
 from orders.accounting.shipped_refunds import ships_despite_refund
 from orders.base.json_documents import time_text
-from orders.base.order_items import Parcel
+from orders.base.order_items import Parcel, Substitute
 from orders.core import audit_entries, mail_events
 from orders.core.audit_entries import Origin
 from orders.core.events import order_updated
@@ -108,13 +108,14 @@ def ship(
     quantities: Mapping[int, int] | None = None,
     tracking_url: str | None = None,
     replaces: str | None = None,
+    substitutes: Mapping[int, Substitute] | None = None,
     is_from_store: bool = False,
     origin: Origin,
 ) -> Rows:
     """Add a parcel with these units of each line, or with all that are unshipped.
 
     The order is marked as shipped once nothing is left to ship. A parcel that `replaces` another
-    takes its units from the stock again.
+    can have `substitutes`, by line. The caller takes its units from the stock.
     """
     if quantities is None:
         quantities = {line.index: line.unshipped for line in units_of(order) if line.unshipped}
@@ -132,7 +133,9 @@ def ship(
         parcel["source"] = "store"
     if replaces:
         parcel["replaces"] = replaces
-        stock.deduct_again(order, quantities)
+        for item in parcel["line_items"]:
+            if substitute := (substitutes or {}).get(item["index"]):
+                item["substitute"] = substitute
     elif ships_despite_refund(order, quantities):
         parcel["despite_refund"] = True
     order.parcels = [*parcels, parcel]

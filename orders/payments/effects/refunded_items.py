@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import replace
 
+from orders.accounting.line_stock import plan_refund_restocks, restocks_of
 from orders.accounting.order_account import OFFLINE, uncaptured_reference
 from orders.accounting.owed_units import keep_owed
 from orders.accounting.refund_records import read_account
@@ -20,14 +20,14 @@ def hold(order: Order, choice: ItemChoice, paid: int, *, retry_of: str = "") -> 
     """Hold the remaining units of the chosen items for a new refund of the amount `paid`."""
     items = plan_item_refund(order, choice, is_made=True)
     items["paid"] = paid
-    if choice.split:
-        items["split"] = list(choice.split)
     if choice.covers:  # some of it may have failed, or been assigned, since the choice was made
         items["covers"] = {
             refund.reference: min(choice.covers[refund.reference], refund.unassigned)
             for refund in read_account(order).unassigned
             if choice.covers.get(refund.reference)
         }
+        if OFFLINE in choice.covers and order.amount_kept <= order.amount_refunded_offline:
+            items["covers"][OFFLINE] = choice.covers[OFFLINE]  # the last money is never unassigned
     if (repays := max_repaid(order, items, retry_of=retry_of)) is not None:
         items["repays"] = repays
     if choice.replaces and (repays != 0 or retry_of):
@@ -71,9 +71,14 @@ def replaced_by(amount: int, order: Order, earlier: Operation | None = None) -> 
 def as_replacement(choice: ItemChoice, order: Order) -> ItemChoice:
     """Return the choice, marked as replacing a failed refund of the same units if there is one."""
     for failed in filter(None, (failure.replacement for failure in unreplaced_failures(order))):
-        if failed.quantities == choice.quantities:
+        has_same_lines = choice.quantities or _lines_with_money(failed) == _lines_with_money(choice)
+        if failed.quantities == choice.quantities and has_same_lines:
             return replace(choice, replaces=failed.replaces)
     return choice
+
+
+def _lines_with_money(choice: ItemChoice) -> set[int]:
+    return {*choice.amounts, *(index for index, amount in enumerate(choice.split) if amount)}
 
 
 def _is_owed(amount: int, order: Order) -> bool:
@@ -128,9 +133,12 @@ def count_late_refund(operation: Operation, order: Order, *, reference: str) -> 
         _complete(order, items, {**items, "id": first["id"], "refund": reference})
 
 
-def paid_another_way(amount: int, order: Order) -> None:
-    """Count the items of the failed refund that this payment, already on the order, replaces."""
-    if choice := replaced_by(amount, order):
+def paid_another_way(amount: int, order: Order, choice: ItemChoice | None = None) -> None:
+    """Count a payment's items, or those of the failed refund that it replaces.
+
+    The payment must already be on the order.
+    """
+    if choice := as_replacement(choice, order) if choice else replaced_by(amount, order):
         without_refund(order, replace(choice, covers={**choice.covers, OFFLINE: amount}))
 
 
@@ -152,7 +160,7 @@ def captured_more(order: Order) -> None:
     for items in order.item_refunds or ():
         if items["status"] == RELEASED:
             _release(order, items)
-            _restock(order, items, sign=-1)
+            stock.move(order, sent=restocks_of(order, items))
     _sync_assigned(order, uncaptured_reference(order), is_paid=False)
 
 
@@ -206,16 +214,12 @@ def _sync_assigned(order: Order, reference: str, *, is_paid: bool) -> bool:
 def _complete(order: Order, held: ItemRefund, items: ItemRefund) -> None:
     payers = list(items.get("covers", ()))
     is_uncaptured = not items.get("paid") and payers == [uncaptured_reference(order)]
-    _replace(order, held, {**items, "status": RELEASED if is_uncaptured else SUCCEEDED})
-    _restock(order, items)
-
-
-def _restock(order: Order, items: ItemRefund, *, sign: int = 1) -> None:
-    if order.checkout.pricing is not None and not order.is_excluded:
-        counts: Counter[str] = Counter()
-        for index, quantity in restocked(items).items():
-            counts[order.line_items[index]["sku"]] += sign * quantity
-        stock.restock(order.checkout, counts, is_test=order.livemode is False)
+    done: ItemRefund = {**items, "status": RELEASED if is_uncaptured else SUCCEEDED}
+    _replace(order, held, done)
+    if restocked(done):
+        done["restocks"] = []  # or it would count as an earlier release's, which restocked all
+        done["restocks"] = plan_refund_restocks(order, done)
+        stock.move(order, back=done["restocks"])
 
 
 def _entry(operation: Operation, order: Order, status: str) -> ItemRefund | None:

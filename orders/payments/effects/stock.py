@@ -7,7 +7,7 @@ mandate's daily sums: first the discount codes, then the items in SKU order.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 
 from django.db.models import F
@@ -15,6 +15,7 @@ from django.db.models.functions import Greatest
 
 from idempotency.guarded import Check
 from idempotency.rows import Rows
+from orders.base.order_items import Restock
 from orders.core import locks
 from orders.models import CheckoutSession, Order, Product, StockHold
 
@@ -105,19 +106,20 @@ def release(checkout: CheckoutSession, *, is_test: bool = False) -> None:
     checkout.stock_holds.all().delete()
 
 
-def restock(checkout: CheckoutSession, counts: Mapping[str, int], *, is_test: bool) -> None:
-    """Put refunded items back in the catalogue. A remote store gets them with its refund."""
-    if checkout.pricing_store_id is None:
-        for sku, quantity in sorted(counts.items()):
-            _add(checkout, sku, quantity, is_test=is_test)
+def move(order: Order, *, back: Iterable[Restock] = (), sent: Iterable[Restock] = ()) -> None:
+    """Put units `back` in the catalogue and take the `sent` ones, which can leave it negative.
 
-
-def deduct_again(order: Order, units: Mapping[int, int]) -> None:
-    """Take a replacement's units, by line index, from the catalogue. Stock can become negative."""
+    A remote store counts its own stock, and going live has returned a test order's.
+    """
     checkout = order.checkout
-    if checkout.pricing is not None and checkout.pricing_store_id is None:
-        for sku, count in sorted((order.line_items[i]["sku"], count) for i, count in units.items()):
-            _add(checkout, sku, -count, is_test=order.livemode is False)
+    if checkout.pricing is None or checkout.pricing_store_id is not None or order.is_excluded:
+        return
+    counts: Counter[str] = Counter()
+    for sign, rows in ((1, back), (-1, sent)):
+        for row in rows:
+            counts[row["sku"]] += sign * row["quantity"]
+    for sku, quantity in sorted(counts.items()):
+        _add(checkout, sku, quantity, is_test=order.livemode is False)
 
 
 def _in_lock_order(wanted: Mapping[str, int]) -> tuple[list[str], list[int]]:

@@ -118,6 +118,7 @@ def shipping_document(order: OrderSnapshot, update: ShippingUpdate) -> dict[str,
             "tracking_number": parcel["tracking_number"],
             "tracking_url": parcel["tracking_url"],
             **({"replaces": parcel["replaces"]} if "replaces" in parcel else {}),
+            **({"came_back": True} if "came_back" in parcel else {}),
         }
         for parcel in update.parcels
     ]

@@ -209,7 +209,7 @@ def update_shipping(db: Db, request: Json) -> Json:
         row |= {name: new["parcels"][-1][name] for name in ("carrier", "tracking_number")}
     known = {parcel["id"] for parcel in old.get("replacements", [])}
     for parcel in new.get("replacements", []):
-        if parcel["id"] not in known:
+        if parcel["id"] not in known and not parcel.get("came_back"):
             lines = parcel["line_items"]
             db.executemany("UPDATE products SET stock = stock - :quantity WHERE sku = :sku", lines)
     if new["complete"] and not old.get("complete") and row["status"] == "open":

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+import re
+from collections import Counter
+from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from django import forms
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
-from orders.accounting.fees import shipping_label
-from orders.accounting.line_items import line_name
 from orders.accounting.order_account import account_of
+from orders.accounting.replacements import replacement_items
 from orders.core.request_results import latest_operations
-from orders.core.rules.request_rules import is_open, units_to_return
-from orders.core.rules.withdrawal_rules import delivery_owed, units_to_send_back
+from orders.core.rules.item_rules import plan_item_refund, quantities_of
+from orders.core.rules.request_rules import is_open, requested_units
+from orders.core.rules.withdrawal_rules import units_to_send_back
 from orders.currencies import format_amount
+from orders.errors import ServiceError
 from orders.models import Operation, Order, OrderRequest
 from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import (
@@ -24,117 +29,94 @@ from orders.order_requests.acceptance import (
     plan_acceptance,
 )
 from orders.order_requests.records import request_of
-from orders.refunds.refund_request_rules import RefundTotalsSnapshot
+from orders.refunds.refund_command import REPLACED, replacement_warning
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
 from orders.ui.forms.fields import AmountSnapshotField
+from orders.ui.forms.item_fields import chosen_items, initial_items
 from orders.ui.forms.refund_action import WITHOUT_LIMIT
+from orders.ui.forms.refund_form import (
+    CALCULATE,
+    RefundForm,
+    asking,
+    command_of,
+    explain,
+    initial_totals,
+)
 from orders.ui.forms.request_actions import AcceptAddress, MessageForm, RequestAction
 from orders.ui.viewer import Viewer
 
 REFUND, VOID = Operation.Type.REFUND, Operation.Type.VOID
-MAX_DIGITS = 17
 CHOOSE = "Choose whether to deduct the amount."
-RECEIVED = "received_"
+ONLY_SOME = "This was filled in for all of the items. Clear it, or confirm that you refund it."
 
 
-class AcceptForm(MessageForm):
-    """The options, and the amounts that the form showed."""
+class AcceptForm(MessageForm, RefundForm):
+    """The refund form, with a reply. A void, or a refund that is sent again, has no lines."""
 
+    reason = None  # type: ignore[assignment]
     deduct = forms.ChoiceField(
         label="Was that amount for these items?",
-        choices=[("yes", "Yes"), ("no", "No")],
-        error_messages={"required": CHOOSE},
+        choices=[("", "Choose"), ("yes", "Yes, deduct it"), ("no", "No")],
+        required=False,
     )
-    restock = forms.BooleanField(label="Put the items back in stock", required=False)
-    refund_shipping = forms.BooleanField(required=False)
-    seen_action = forms.CharField(widget=forms.HiddenInput, required=False, max_length=10)
+    refund_shipping = forms.BooleanField(
+        label="Refund the shipping even if I accept fewer items", required=False
+    )
+    seen_type = forms.CharField(widget=forms.HiddenInput, required=False, max_length=10)
     seen_amount = AmountSnapshotField()
-    seen_with_shipping = AmountSnapshotField()
-    seen_refunded = AmountSnapshotField()
-    seen_pending = AmountSnapshotField()
-    seen_offline = AmountSnapshotField()
+    seen_lines = forms.BooleanField(widget=forms.HiddenInput, required=False)
 
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        action: AcceptRequest = self.action
-        is_new = action.request.status == OrderRequest.Status.PENDING
-        has_stock = action.row.checkout.pricing is not None and action.plan.items is not None
-        self.show_only_if("message", condition=is_new)
-        self.show_only_if("restock", condition=has_stock and not action.is_resend)
-        self.show_only_if("refund_shipping", condition=action.with_shipping > action.plan.amount)
-        total = action.money(action.with_shipping)
-        label = f"Refund the {shipping_label(action.row.checkout).lower()} too"
-        self.fields["refund_shipping"].label = f"{label}: {total} in total"
-        self.expected = units_to_return(action.request)
-        has_several = is_new and action.plan.action != VOID and sum(self.expected.values()) > 1
-        if has_several or action.plan.needs_choice:  # the total depends on other fields
-            shipping = action.money(action.with_shipping - action.plan.amount)
-            self.fields["refund_shipping"].label = f"{label}: {shipping}"
-        names = {f"{RECEIVED}{item['index']}": item["index"] for item in action.request.line_items}
-        for name, index in names.items():
-            maximum = self.expected.get(index, 0)
-            self.fields[name] = forms.IntegerField(
-                label=line_name(action.row.line_items[index]),
-                help_text=f"Units to refund, up to {maximum}",
-                initial=maximum,
-                min_value=0,
-                max_value=maximum if has_several else None,
-            )
-            self.show_only_if(name, condition=has_several)
-        self._offer_deduction(action.plan)
-        # The choice can matter for fewer units, even if it does not for all of them.
-        is_relevant = action.plan.needs_choice or (has_several and action.plan.doubtful > 0)
-        self.fields["deduct"].required = action.plan.needs_choice
-        self.show_only_if("deduct", condition=is_relevant and not action.get_violations())
-        if action.request.withdrawal:
-            label = f"Do not refund the {shipping_label(action.row.checkout).lower()}"
-            self.fields["keep_shipping"] = forms.BooleanField(label=label, required=False)
-            has_delivery = action.plan.action == REFUND and delivery_owed(action.request) > 0
-            self.show_only_if("keep_shipping", condition=is_new and has_delivery)
-        self.order_fields(
-            [*names, "deduct", "restock", "refund_shipping", "keep_shipping", "message"]
-        )
+    field_order = ("shipping", "refund_shipping", "extra", "amount", "restock", REPLACED, "deduct")
 
-    def _offer_deduction(self, plan: Acceptance) -> None:
-        self.fields["deduct"].widget.choices = [
-            ("", "Choose"),
-            ("yes", f"Yes, deduct it: refund {self.action.money(plan.if_deducted)}"),
-            ("no", f"No: refund {self.action.money(plan.in_full)}"),
-        ]
+    def __init__(self, data: Any = None, *, action: AcceptRequest, **kwargs: Any) -> None:
+        if data and "seen_action" in data:
+            data = _from_earlier_release(data.dict(), action)
+        super().__init__(data, action=action, **kwargs)
+        self.fields.pop("despite_unassigned", None)  # `deduct` asks instead
+        self.has_lines = action.has_lines and (not self.is_bound or bool(self["seen_lines"].data))
+        if not self.has_lines:
+            kept = (name for name in self.fields if name.startswith(("intent", "seen_", "message")))
+            self.fields, self.lines = {name: self.fields[name] for name in kept}, []
+        else:
+            self.show_only_if("deduct", condition=self.account.amount_unassigned > 0)
+            self.show_only_if("refund_shipping", condition=action.shipping > 0)
+        if action.request.status != OrderRequest.Status.PENDING:
+            self.fields.pop("message", None)
 
-    def clean(self) -> None:
-        values = self.cleaned_data
-        counts = {
-            int(name.removeprefix(RECEIVED)): count
-            for name, count in values.items()
-            if name.startswith(RECEIVED) and count is not None
-        }
-        received = {index: count for index, count in counts.items() if count}
-        if counts and self.expected and not (received or self.errors):
-            raise forms.ValidationError("If no item has arrived, decline the return instead.")
-        values["received"] = [] if received == self.expected else [*map(list, received.items())]
-        if not self.errors and (plan := self.action.adjusted_plan(values)):
-            self._offer_deduction(plan)
-            if plan.needs_choice and not values["deduct"]:
+    def check_choice(self, values: dict[str, Any]) -> None:
+        if not self.has_lines:
+            # Its lines are gone if it is sent again, but its button still has the confirmed total.
+            if self.data.get("says") == self.action.refund_label(self.action.plan):
+                values.update(seen_type=REFUND, seen_amount=self.action.plan.amount)
+            return
+        order, request = self.action.row, self.action.request
+        items, requested = chosen_items(order, values), requested_units(request)
+        if requested and not requested.keys() & items.quantities.keys():
+            is_replaced = requested.keys() & quantities_of(replacement_items(order)).keys()
+            if request.type == OrderRequest.Type.CANCEL or (
+                items.is_everything and not is_replaced
+            ):
+                raise forms.ValidationError("To accept none of the items, decline the request.")
+        if not items.is_everything or values["amount"] is not None:
+            super().check_choice(values)
+        is_partial = bool(Counter(requested) - Counter(items.quantities))
+        if (
+            is_partial
+            and 0 < items.shipping == self.action.shipping
+            and not values["refund_shipping"]
+        ):
+            self.add_error("shipping", ONLY_SOME)
+        with suppress(ServiceError):  # sending the form shows why
+            if self.action.plan_for(values).needs_choice and not values["deduct"]:
                 self.add_error("deduct", CHOOSE)
-
-
-def _options(form_data: dict[str, Any]) -> Options:
-    return Options(
-        restock=form_data["restock"],
-        refund_shipping=form_data["refund_shipping"],
-        deduct={"yes": True, "no": False}.get(form_data["deduct"]),
-        received=dict(form_data["received"]),
-        keeps_shipping=form_data.get("keep_shipping", False),
-    )
 
 
 class AcceptRequest(RequestAction):
     slug, route, form_class = "accept-order-request", "accept_request", AcceptForm
+    template = "people/refund.html"
     latest: Operation | None
     plan: Acceptance
-    with_shipping: int
 
     @classmethod
     def of(cls, viewer: Viewer, order: Order, request_id: str) -> RequestAction:
@@ -145,19 +127,32 @@ class AcceptRequest(RequestAction):
         super().read()
         self.latest = latest_operations([self.request]).get(self.request.id)
         self.plan = plan_acceptance(self.request, Options(), earlier=self.latest)
-        options = Options(refund_shipping=True)
-        self.with_shipping = plan_acceptance(self.request, options, earlier=self.latest).amount
-
-    def adjusted_plan(self, form_data: dict[str, Any]) -> Acceptance | None:
-        """Return the plan for fewer units or a deduction, whose amount the button must confirm."""
-        options = _options(form_data)
-        if not (options.received or options.keeps_shipping or options.deduct is not None):
-            return None
-        return plan_acceptance(self.request, options, earlier=self.latest)
 
     @property
-    def is_resend(self) -> bool:
-        return self.latest is not None and self.latest.type == self.plan.action
+    def has_lines(self) -> bool:
+        return self.plan.items is not None and is_open(self.request)
+
+    @property
+    def shipping(self) -> int:
+        """The shipping and fees that are refunded if every item is accepted."""
+        items = self.plan.items
+        return plan_item_refund(self.row, items, is_made=True)["shipping_amount"] if items else 0
+
+    def options(self, form_data: dict[str, Any]) -> Options:
+        if "amount" not in form_data:  # the form has no lines
+            return Options()
+        items = replace(chosen_items(self.row, form_data), skips_bounced=True)
+        requested = Counter(requested_units(self.request))
+        received = requested & Counter(items.quantities)
+        return Options(
+            chosen=items,
+            amount=form_data["amount"],
+            deduct={"yes": True, "no": False}.get(form_data.get("deduct", "")),
+            received=None if received == requested else received,
+        )
+
+    def plan_for(self, form_data: dict[str, Any]) -> Acceptance:
+        return plan_acceptance(self.request, self.options(form_data), earlier=self.latest)
 
     @property
     def title(self) -> str:
@@ -170,6 +165,9 @@ class AcceptRequest(RequestAction):
     def money(self, amount: int) -> str:
         return format_amount(amount, self.row.currency)
 
+    def refund_label(self, plan: Acceptance) -> str:
+        return f"Accept and refund {self.money(plan.amount)}"
+
     def has_permission(self) -> bool:
         return (
             self.viewer.has_permission("orders.void_order")
@@ -181,15 +179,9 @@ class AcceptRequest(RequestAction):
         return list(filter(None, [acceptance_obstacle(self.request, self.latest)]))
 
     def initial(self) -> dict[str, Any]:
-        return {
-            "restock": self.row.checkout.pricing is not None,
-            "seen_action": self.plan.action,
-            "seen_amount": self.plan.amount,
-            "seen_with_shipping": self.with_shipping,
-            "seen_refunded": self.row.amount_refunded,
-            "seen_pending": self.row.amount_refund_pending,
-            "seen_offline": self.row.amount_refunded_offline,
-        }
+        items = initial_items(self.row, self.plan.items) if self.plan.items else {}
+        shown = {"seen_type": self.plan.action, "seen_amount": self.plan.amount}
+        return initial_totals(self.row) | items | shown | {"seen_lines": self.has_lines}
 
     def notice(self) -> str:
         """Warn about refunds that may have been for the same items."""
@@ -221,62 +213,61 @@ class AcceptRequest(RequestAction):
             )
         if not self.plan.action:
             return [*sentences, "Nothing is owed for these items, so no money moves for them."]
-        can_vary = self.plan.needs_choice or sum(units_to_return(self.request).values()) > 1
-        money = (
-            f"{money}, less what you leave out below," if can_vary and not self.latest else money
-        )
-        sentences.append(
-            f"{money} goes back to the original payment method. This cannot be undone."
-        )
+        sentences.append("The refund goes to the original payment method. It cannot be undone.")
+        if self.has_lines and self.plan.items and replacement_warning(self.row, self.plan.items):
+            sentences.append("If the replacement settles an item, clear its quantity.")
         has_goods = self.request.type == OrderRequest.Type.RETURN
         if self.request.withdrawal:
             has_goods = bool(units_to_send_back(self.request))
-            if self.plan.items and self.plan.items.shipping:
-                delivery = self.money(self.plan.items.shipping)
-                sentences.append(f"It includes {delivery} for delivery, if you refund every item.")
         if has_goods and self.result.waiting_for == "merchant":
             sentences.append("The refund is sent now. To see the items first, approve the return.")
         return sentences
 
     def button(self, form: ActionForm) -> Button:
-        """Use the displayed amounts, so that a resubmitted form's label still matches."""
-        if form.is_valid() and (plan := self.adjusted_plan(form.cleaned_data)):
-            if not is_open(self.request):
-                return Button(label=form.data.get("says") or "Accept")
-            outcome = f"and refund {self.money(plan.amount)}" if plan.action else "without a refund"
-            return Button(label=f"Accept {outcome}")
-        if self.plan.needs_choice and is_open(self.request):
-            return Button(label="Continue")
-        action, amount = form["seen_action"].value(), str(form["seen_amount"].value())
-        if amount != str(form["seen_with_shipping"].value()):
-            return Button(label="Accept and refund")
-        if not (action and amount.isdecimal() and len(amount) < MAX_DIGITS):
-            return Button(label="Accept")
-        verb = "release" if action == VOID else "refund"
-        return Button(label=f"Accept and {verb} {self.money(int(amount))}")
+        assert isinstance(form, AcceptForm)
+        if form.is_bound and not form.has_lines:  # `seen_amount` is checked instead
+            return Button(label=form.data.get("says") or "Accept")
+        if (values := form.current_values()) is None:
+            return Button(label=CALCULATE)
+        try:
+            plan = self.plan_for(values)
+        except ServiceError as error:
+            return Button(label=CALCULATE, explanation=error.detail)
+        if plan.needs_choice and not values.get("deduct"):
+            amounts = self.money(plan.if_deducted), self.money(plan.in_full)
+            text = "The refund is {} if you deduct that amount, and otherwise {}.".format(*amounts)
+            return Button(label="Continue", explanation=text)
+        if plan.action == VOID:
+            return Button(label=f"Accept and release {self.money(plan.amount)}")
+        if not (plan.action and plan.items):
+            note = "" if plan.items else "Nothing is restocked. For that, use Restock on the order."
+            return Button(label="Accept without a refund", explanation=note)
+        warning = "" if values.get(REPLACED) else replacement_warning(self.row, plan.items)
+        return Button(
+            label=self.refund_label(plan),
+            explanation=f"{explain(self.row, plan.amount, plan.items)} {warning}".strip(),
+        )
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
-        has_shipping = form_data["refund_shipping"]
-        action = REFUND if has_shipping else form_data["seen_action"]
-        amount = form_data["seen_with_shipping" if has_shipping else "seen_amount"]
-        if plan := self.adjusted_plan(form_data):
+        options, command = self.options(form_data), command_of(self.row, form_data)
+        action, amount = form_data["seen_type"], form_data["seen_amount"]
+        if options.chosen:  # the user has confirmed this total on the button
+            plan = self.plan_for(form_data)
             action, amount = plan.action, plan.amount
         decision = Decision(
-            options=_options(form_data),
-            message=form_data["message"],
+            options=options,
+            message=form_data.get("message", ""),
             expected_action=action,
             expected_amount=amount,
-            seen=RefundTotalsSnapshot(
-                refunded=form_data["seen_refunded"],
-                pending=form_data["seen_pending"],
-                offline=form_data["seen_offline"],
-            ),
+            seen=command.snapshot,
             is_limited=not self.viewer.has_permission(WITHOUT_LIMIT),
+            despite_replacement=command.despite_replacement or self.latest is not None,
         )
         try:
-            return accept_request(
-                claim=claim, request_id=self.request.id, decision=decision, now=timezone.now()
-            )
+            with asking():
+                return accept_request(
+                    claim=claim, request_id=self.request.id, decision=decision, now=timezone.now()
+                )
         finally:
             self.reload()
 
@@ -298,3 +289,20 @@ class AcceptRequest(RequestAction):
             f"The {self.result.noun} is accepted. The money may have gone back; it is being"
             " checked. Do not refund it again."
         )
+
+
+def _from_earlier_release(data: dict[str, str], action: AcceptRequest) -> dict[str, Any]:
+    """Turn the options of a form from 0.4.0 or 0.5.0 into the lines that they stand for."""
+    requested = requested_units(action.request)
+    typed = {i: data.get(f"received_{i}", str(count)) for i, count in requested.items()}
+    options = Options(
+        received={i: int(text) for i, text in typed.items() if re.fullmatch(r"[1-9]\d{0,6}", text)},
+        refund_shipping=bool(data.get("refund_shipping")),
+        keeps_shipping=bool(data.get("keep_shipping")),
+    )
+    items = plan_acceptance(action.request, options).items
+    lines = initial_items(action.row, items) if items and (options.received or not typed) else {}
+    is_unchanged = data.get("seen_amount") == str(action.plan.amount)
+    is_unchanged &= data["seen_action"] == action.plan.action
+    shown = {"seen_type": data["seen_action"], "seen_lines": is_unchanged, "restock": ""}
+    return lines | shown | data

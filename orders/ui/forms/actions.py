@@ -47,8 +47,8 @@ class Button:
     script keeps the label current. Without the script, the server asks for confirmation and also
     shows `explanation`.
 
-    If a larger amount leads to another action, `pattern_above` applies above `limit`, a decimal
-    string. `any_amount` describes both actions, and is shown until the amount is known.
+    `any_amount` is a second label that counts as a confirmation. `limit` and `pattern_above` are
+    unused, and kept for code that was written for 0.3.0.
     """
 
     label: str
@@ -198,6 +198,8 @@ def serve(request: HttpRequest, action: Action[Any]) -> HttpResponse:
         lacks_permission = not action.viewer.has_permission(action.permission)
         raise PermissionDenied(action.permission if lacks_permission else "")
     is_post = request.method == "POST"
+    if is_post and "preview" in request.POST:  # a script asks for the button's label
+        return _render_form(request, action, form=action.form_class(request.POST, action=action))
     if is_post and "intent" in request.POST:
         return _submit(request, action)
     form_token = request.GET.get("intent", "")

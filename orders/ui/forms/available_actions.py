@@ -9,10 +9,10 @@ from django.utils.text import get_text_list
 from orders.models import Order
 from orders.ui.forms.assign_action import Assign
 from orders.ui.forms.capture_items_action import CaptureItems
-from orders.ui.forms.item_refund_actions import CancelOrder, RefundItems
 from orders.ui.forms.order_actions import Capture, Confirm, OrderAction, Void
 from orders.ui.forms.receipt_action import SendReceipt
-from orders.ui.forms.refund_action import Refund
+from orders.ui.forms.refund_action import CancelOrder, Refund, RefundEverything, RefundItems
+from orders.ui.forms.restock_action import Restock
 from orders.ui.forms.ship_action import Ship
 from orders.ui.forms.shipping_action import EditShipping
 from orders.ui.viewer import Viewer
@@ -26,10 +26,17 @@ OFFERED: list[type[OrderAction]] = [
     Refund,
     CancelOrder,
     Void,
+    Restock,
     SendReceipt,
 ]
-# Editing shipping is a plain link after the buttons, and a form by item is a tab of its form.
-ORDER_ACTIONS: list[type[OrderAction]] = [*OFFERED, CaptureItems, RefundItems, EditShipping]
+# Editing shipping is a plain link after the buttons, and the others are reached from their form.
+ORDER_ACTIONS: list[type[OrderAction]] = [
+    *OFFERED,
+    CaptureItems,
+    RefundEverything,
+    RefundItems,
+    EditShipping,
+]
 
 # The actions that advance fulfilment.
 FULFILMENT_ACTIONS = {"capture", "confirm", "ship"}
@@ -51,8 +58,7 @@ class ActionLink:
 
 def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     """Return the order's available actions for this viewer, the likeliest first."""
-    classes = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
-    possible = [action for cls in classes if not (action := cls(viewer, order)).get_violations()]
+    possible = [action for cls in OFFERED if not (action := cls(viewer, order)).get_violations()]
     allowed = [action for action in possible if action.has_permission()]
     fulfilling = [action for action in allowed if action.slug in FULFILMENT_ACTIONS]
     main = next((action for action in fulfilling if not action.warning()), None)

@@ -7,7 +7,10 @@ from typing import Any
 from django import forms
 
 from orders.accounting.store_changes import amount_charged
+from orders.core.rules.item_rules import ItemChoice
 from orders.currencies import format_amount
+from orders.models import RefundRequest
+from orders.refunds.refund_command import replacement_warning
 from orders.ui.forms.action_forms import ActionForm
 
 
@@ -31,3 +34,10 @@ class ApprovalForm(ActionForm):
                 f"If staff entered one of those refunds again, choose “{self.alternative}” instead."
             )
         self.show_only_if("is_additional", condition=bool(repaid))
+
+
+def replacement_notice(request: RefundRequest | None) -> str:
+    """Warn the approver if the request is for items that were replaced."""
+    if request is None or request.items is None:
+        return ""
+    return replacement_warning(request.order, ItemChoice.load(request.items))

@@ -8,16 +8,22 @@ from django import forms
 
 from orders.accounting.fees import fees_of, shipping_label
 from orders.accounting.line_items import line_name
+from orders.accounting.line_stock import unclear_lines
 from orders.accounting.order_account import Account, account_of
 from orders.accounting.order_units import Units, digital_lines
 from orders.accounting.paid_amounts import shipping_parts
 from orders.accounting.shipments import shipped_label
-from orders.core.rules.item_rules import ItemChoice
-from orders.currencies import format_amount
+from orders.base.order_items import money_off
+from orders.core.rules.item_rules import ItemChoice, plan_item_refund
+from orders.currencies import decimal_text, format_amount
 from orders.models import Order
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import AmountField
-from orders.ui.forms.refund_action import has_stock
+
+
+def has_stock(order: Order) -> bool:
+    """Whether the order's items came from the catalogue or a connected store."""
+    return order.checkout.pricing is not None or hasattr(order, "store_order")
 
 
 class LineFields(NamedTuple):
@@ -26,27 +32,21 @@ class LineFields(NamedTuple):
     fields: list[forms.BoundField]
 
 
-class RestockForm(ActionForm):
-    restock = forms.BooleanField(label="Restock the items", required=False)
-
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        self.show_only_if("restock", condition=has_stock(self.action.row))
-
-
-class ItemFields(RestockForm):
+class ItemFields(ActionForm):
     """A quantity for the unshipped and the shipped units of each line.
 
     The limits are checked under the order's lock, so a form that is sent again stays valid.
     """
 
     shipping = AmountField(label="Shipping", required=False)
+    restock = forms.BooleanField(label="Restock the items", required=False)
     unshipped_label = ""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         order: Order = self.action.row
         self.account = account_of(order)
+        self.show_only_if("restock", condition=has_stock(order))
         self._add_shipping(order)
         for field in self.fields.values():
             if isinstance(field, AmountField):
@@ -62,7 +62,7 @@ class ItemFields(RestockForm):
                 fields=fields,
             )
             for units in self.account.lines
-            if (fields := self._add_quantities(units))
+            if (fields := self.line_fields(units))
         ]
 
     def other_fields(self) -> list[forms.BoundField]:
@@ -77,7 +77,8 @@ class ItemFields(RestockForm):
             self.fields[f"fee_{index}"] = AmountField(label=fee.name, required=False)
         self.order_fields(list(shipping_fields(self.account)))
 
-    def _add_quantities(self, units: Units) -> list[forms.BoundField]:
+    def line_fields(self, units: Units) -> list[forms.BoundField]:
+        """Add the line's fields to the form, and return them."""
         added = []
         is_download = units.index in digital_lines(self.action.row)
         for kind, label, maximum in (
@@ -103,7 +104,7 @@ class ItemFields(RestockForm):
 
     def clean(self) -> dict[str, Any]:
         """Drop empty values of the fields that depend on the order's state."""
-        optional = ("unshipped_", "returned_", "despite_")
+        optional = ("unshipped_", "returned_", "despite_", "off_", "extra")
         values = self.cleaned_data.items()
         return {name: value for name, value in values if value or not name.startswith(optional)}
 
@@ -126,9 +127,25 @@ def chosen_items(order: Order, form_data: dict[str, Any]) -> ItemChoice:
         quantities={index: sum(pair) for index, pair in counts.items() if any(pair)},
         returned={index: pair[1] for index, pair in counts.items() if pair[1]},
         unshipped={i: pair[0] for i, pair in counts.items() if pair[0] and i not in downloads},
+        amounts={i: form_data[f"off_{i}"] for i in counts if form_data.get(f"off_{i}")},
+        extra=form_data.get("extra") or 0,
         shipping=sum(parts),
         shipping_parts=parts if fees and any(parts) else [],
-        restock=form_data["restock"],
+        restock=form_data.get("restock", False),
         is_goodwill=form_data.get("goodwill", False),
         despite_unassigned=form_data.get("despite_unassigned", False),
     )
+
+
+def initial_items(order: Order, items: ItemChoice) -> dict[str, Any]:
+    """Return the values with which a form has chosen the items."""
+    entry = plan_item_refund(order, items, is_made=True)
+    *fees, shipping = entry.get("shipping_parts") or [entry["shipping_amount"]]
+    amounts = {"shipping": shipping, **{f"fee_{index}": fee for index, fee in enumerate(fees)}}
+    values: dict[str, Any] = {n: decimal_text(a, order.currency) for n, a in amounts.items() if a}
+    for line in entry["lines"]:
+        values[f"unshipped_{line['index']}"] = line["unshipped"] or None
+        values[f"returned_{line['index']}"] = line["quantity"] - line["unshipped"] or None
+    values |= {f"off_{i}": decimal_text(n, order.currency) for i, n in money_off(entry).items()}
+    is_unclear = any(values.get(f"returned_{index}") for index in unclear_lines(order))
+    return values | {"restock": has_stock(order) and not is_unclear}

@@ -1,50 +1,52 @@
-"""The form that closes a failed refund as paid another way."""
+"""The forms that record a refund as paid another way, and that waive a failed one."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
+import orjson
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
-from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.order_units import units_of
 from orders.accounting.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
 from orders.core.messages.operation_messages import is_released_unconfirmed
-from orders.currencies import decimal_text, format_amount
-from orders.models import Operation
-from orders.refunds.record_offline_refund import record_offline_refund, why_no_offline_refund
+from orders.currencies import format_amount
+from orders.models import Operation, Order
+from orders.refunds.record_offline_refund import record_as_paid, why_no_offline_refund
+from orders.refunds.refund_command import RefundCommand
+from orders.refunds.waive_refund import NOTHING_OWED, waive_refund
 from orders.ui.forms.action_forms import ActionForm
-from orders.ui.forms.actions import Button
-from orders.ui.forms.fields import AmountField, AmountSnapshotField, amount_on_button, reason_field
+from orders.ui.forms.fields import AmountSnapshotField, reason_field
 from orders.ui.forms.order_actions import OrderAction
-from orders.ui.forms.refund_action import WITHOUT_LIMIT
+from orders.ui.forms.refund_action import WITHOUT_LIMIT, Refund
+from orders.ui.forms.refund_form import RefundForm, asking
+
+ITEMS_STAY_OFF = (
+    "This refund took items off the order before it failed. They stay off and do not ship. If they"
+    " were restocked and the buyer keeps them, correct your stock."
+)
 
 
-class OfflineRefundForm(ActionForm):
-    amount = AmountField(label="Amount paid")
+class OfflineRefundForm(RefundForm):
+    reason = None  # type: ignore[assignment]
     note = reason_field("Note", "How and when the buyer was paid, such as a transfer's reference.")
     seen_owed = AmountSnapshotField()
 
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        amount = self.fields["amount"]
-        assert isinstance(amount, AmountField)
-        amount.in_currency(self.action.row.currency)
+    newer_fields = (*RefundForm.newer_fields, "seen_refunded", "seen_pending")
 
 
-class RecordOfflineRefund(OrderAction):
-    """Record that the buyer got a failed refund's money outside Sarvex."""
+class RecordOfflineRefund(Refund):
+    """Record that the buyer got a refund outside Sarvex."""
 
     slug, route, permission = "paid-another-way", "offline_refund", WITHOUT_LIMIT
-    title, form_class = "Paid another way", OfflineRefundForm
+    title, form_class, links = "Paid another way", OfflineRefundForm, {}
+    is_destructive = False
     effects = [
-        "Use this after you have paid the buyer, such as by bank transfer. It moves no money.",
+        "Use this after you have paid the buyer, in cash or by transfer. It moves no money.",
         "The amount can then no longer be refunded through Sarvex. This cannot be undone.",
     ]
-
-    @property
-    def owed(self) -> int:
-        return amounts_owed([self.row.id])[self.row.id]
 
     def get_violations(self) -> list[str]:
         problem = why_no_offline_refund(self.row, owed=self.owed)
@@ -57,30 +59,62 @@ class RecordOfflineRefund(OrderAction):
         return CHECK_PARCELS if has_shipped_despite_refund(self.row) else ""
 
     def summary_rows(self) -> list[tuple[str, Any]]:
-        owed = format_amount(self.owed, self.row.currency)
-        return [*super().summary_rows(), ("Owed to the buyer", owed)]
+        owed = [("Owed to the buyer", format_amount(self.owed, self.row.currency))]
+        return super().summary_rows() + owed * bool(self.owed)
+
+    def get_effects(self) -> list[str]:
+        return [*self.effects, *self._prefill_notices()]
 
     def initial(self) -> dict[str, Any]:
-        owed = self.owed
-        return {"amount": decimal_text(owed, self.row.currency), "seen_owed": owed}
+        return super().initial() | {"seen_owed": self.owed}
 
-    def button(self, form: ActionForm) -> Button:
-        raw_input, currency = str(form["amount"].value() or "").strip(), self.row.currency
-        return Button(
-            label=f"Mark {amount_on_button(raw_input, currency)} as paid",
-            field="amount",
-            pattern=f"Mark {{}} {currency.upper()} as paid",
-        )
+    def command(self, form_data: dict[str, Any]) -> RefundCommand:
+        return replace(super().command(form_data), is_offline=True)
+
+    def label_for(self, amount: int) -> str:
+        return f"Mark {format_amount(amount, self.row.currency)} as paid"
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
-        return record_offline_refund(
-            amount=form_data["amount"],
-            note=form_data["note"],
-            expected_owed=form_data["seen_owed"],
-            claim=claim,
-            now=timezone.now(),
-        )
+        command, owed = self.command(form_data), form_data["seen_owed"]
+        with asking():
+            response = record_as_paid(command, expected_owed=owed, claim=claim, now=timezone.now())
+        self._paid = orjson.loads(response.body)["amount"]
+        return response
 
     def get_success_message(self, form_data: dict[str, Any]) -> str:
-        money = format_amount(form_data["amount"], self.row.currency)
-        return f"{money} marked as paid another way."
+        return f"{format_amount(self._paid, self.row.currency)} marked as paid another way."
+
+
+class WaiverForm(ActionForm):
+    reason = reason_field("Reason", "Why the buyer is no longer owed this. Shown in the history.")
+    seen_owed = AmountSnapshotField()
+
+
+class WaiveRefund(OrderAction):
+    """Close a failed refund without paying it."""
+
+    slug, route, permission = "waive-refund", "waive_refund", WITHOUT_LIMIT
+    title, form_class = "Waive refund", WaiverForm
+    effects = [
+        "Use this if the buyer agreed to go without the refund, such as by keeping the items.",
+        "No money moves, and you can still refund later.",
+    ]
+    success_message = "The refund is waived."
+
+    @property
+    def submit_label(self) -> str:
+        return f"Waive {format_amount(self.owed, self.row.currency)}"
+
+    def get_violations(self) -> list[str]:
+        return [] if self.owed else [NOTHING_OWED]
+
+    def notice(self) -> str:
+        has_ended = self.row.status == Order.Status.REFUNDED
+        return ITEMS_STAY_OFF if has_ended or any(u.bounced for u in units_of(self.row)) else ""
+
+    def initial(self) -> dict[str, Any]:
+        return {"seen_owed": self.owed}
+
+    def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
+        reason, owed = form_data["reason"], form_data["seen_owed"]
+        return waive_refund(reason=reason, expected_owed=owed, claim=claim, now=timezone.now())

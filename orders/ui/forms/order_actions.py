@@ -8,6 +8,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
+from orders.accounting.refunds_owed import amounts_owed
 from orders.core.messages.destinations import destinations
 from orders.core.messages.wording import (
     provider_name,
@@ -68,6 +69,11 @@ class OrderAction(Action[Order]):
         return order.fraud_warning and fraud_warning(
             order.fraud_warning, provider_name(order.payment_handler)
         )
+
+    @property
+    def owed(self) -> int:
+        """The amount that the buyer is owed after failed refunds."""
+        return amounts_owed([self.row.id])[self.row.id]
 
     def get_violations(self) -> list[str]:
         """Return the preconditions that the order fails."""

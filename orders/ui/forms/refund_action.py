@@ -1,96 +1,75 @@
-"""The form that refunds an order, or requests approval if the amount exceeds the user's limit."""
+"""Refund or cancel an order, or request approval if the amount exceeds the user's limit."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import suppress
+from dataclasses import replace
 from typing import Any, ClassVar
 
-from django import forms
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.order_account import account_of
-from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.order_units import parcels_of, units_of
 from orders.accounting.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
 from orders.accounting.store_changes import amount_unpaid
+from orders.base.order_items import money_off, price_of
 from orders.core.messages.wording import provider_name
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_status.warnings import top_up_warning
-from orders.core.rules.item_rules import ItemChoice, amounts_left
+from orders.core.rules.item_rules import HAS_SHIPPED, ItemChoice, plan_item_refund, total_of
+from orders.core.rules.request_rules import is_open
 from orders.core.rules.transitions import action_violations
-from orders.currencies import (
-    InvalidAmount,
-    decimal_text,
-    format_amount,
-    read_amount,
-)
+from orders.currencies import decimal_text, format_amount
+from orders.errors import ServiceError
 from orders.models import Order
-from orders.refunds.refund_by_user import AboveLimit, left_within_limit, refund_by_user
-from orders.refunds.refund_request_rules import RefundTotalsSnapshot
-from orders.refunds.request_refund import request_refund
-from orders.ui.forms.action_forms import ActionForm, AmountForm
+from orders.order_requests.acceptance import Options, plan_acceptance
+from orders.payments.effects.refunded_items import replaced_by
+from orders.refunds.assign_amount import remove_free_items
+from orders.refunds.refund_command import RefundCommand, plan_refund
+from orders.refunds.request_refund import refund_or_request
+from orders.refunds.support_limit import left_within_limit
+from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
-from orders.ui.forms.fields import AmountSnapshotField, amount_on_button
+from orders.ui.forms.fields import amount_on_button
+from orders.ui.forms.item_fields import initial_items
 from orders.ui.forms.order_actions import OrderAction
+from orders.ui.forms.refund_form import (
+    CALCULATE,
+    RefundForm,
+    asking,
+    command_of,
+    explain,
+    initial_totals,
+)
 
 WITHOUT_LIMIT = "orders.refund_order_without_limit"
 REFUND, REQUEST_REFUND = "Refund", "Ask finance to refund"
-NO_RESTOCK = "A refund by amount does not restock. For that, refund by item or cancel the order."
-
-
-def has_stock(order: Order) -> bool:
-    """Whether the order's items came from the catalogue or a connected store."""
-    return order.checkout.pricing is not None or hasattr(order, "store_order")
-
-
-class RefundReasonForm(ActionForm):
-    """The refund's reason, and the refunded amounts at the time the form was shown."""
-
-    reason = forms.CharField(
-        max_length=500,
-        widget=forms.TextInput({"autocomplete": "off"}),
-        help_text="Shown in the order's history. The payment provider may also see it.",
-    )
-    seen_refunded = AmountSnapshotField()
-    seen_pending = AmountSnapshotField()
-    seen_offline = AmountSnapshotField()
-
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        if self.is_bound and "seen_offline" not in self.data:  # a form of an earlier release
-            del self.fields["seen_offline"]
-        if not self.action.viewer.is_staff:
-            self.fields["reason"].required = False
-            self.fields["reason"].label = "Reason (optional)"
-
-
-class RefundForm(RefundReasonForm, AmountForm):
-    field_order = ("amount",)
-
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        if has_stock(self.action.row):
-            amount = self.fields["amount"]
-            amount.help_text = f"{amount.help_text} {NO_RESTOCK}".strip()
 
 
 class Refund(OrderAction):
-    """Refund all or part of the remaining captured amount."""
+    """Refund items, shipping or an amount. The total and its tax are shown before it is sent."""
 
     slug, route, permission = "refund", "refund_order", "orders.refund_order"
     form_class: ClassVar[type[ActionForm]] = RefundForm
-    template = "people/refund.html"
-
-    @property
-    def has_items_left(self) -> bool:
-        """Whether any items or shipping can still be refunded by item."""
-        return any(amounts_left(self.row))
+    template, phrase = "people/refund.html", "refund"
+    _key = ""
 
     @property
     def title(self) -> str:
         """The title depends on whether the viewer can refund without approval."""
+        if self.row.is_free:
+            return "Take off items"
         return REFUND if self.alone else REQUEST_REFUND
+
+    @property
+    def links(self) -> dict[str, str]:
+        """The URLs of this form's other uses, by their label."""
+        slugs = {"Fill in everything that is left": RefundEverything.slug}
+        if self.viewer.has_permission(WITHOUT_LIMIT) and not self.row.is_free:
+            slugs["Record a refund paid another way"] = "paid-another-way"
+        urls = ((label, slug) for label, slug in slugs.items() if slug != self.slug)
+        return {label: self.viewer.url(slug, order_id=self.row.id) for label, slug in urls}
 
     @property
     def is_destructive(self) -> bool:
@@ -106,26 +85,42 @@ class Refund(OrderAction):
         return min(left_within_limit(self.row), refundable)
 
     def get_violations(self) -> list[str]:
-        return action_violations(self.row, Refund.slug)
+        order = self.row
+        violations = action_violations(order, Refund.slug)
+        if order.is_free:
+            return [] if any(line.refundable for line in units_of(order)) else violations
+        return [] if violations and account_of(order).has_free_units else violations
 
     def initial(self) -> dict[str, Any]:
-        """Default to the amount owed after failed refunds, or else the refundable amount.
+        return initial_totals(self.row) | self.prefill()
 
-        Also store the displayed amounts, to detect concurrent refunds.
-        """
-        refundable = self.row.amount_refundable
-        amount = min(amounts_owed([self.row.id])[self.row.id], refundable) or refundable
-        return {
-            "amount": decimal_text(amount, self.row.currency),
-            "seen_refunded": self.row.amount_refunded,
-            "seen_pending": self.row.amount_refund_pending,
-            "seen_offline": self.row.amount_refunded_offline,
-        }
+    def prefill(self) -> dict[str, Any]:
+        """Return what is owed after failed refunds, or else the items of the buyer's request."""
+        order = self.row
+        if owed := self.owed:
+            return self._failed_items(owed) or {"extra": decimal_text(owed, order.currency)}
+        return initial_items(order, items) if (items := self._requested_items()) else {}
+
+    def _requested_items(self) -> ItemChoice | None:
+        requests = filter(is_open, self.row.requests.order_by("id"))
+        return next(filter(None, (plan_acceptance(r, Options()).items for r in requests)), None)
+
+    def _failed_items(self, owed: int) -> dict[str, Any]:
+        """Return the items of the refund that failed, if they are known, with its total."""
+        order, items = self.row, replaced_by(owed, self.row)
+        if items is None or items.covers:
+            return {}
+        entry = plan_item_refund(order, items, is_made=True)
+        values = initial_items(order, items) | {"restock": items.restock}
+        if extra := owed - price_of(entry) - sum(money_off(entry).values()):
+            name, amount = ("extra", extra) if extra > 0 else ("amount", owed)
+            values[name] = decimal_text(amount, order.currency)
+        return values
 
     def notice(self) -> str:
         """Warn against repeating a refund that was paid another way, or whose items shipped."""
         notice = super().notice()
-        if has_shipped_despite_refund(self.row) and amounts_owed([self.row.id])[self.row.id]:
+        if has_shipped_despite_refund(self.row) and self.owed:
             notice = f"{CHECK_PARCELS} {notice}".strip()
         if unpaid := amount_unpaid(self.row):
             notice = (
@@ -148,7 +143,9 @@ class Refund(OrderAction):
 
     def get_effects(self) -> list[str]:
         """Explain the refund's effects and the viewer's limit."""
-        return [self._limit_notice(), *(self._owed_notices() if self.slug == Refund.slug else ())]
+        if self.row.is_free:
+            return ["These items will not ship."]
+        return [self._limit_notice(), *self._prefill_notices()]
 
     def _limit_notice(self) -> str:
         if self.viewer.has_permission(WITHOUT_LIMIT):
@@ -161,13 +158,15 @@ class Refund(OrderAction):
             " A larger refund needs approval from finance."
         )
 
-    def _owed_notices(self) -> Iterator[str]:
+    def _prefill_notices(self) -> Iterator[str]:
         order = self.row
-        if not (owed := amounts_owed([order.id])[order.id]):
+        if not (owed := self.owed):
+            if self._requested_items():
+                yield "The buyer's open request is filled in. Clear any item that they keep."
             return
         yield (
-            f"It counts towards the {format_amount(owed, order.currency)} that the buyer is owed"
-            " after a failed refund. For something else, refund another amount and assign it."
+            f"An extra amount counts towards the {format_amount(owed, order.currency)} that the"
+            " buyer is owed after a failed refund. For something else, choose its items."
         )
         if unassigned := account_of(order).amount_unassigned:
             yield (
@@ -175,68 +174,62 @@ class Refund(OrderAction):
                 " have been counted too. Assign it first."
             )
 
-    def button(self, form: ActionForm) -> Button:
-        """Return a button whose label includes the entered amount.
+    def command(self, form_data: dict[str, Any]) -> RefundCommand:
+        is_limited = not self.viewer.has_permission(WITHOUT_LIMIT)
+        return replace(command_of(self.row, form_data), is_limited=is_limited)
 
-        An ambiguous amount, such as 12.345, is reformatted and must be confirmed.
-        """
-        raw_input, currency = str(form["amount"].value() or "").strip(), self.row.currency
-        shown, pattern = amount_on_button(raw_input, currency), f"{{}} {currency.upper()}"
-        limit = self.alone
-        if self.viewer.has_permission(WITHOUT_LIMIT) or limit in (0, self.row.amount_refundable):
-            verb = REFUND if limit or self.viewer.has_permission(WITHOUT_LIMIT) else REQUEST_REFUND
-            return Button(label=f"{verb} {shown}", field="amount", pattern=f"{verb} {pattern}")
-        verb = REFUND
-        with suppress(InvalidAmount):
-            verb = REQUEST_REFUND if read_amount(raw_input, currency) > limit else REFUND
+    def button(self, form: ActionForm) -> Button:
+        """Return a button with the total, which the user must have seen before it is sent."""
+        assert isinstance(form, RefundForm)
+        if (values := form.current_values()) is None:
+            return Button(label=CALCULATE)
+        command = replace(self.command(values), snapshot=None)
+        if command.moves_no_money(self.row):
+            return Button(label="Take off the order", explanation="These items were free.")
+        try:
+            plan = plan_refund(self.row, command)
+        except ServiceError as error:
+            return Button(label=CALCULATE, explanation=error.detail)
+        items = plan.items or replaced_by(plan.amount, self.row)
+        text = " ".join([explain(self.row, plan.amount, items), *plan.warnings.values()])
+        label = self.label_for(plan.amount)
         return Button(
-            label=f"{verb} {shown}",
-            field="amount",
-            pattern=f"{REFUND} {pattern}",
-            limit=decimal_text(limit, currency),
-            pattern_above=f"{REQUEST_REFUND} {pattern}",
-            any_amount=f"Refund, or ask finance if above {format_amount(limit, currency)}",
-            is_ambiguous=shown != pattern.format(raw_input),
+            label=label, explanation=text, any_amount=self._earlier_label(form, plan.amount)
         )
+
+    def _earlier_label(self, form: ActionForm, amount: int) -> str:
+        """An earlier release's button repeats an unambiguous amount as typed, or states a limit."""
+        typed, currency = form.data.get("amount", "").strip(), self.row.currency
+        if (shown := amount_on_button(typed, currency)) != f"{typed} {currency.upper()}":
+            return ""
+        either = f"Refund, or ask finance if above {format_amount(self.alone, currency)}"
+        as_typed = self.label_for(amount).replace(format_amount(amount, currency), shown)
+        return either if form.data.get("says") == either else as_typed
+
+    def label_for(self, amount: int) -> str:
+        verb = REQUEST_REFUND if amount > self.alone else REFUND
+        return f"{verb} {format_amount(amount, self.row.currency)}"
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse | str:
         """Send the refund, or create a refund request if it needs approval."""
-        snapshot = RefundTotalsSnapshot(
-            refunded=form_data["seen_refunded"],
-            pending=form_data["seen_pending"],
-            offline=form_data.get("seen_offline", 0),
-        )
-        try:
-            return refund_by_user(
-                claim=claim,
-                amount=form_data.get("amount"),
-                items=self.items(form_data),
-                reason=form_data["reason"],
-                snapshot=snapshot,
-                limited=not self.viewer.has_permission(WITHOUT_LIMIT),
-                now=timezone.now(),
-            )
-        except AboveLimit:
-            request_refund(
-                claim=claim,
-                amount=form_data.get("amount"),
-                items=self.items(form_data),
-                reason=form_data["reason"],
-                snapshot=snapshot,
-                now=timezone.now(),
-            )
+        command, self._key = self.command(form_data), claim.key
+        if command.items and command.moves_no_money(self.row):
+            remove_free_items(claim=claim, items=command.items, now=timezone.now())
+            return f"{command.items.describe(self.row)} taken off the order."
+        with asking():
+            result = refund_or_request(command, claim=claim, now=timezone.now())
+        if isinstance(result, ActionResponse):
+            return result
         return (
-            f"You have asked finance to refund {self.money(form_data)}. The refund is sent after"
-            " they approve it."
+            f"You have asked finance to refund {format_amount(result.amount, result.currency)}."
+            " The refund is sent after they approve it."
         )
-
-    def items(self, form_data: dict[str, Any]) -> ItemChoice | None:
-        """Return the items to refund, or None for a refund by amount."""
-        return None
 
     def money(self, form_data: dict[str, Any]) -> str:
-        """Return the formatted refund amount."""
-        return format_amount(form_data["amount"], self.row.currency)
+        """Return the amount that was sent, also if the form was sent before."""
+        refund = self._key and self.row.operations.filter(idempotency_key=self._key).first()
+        amount = refund.amount if refund else form_data.get("amount") or 0
+        return format_amount(amount, self.row.currency)
 
     def get_success_message(self, form_data: dict[str, Any]) -> str:
         return f"{self.money(form_data)} refunded. Banks take 5 to 10 days to show it."
@@ -253,3 +246,59 @@ class Refund(OrderAction):
             f"{self.money(form_data)} may have been refunded; it is being checked. Do not refund it"
             " again."
         )
+
+
+class RefundItems(Refund):
+    """The same form under the URL that earlier releases had for a refund by item."""
+
+    slug = "refund-items"
+
+
+class RefundEverything(Refund):
+    slug = "refund-all"
+
+    def _requested_items(self) -> None:
+        return None
+
+    def prefill(self) -> dict[str, Any]:
+        order, everything = self.row, ItemChoice()
+        extra = order.amount_refundable - total_of(order, everything)
+        values = {"extra": decimal_text(extra, order.currency)} if extra > 0 else {}
+        return initial_items(order, everything) | values
+
+
+class CancelForm(RefundForm):
+    """An earlier release's form has no lines, and is for everything."""
+
+    newer_fields = ("shipping", "fee_", "amount")
+
+    def check_choice(self, values: dict[str, Any]) -> None:
+        if values.keys() & {"shipping", "amount"}:
+            super().check_choice(values)
+
+
+class CancelOrder(RefundEverything):
+    """Refund all that is left of an order that has not shipped."""
+
+    slug, title, links, form_class = "cancel-order", "Cancel order", {}, CancelForm
+
+    def command(self, form_data: dict[str, Any]) -> RefundCommand:
+        command = super().command(form_data)
+        if command.items or command.amount:
+            return command
+        everything = ItemChoice(restock=form_data["restock"], cancels=True)
+        return replace(command, amount=None, items=everything)
+
+    def get_violations(self) -> list[str]:
+        if self.row.status == Order.Status.REFUNDED:
+            return ["The order is already cancelled and refunded."]
+        if parcels_of(self.row):
+            return [HAS_SHIPPED]
+        return (
+            super().get_violations() if self.row.is_free else action_violations(self.row, "refund")
+        )
+
+    def label_for(self, amount: int) -> str:
+        if amount == self.alone == self.row.amount_refundable:
+            return f"Cancel order and refund {format_amount(amount, self.row.currency)}"
+        return super().label_for(amount)

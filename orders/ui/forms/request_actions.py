@@ -79,7 +79,10 @@ class RequestAction(OrderAction):
     def summary_rows(self) -> list[tuple[str, Any]]:
         requested = [
             ("Withdrawal received", self.result.received_at if self.request.withdrawal else ""),
-            ("Withdrawn" if self.request.withdrawal else "To return", ", ".join(self.result.items)),
+            (
+                "Withdrawn" if self.request.withdrawal else f"To {self.request.type}",
+                ", ".join(self.result.items),
+            ),
             ("Requested address", ", ".join(self.result.address)),
             ("Reason", self.request.reason),
         ]

@@ -1,36 +1,53 @@
-"""The form that sends a lost or broken parcel again."""
+"""The form that sends a parcel again, or exchanges its items for others at the same price."""
 
 from __future__ import annotations
 
 from typing import Any
 
 from django import forms
+from django.db.models import Q
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
-from orders.accounting.line_items import line_name
+from orders.accounting.line_items import line_name, product_of, with_options
 from orders.accounting.replacements import resendable_units
 from orders.accounting.shipments import shipped_label
 from orders.accounting.shipping_holds import Hold
+from orders.base.order_items import ParcelItem
 from orders.core.messages.destinations import destinations
 from orders.core.purchase_status.labels import EXCLUDED
-from orders.core.rules.request_rules import is_open
+from orders.core.rules.request_rules import is_open, requested_units
+from orders.fulfilment.exchanges import alternatives
 from orders.fulfilment.replacement_contents import NOTHING_TO_RESEND
 from orders.fulfilment.replacement_holds import replacement_holds
 from orders.fulfilment.ship_order import ship_order
 from orders.fulfilment.update_shipping import shipping_version
-from orders.models import OrderRequest
+from orders.models import OrderRequest, Product
+from orders.ui.forms.item_fields import has_stock
 from orders.ui.forms.parcel_actions import ParcelAction
 from orders.ui.forms.parcel_form import ParcelForm, link_field
 from orders.ui.forms.ship_action import CHECKBOXES, MAX_QUANTITY, QUANTITY, hold_checkbox
 
-OPEN_RETURN = "The buyer has asked for a return. Decline it if this replacement settles it."
+OPEN_RETURN = (
+    "The buyer has asked for a return. An exchange settles it. After sending the same product,"
+    " accept it without a refund."
+)
+OPEN_WITHDRAWAL = (
+    "The buyer has withdrawn from the contract, and that stays open. If they agreed to this parcel"
+    " instead, accept the withdrawal without a refund."
+)
+SKU, MAX_PRODUCTS = "sku_{}", 200
 
 
 class ResendForm(ParcelForm):
     """Limits and holds are checked under the order's lock, so that a repeated form is valid."""
 
     tracking_url = link_field()
+    restock = forms.ChoiceField(
+        label="Restock the replaced items",
+        required=False,
+        choices=[("", "Only exchanged items"), ("on", "Yes, they came back"), ("off", "No")],
+    )
     version = forms.CharField(widget=forms.HiddenInput, max_length=32)
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
@@ -39,28 +56,54 @@ class ResendForm(ParcelForm):
         for item in self.action.parcel["line_items"]:
             name, maximum = QUANTITY.format(item["index"]), allowed.get(item["index"], 0)
             self.fields[name] = forms.IntegerField(
-                label=line_name(self.action.row.line_items[item["index"]]),
+                label=line_name(product_of(self.action.row.line_items, item)),
                 help_text=f"{maximum} of {item['quantity']} can be sent again.",
                 min_value=0,
                 max_value=MAX_QUANTITY,
             )
             self.fields[name].widget.attrs |= {"max": maximum, "inputmode": "numeric"}
-            names.append(name)
-        self.order_fields(names)
+            names += [name, self._add_product(item)]
+        self.show_only_if("restock", condition=has_stock(self.action.row))
+        self.order_fields([*names, "restock"])
         for hold in self.action.holds():
             if hold.code in CHECKBOXES:
                 self.fields[CHECKBOXES[hold.code]] = checkbox = hold_checkbox(hold)
                 checkbox.required = False
 
+    def _add_product(self, item: ParcelItem) -> str:
+        """Offer the other products at the same price, the line's own variants first."""
+        order, name = self.action.row, SKU.format(item["index"])
+        sent = product_of(order.line_items, item)
+        own = Product.objects.filter(merchant=order.merchant_id, sku=sent.get("sku"))
+        others = alternatives(order, item["index"], now=timezone.now()).exclude(sku=sent.get("sku"))
+        is_variant = Q(group__in=own.exclude(group="").values("group"))
+        choices = [
+            (product.sku, f"{with_options(product.name, product.options)} ({product.sku})")
+            for product in others.alias(is_variant=is_variant).order_by("-is_variant", "sku")[
+                :MAX_PRODUCTS
+            ]
+        ]
+        self.fields[name] = forms.CharField(
+            label=f"Exchange {line_name(sent)} for",
+            required=False,
+            max_length=100,
+            widget=forms.Select(choices=[("", "The same product"), *choices]),
+        )
+        self.show_only_if(name, condition=bool(choices))
+        return name
+
     def body(self) -> dict[str, Any]:
-        fields = super().body().items()
+        newer = ("restock", SKU.format(""))  # a form of an earlier release keeps its fingerprint
+        fields = (
+            (n, value) for n, value in super().body().items() if value or not n.startswith(newer)
+        )
         body = {name: value for name, value in fields if name not in CHECKBOXES.values()}
         return body | {"replaces": self.action.parcel["id"]}
 
 
 class Resend(ParcelAction):
     slug, route = "resend", "ship_order"
-    title, submit_label = "Send again", "Send replacement"
+    title, submit_label = "Send again or exchange", "Send replacement"
     form_class = ResendForm
 
     @property
@@ -77,9 +120,9 @@ class Resend(ParcelAction):
 
     def notice(self) -> str:
         notices = list(map(str, self.holds()))
-        requests = filter(is_open, self.row.requests.all())
-        if any(row.withdrawal or row.type == OrderRequest.Type.RETURN for row in requests):
-            notices.append(OPEN_RETURN)
+        for request in filter(is_open, self.row.requests.all()):
+            if request.withdrawal or request.type == OrderRequest.Type.RETURN:
+                notices.append(OPEN_WITHDRAWAL if request.withdrawal else OPEN_RETURN)
         return " ".join(notices)
 
     def summary_rows(self) -> list[tuple[str, Any]]:
@@ -97,12 +140,17 @@ class Resend(ParcelAction):
         return [f"The buyer pays nothing. {stock} You cannot undo this."]
 
     def initial(self) -> dict[str, Any]:
+        """Prefill the units of an open return, or else the whole parcel."""
         units, indexes = self.units, range(len(self.row.line_items))
+        for request in filter(is_open, self.row.requests.filter(type=OrderRequest.Type.RETURN)):
+            returned = requested_units(request).items()
+            units = {i: min(count, units[i]) for i, count in returned if i in units} or units
         quantities = {QUANTITY.format(index): units.get(index, 0) for index in indexes}
         return {**quantities, "version": shipping_version(self.row)}
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
-        counts = (form_data.get(QUANTITY.format(i)) for i in range(len(self.row.line_items)))
+        indexes = range(len(self.row.line_items))
+        counts = (form_data.get(QUANTITY.format(i)) for i in indexes)
         return ship_order(
             claim=claim,
             carrier=form_data["carrier"] or None,
@@ -110,6 +158,8 @@ class Resend(ParcelAction):
             tracking_url=form_data["tracking_url"] or None,
             quantities={index: count for index, count in enumerate(counts) if count},
             replaces=self.parcel["id"],
+            skus={i: sku for i in indexes if (sku := form_data.get(SKU.format(i)))},
+            restock={"on": True, "off": False}.get(form_data["restock"]),
             is_unchanged=lambda order: shipping_version(order) == form_data["version"],
             despite_holds=[code for code, name in CHECKBOXES.items() if form_data.get(name)],
             is_by_user=True,

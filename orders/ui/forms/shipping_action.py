@@ -39,7 +39,10 @@ class ShippingForm(ParcelForm):
         label="Country", required=False, max_length=100, help_text="A name, or a code such as US."
     )
     phone = forms.CharField(label="Phone", required=False, max_length=40)
-    email = EmailField(label="Buyer's email", help_text="Later emails about this order go here.")
+    email = EmailField(
+        label="Buyer's email",
+        help_text="Sarvex's later emails go here. Correct it in any connected store too.",
+    )
     shown_email = forms.CharField(widget=forms.HiddenInput, required=False)
     version = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
 

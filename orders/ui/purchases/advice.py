@@ -29,6 +29,7 @@ ACTIONS = {
     "Ship the": SHIP,
     "Choose “Mark collected”": SHIP,
     "Add it with “Edit shipping”": SHIP,
+    "Add them with “Edit shipping”": SHIP,
     "Assign it to items": Action("orders.refund_order_without_limit"),
     "Decide on the request": REFUND,
     "Refund the buyer": REFUND,

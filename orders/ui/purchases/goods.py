@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from orders.accounting.line_stock import LineStock, stock_of
 from orders.accounting.order_account import account_of
-from orders.accounting.order_units import Units
 from orders.accounting.owed_units import owed_units
 from orders.accounting.paid_amounts import paid_amounts
 from orders.accounting.price_rows import PriceLine, price_rows
@@ -29,12 +29,9 @@ def goods_context(purchase: Purchase) -> dict[str, Any]:
     checkout, order = purchase.checkout, purchase.order
     prices, paid = price_rows(checkout), paid_amounts(checkout).lines
     account = account_of(order) if order else None
-    lines = account.lines if account else []
     counts = [
-        _counts(
-            units, order, is_held=bool(purchase.state.holds), is_free=not paid[units.index].total
-        )
-        for units in lines
+        _counts(line, order, is_held=bool(purchase.state.holds), is_free=not share.total)
+        for line, share in zip(stock_of(order) if order else (), paid, strict=False)
         if order
     ]
     unassigned = account.amount_unassigned if account else 0
@@ -58,8 +55,9 @@ def goods_context(purchase: Purchase) -> dict[str, Any]:
     }
 
 
-def _counts(units: Units, order: Order, *, is_held: bool, is_free: bool) -> list[str]:
+def _counts(line: LineStock, order: Order, *, is_held: bool, is_free: bool) -> list[str]:
     """Return text such as "1 shipped" for each state that some of a line's units are in."""
+    units, has_refunds = line.units, order.amount_refunded or order.amount_refunded_offline
     owed = owed_units(order).get(units.index, 0)
     left = (units.to_ship - owed) * (order.status in Order.UNSHIPPED)
     is_due = order.status == Order.Status.CONFIRMED and not is_held
@@ -69,7 +67,8 @@ def _counts(units: Units, order: Order, *, is_held: bool, is_free: bool) -> list
         (left, due if is_due else f"not {done}"),
         (units.released, "not charged"),
         (units.returned, "returned"),
-        (units.refunded, "taken off" if is_free else "refunded"),
+        (units.refunded, "taken off" if is_free or not has_refunds else "refunded"),
+        (line.restocked, "restocked"),
         (units.pending, "being refunded"),
         (units.bounced + owed, "with a failed refund"),
     )

@@ -24,7 +24,7 @@ from orders.purchases.charged_twice import DoubleChargeResult, was_charged_twice
 from orders.purchases.purchase_facts import full_state_of
 from orders.purchases.purchases import Purchase, purchases_of
 from orders.ui.forms.available_actions import ActionLink, actions_for
-from orders.ui.forms.offline_refund_action import RecordOfflineRefund
+from orders.ui.forms.offline_refund_action import RecordOfflineRefund, WaiveRefund
 from orders.ui.purchases.comments import comments_context
 from orders.ui.purchases.consents import consent_of_purchase
 from orders.ui.purchases.customer_page import customer_purchases, rows_of
@@ -122,12 +122,13 @@ def _action_links(viewer: Viewer, order: Order, state: PurchaseState) -> list[Ac
         is_unassigned = bool(state.holds) and state.holds[0].code == Code.AMOUNT_UNASSIGNED
         main = viewer.url("assign", order_id=order.id) if is_unassigned else None
         links = [replace(offer, is_main=offer.url == main) for offer in links]
-    if (
-        state.code == StatusFlag.REFUND_FAILED
-        and (closing := RecordOfflineRefund(viewer, order)).is_offered()
-    ):
-        url = viewer.url(closing.slug, order_id=order.id)
-        links.insert(0, ActionLink(label=closing.title, url=url))
+    if state.code == StatusFlag.REFUND_FAILED:
+        closing = (cls(viewer, order) for cls in (RecordOfflineRefund, WaiveRefund))
+        links[:0] = [
+            ActionLink(label=action.title, url=viewer.url(action.slug, order_id=order.id))
+            for action in closing
+            if action.is_offered()
+        ]
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting and waiting.is_from_store:
         return [*_store_request_links(viewer, order), *(replace(o, is_main=False) for o in links)]

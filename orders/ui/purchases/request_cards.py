@@ -71,6 +71,8 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
 
 def _pending_title(result: RequestResult) -> str:
     request = result.request
+    if request.type == OrderRequest.Type.CANCEL and request.line_items and not request.withdrawal:
+        return "The buyer asks to cancel items"
     if not request.withdrawal:
         return WAITING_TITLES.get(result.waiting_for, REQUEST_TITLES[request.type])
     if request.approved_at:

@@ -20,7 +20,7 @@ from orders.refunds.record_offline_refund import record_request_as_paid
 from orders.refunds.reject_refund import reject_refund
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
-from orders.ui.forms.earlier_refunds import ApprovalForm
+from orders.ui.forms.earlier_refunds import ApprovalForm, replacement_notice
 from orders.ui.forms.fields import reason_field
 from orders.ui.forms.offline_refund_action import RecordOfflineRefund
 from orders.ui.forms.order_actions import OrderAction
@@ -97,7 +97,7 @@ class SendStoreRefund(StoreRequestAction):
             )
         if parcels_of(order):
             sentences.append("Items of this order have shipped.")
-        return " ".join(sentences)
+        return " ".join([*sentences, replacement_notice(self.request)]).strip()
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         request = self.shown(form_data)

@@ -25,7 +25,8 @@ from orders.models.orders import derive_order_id, key_digest
 from orders.order_requests.records import recorded
 from orders.payments.effects import balance, reservations
 from orders.payments.settle import settle_locked
-from orders.refunds.refund_order import hold_refund
+from orders.refunds.refund_command import RefundCommand
+from orders.refunds.send_refund import hold_refund
 from sarvex.dev.demos.demo_buyers import contact_of
 from sarvex.dev.samples.month import Sale
 from sarvex.dev.samples.past_stripe import PastStripe
@@ -72,7 +73,7 @@ class PastPurchase:
 
     def refund_first_item(self, at: datetime) -> None:
         order, items = self._order(), ItemChoice(quantities={0: 1})
-        amount, rows = hold_refund(order, None, amount=None, expected=None, items=items, now=at)
+        amount, rows = hold_refund(order, None, RefundCommand(items=items), now=at)
         [held] = order.item_refunds or []
         refund = self._operation(
             self._record("refund", "refund_order", order.id, MERCHANT, at),

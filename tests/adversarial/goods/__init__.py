@@ -1,5 +1,8 @@
 import pytest
 
 pytest.register_assert_rewrite(
-    *(f"{__name__}.{module}" for module in ("checks", "parcels", "payments", "sale"))
+    *(
+        f"{__name__}.{module}"
+        for module in ("checks", "forms", "parcels", "payments", "sale", "shelf")
+    )
 )

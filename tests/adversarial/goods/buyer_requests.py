@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from django.test import Client
 
 from orders.core.buyers.address_confirmations import confirmation_path
-from tests.adversarial.goods.model import SUCCEEDED, Purpose, counts
+from tests.adversarial.goods.model import SUCCEEDED, counts
 from tests.adversarial.goods.sale import ADDRESS, action, line_items, take
 
 MAX_REQUESTS = 5
@@ -19,11 +19,18 @@ class Request:
     id: str
     street: str = ""
     quantities: Counter | None = None
-    returned_before: Counter | None = None
+    taken_before: Counter | None = None
+    exchanged_before: Counter | None = None  # only for a return
+    is_approved: bool = False
 
     def units(self, order):
-        """Return the units to return, less the shipped ones that were refunded since."""
-        return take(order.with_buyer, self.quantities - (order.returned - self.returned_before))
+        """Return the units to return or cancel, less those refunded or exchanged since."""
+        if not self.quantities:
+            return order.to_ship
+        if self.exchanged_before is None:
+            return take(order.to_ship, self.quantities - (order.cancelled - self.taken_before))
+        taken = order.returned - self.taken_before + (order.exchanged - self.exchanged_before)
+        return take(order.with_buyer, self.quantities - taken)
 
     def path(self, decision):
         return f"requests/{self.id}/{decision}"
@@ -46,18 +53,36 @@ def _can_change(sale, *conflicting):
     return _can_request(sale, *conflicting) and sale.order.is_open and not sale.order.is_cancelled
 
 
-@action(2, lambda sale: _can_change(sale, "cancel", "return"))
+@action(3, lambda sale: _can_change(sale, "cancel", "return"))
 def ask_to_cancel(sale):
-    _request(sale, "cancel", {})
+    order = sale.order
+    if order.captured and order.to_ship and sale.chance(0.6):
+        units = sale.some(order.to_ship)
+        details = {"quantities": counts(units), "taken_before": order.cancelled}
+        _request(sale, "cancel", {"line_items": line_items(units)}, **details)
+    else:
+        _request(sale, "cancel", {})
 
 
-@action(6, lambda sale: _can_request(sale, "cancel", "return") and sale.order.with_buyer)
+@action(6, lambda sale: _can_request(sale, "cancel") and sale.order.with_buyer)
 def ask_to_return(sale):
-    units = sale.some(sale.order.with_buyer)
-    details = {"quantities": counts(units), "returned_before": sale.order.returned}
-    _request(sale, "return", {"line_items": line_items(units)}, **details)
+    """Other items replace a pending request, but must include those that were approved."""
+    order, pending = sale.order, sale.requests.get("return")
+    units = sale.some(order.with_buyer)
+    body = {"type": "return", "line_items": line_items(units)}
+    if pending and pending.quantities == counts(units):
+        assert sale.expect(200, "requests", body, role="agent")["id"] == pending.id
+        return
+    if pending and pending.is_approved and counts(pending.units(order)) - counts(units):
+        sale.expect(409, "requests", body, role="agent")
+        return
+    before = {"taken_before": order.returned, "exchanged_before": order.exchanged.copy()}
+    _request(sale, "return", body, quantities=counts(units), **before)
+    if pending:
+        sale.expect(409, pending.path("accept"), {})
     if sale.chance(0.5):  # to be refunded on arrival
         sale.expect(200, sale.requests["return"].path("approve"), {"message": "Send it to us."})
+        sale.requests["return"].is_approved = True
 
 
 @action(1, lambda sale: _can_change(sale, "address"))
@@ -83,21 +108,23 @@ def decline(sale):
 
 @action(5, lambda sale: "cancel" in sale.requests)
 def accept_the_cancellation(sale):
-    order, path = sale.order, sale.requests["cancel"].path("accept")
+    order, request = sale.order, sale.requests["cancel"]
+    path, units = request.path("accept"), request.units(order)
+    is_whole = counts(units) == counts(order.to_ship)
     if not order.captured:
         sale.expect(200, path, {})
         order.void()
-    elif not order.refundable or (order.shipped and not order.to_ship):
+    elif not order.refundable or ((order.shipped or request.quantities) and not units):
         sale.expect(409, path, {})
         return
-    elif not order.shipped:
-        purpose = Purpose(order.unrefunded, order.shipping_left, restock=True)
+    elif is_whole and not order.shipped:
+        purpose = order.purpose(order.unrefunded, order.shipping_left, restock=True)
         sale.refund(path, {}, order.refundable, purpose)
     else:
-        purpose = Purpose(order.to_ship, restock=True)
-        purpose.assigned = _deductions(order, purpose.price, "uncaptured")
+        purpose = order.purpose(units, restock=True)
+        purpose.assigned = order.deductions(purpose.price, "uncaptured")
         _refund_units(sale, path, {}, purpose)
-    order.is_cancelled = True
+    order.is_cancelled = is_whole
     del sale.requests["cancel"]
 
 
@@ -108,30 +135,22 @@ def accept_the_return(sale):
     if not (units and order.refundable):
         sale.expect(409, request.path("accept"), {})
         return
-    body = {"restock": sale.chance(0.6), "refund_shipping": sale.chance(0.2)}
+    body = {"restock": sale.restocks(units), "refund_shipping": sale.chance(0.2)}
     if sale.chance(0.3):  # only these have arrived
         units = sale.some(units)
         body["line_items"] = line_items(units)
-    purpose = Purpose(units, order.shipping_left * body["refund_shipping"], body["restock"])
+    shipping = order.shipping_left * body["refund_shipping"]
+    purpose = order.purpose(units, shipping, restock=body["restock"])
     if any(money.source == "uncaptured" for money in order.unassigned):
         body["deduct_unassigned"] = False
     _refund_units(sale, request.path("accept"), body, purpose)
     del sale.requests["return"]
 
 
-def _deductions(order, price, *sources):
-    """Return the unassigned money that can count towards a price, oldest first."""
-    shares = {}
-    for money, amount in order.unassigned.items():
-        if money.source in sources and (share := min(amount, price - sum(shares.values()))):
-            shares[money] = share
-    return shares
-
-
 def _refund_units(sale, path, body, purpose):
     order = sale.order
     charged = purpose.price - sum(purpose.assigned.values())
-    ambiguous = _deductions(order, charged, "api", "dashboard")
+    ambiguous = order.deductions(charged, "api", "dashboard")
     amount, if_deducted = min(charged, order.refundable), charged - sum(ambiguous.values())
     if if_deducted < amount and "deduct_unassigned" not in body:
         sale.expect(409, path, body)

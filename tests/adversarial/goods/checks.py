@@ -9,7 +9,16 @@ from decimal import Decimal
 from django.utils import timezone
 
 from orders.accounting.refunds_owed import amounts_owed
-from tests.adversarial.goods.model import FAILED, PENDING, PRICES, RATES, STOCK, SUCCEEDED, counts
+from tests.adversarial.goods.model import (
+    COLOURS,
+    FAILED,
+    PENDING,
+    PRICES,
+    RATES,
+    STOCK,
+    SUCCEEDED,
+    counts,
+)
 from tests.orders.printing.reading import text_of
 from tests.orders.ui.test_exports import csv_rows
 
@@ -24,6 +33,7 @@ def check_order(order, document):
         "amount_captured": order.captured,
         "amount_refunded": order.amount(SUCCEEDED),
         "amount_refund_pending": order.amount(PENDING),
+        "amount_refunded_offline": order.cash,
         "amount_refundable": order.refundable,
         "amount_unassigned": order.unassigned.total(),
     }
@@ -33,7 +43,7 @@ def check_order(order, document):
             line["sku"]: line.get(f"quantity_{name}", 0) for line in document["line_items"]
         }
         assert +Counter(quantities) == counts(getattr(order, name)), name
-    assert len(document.get("shipments", ())) == len(order.parcels)
+    assert len(document.get("shipments", ())) == order.parcels
     assert document["shipping_address"]["line1"] == order.street
 
 
@@ -43,9 +53,9 @@ def check_requests(sale):
     for kind, request in list(sale.requests.items()):
         status = sale.shop.get(f"{{m}}/orders/{sale.id}/requests/{request.id}").json()["status"]
         if status != "pending":
-            is_left = request.units(order) if kind == "return" else order.is_open
+            is_left = request.units(order) if request.quantities else order.is_open
             assert status == "closed"
-            assert order.was_all_refunded or not is_left
+            assert order.was_all_refunded or not (is_left and order.refundable)
             sale.requests.pop(kind)
 
 
@@ -68,13 +78,14 @@ def check_owed(sale):
     order, owed = sale.order, amounts_owed([sale.id])[sale.id]
     assert owed <= order.amount(FAILED)
     for purpose in order.having(FAILED):
-        if order.refunds(FAILED) == [purpose.refund]:
+        if order.refunds(FAILED) == [purpose.refund] and not purpose.refund.is_waived:
             assert owed >= order.minimum_owed_for(purpose)
 
 
 def check_stock(shop, orders):
     stock = {row["sku"]: row["stock"] for row in shop.get("{m}/products").json()["data"]}
-    assert stock == {sku: STOCK - sum(order.stock_taken[sku] for order in orders) for sku in PRICES}
+    taken = Counter(unit.product for order in orders for unit in order.off_the_shelf)
+    assert stock == {sku: STOCK - taken[sku] for sku in PRICES | COLOURS}
 
 
 def check_provider(shop, sales):
@@ -84,7 +95,10 @@ def check_provider(shop, sales):
         for payment in payments
         if payment.captured
     } == {
-        sale.payment: (sale.order.captured, sale.order.captured - sale.order.refundable)
+        sale.payment: (
+            sale.order.captured,
+            sale.order.amount(SUCCEEDED) + sale.order.amount(PENDING),
+        )
         for sale in sales
         if sale.order.captured
     }

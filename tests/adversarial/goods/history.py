@@ -9,7 +9,8 @@ from random import Random
 from django.core.management import call_command
 
 from orders.models import Merchant
-from tests.adversarial.goods import buyer_requests, checks, parcels, payments
+from orders.tasks import close_requests
+from tests.adversarial.goods import buyer_requests, checks, parcels, payments, shelf
 from tests.adversarial.goods.model import (
     PENDING,
     PERCENT_OFF,
@@ -23,11 +24,11 @@ from tests.adversarial.goods.sale import ADDRESS, Sale
 from tests.support.shops.german_shop import add, add_rate
 from tests.support.shops.shop import new_key, open_shop
 from tests.support.shops.stores import create_cart, items
-from tests.support.shops.users import member_of
+from tests.support.shops.users import member_of, staff_of
 
 ACTIONS = [
     function
-    for module in (payments, parcels, buyer_requests)
+    for module in (payments, parcels, shelf, buyer_requests)
     for function in vars(module).values()
     if hasattr(function, "applies")
 ]
@@ -43,6 +44,7 @@ def open_roastery():
     for sku, price in PRICES.items():
         fields = {"unit_amount": price, "stock": STOCK, "tax_class": TAX_CLASSES[RATES[sku]]}
         add(shop, "products", sku=sku, name=sku.title(), **fields)
+    add(shop, "products", sku="MUG-BLUE", name="Blue mug", unit_amount=PRICES["MUG"], stock=STOCK)
     add(shop, "shipping-options", name="DHL", amount=SHIPPING)
     add(shop, "discount-codes", code="ONCE", percent_off=str(PERCENT_OFF), max_uses=1)
     return shop
@@ -52,6 +54,7 @@ class History:
     def __init__(self, seed, stripe):
         self.random, self.stripe, self.shop = Random(seed), stripe, open_roastery()
         self.manager = member_of(self.shop, "manager")
+        self.finance, self.support = staff_of("finance"), staff_of("support")
         self.log, self.sales, self.receipts = [], [], {}
 
     @property
@@ -103,6 +106,7 @@ class History:
 
     def _check(self, sale):
         self.shop.catch_up()
+        close_requests()
         sale.document = self.shop.order(sale.id)
         checks.check_order(sale.order, sale.document)
         checks.check_requests(sale)

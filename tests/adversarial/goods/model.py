@@ -8,6 +8,8 @@ from dataclasses import dataclass, field
 # Prices include VAT. An order has one line for each product, in this order.
 PRICES = {"BEANS": 1500, "MUG": 900, "SAMPLE": 0}
 RATES = {"BEANS": 7, "MUG": 19, "SAMPLE": 7}
+# A mug can be exchanged for the other colour.
+COLOURS = {"MUG": "MUG-BLUE", "MUG-BLUE": "MUG"}
 SHIPPING, STOCK, PERCENT_OFF = 480, 100, 10
 PENDING, SUCCEEDED, FAILED = "pending", "succeeded", "failed"
 
@@ -30,38 +32,47 @@ def counts(units):
 
 @dataclass(eq=False)
 class Unit:
+    """`sku` names its line, and `product` is what was last taken from the shelf for it."""
+
     sku: str
+    product: str
     price: int
-    is_shipped: bool = False
+    parcel: int | None = None
     is_removed: bool = False  # it stays off the order if its refund bounces
     is_restocked: bool = False
+
+    @property
+    def is_shipped(self):
+        return self.parcel is not None
 
 
 @dataclass(eq=False)
 class Money:
-    """A refund from the "api" or the "dashboard", or the "uncaptured" part of an authorisation."""
+    """A refund from the "api", the "dashboard" or in "cash", or an "uncaptured" amount."""
 
     source: str
     amount: int
     reference: str
     status: str = SUCCEEDED
+    is_waived: bool = False
     follows_failure: bool = False
     may_repay: frozenset = frozenset()  # the SKUs whose refund had failed before
 
 
 @dataclass(eq=False)
 class Purpose:
-    """The purpose of an amount. Without units and shipping, it is goodwill."""
+    """The purpose of an amount. `amounts` is by line. Without any or shipping, it is goodwill."""
 
     units: list[Unit] = field(default_factory=list)
     shipping: int = 0
     restock: bool = False
     refund: Money | None = None
     assigned: dict[Money, int] = field(default_factory=dict)
+    amounts: Counter = field(default_factory=Counter)
 
     @property
     def price(self):
-        return price_of(self.units) + self.shipping
+        return self.amounts.total() + self.shipping
 
     @property
     def shares(self):
@@ -82,14 +93,33 @@ class Order:
     def __init__(self, quantities, *, has_code, street):
         percent = 100 - PERCENT_OFF * has_code
         skus = Counter(quantities).elements()
-        self.units = [Unit(sku, PRICES[sku] * percent // 100) for sku in skus]
+        self.units = [Unit(sku, sku, PRICES[sku] * percent // 100) for sku in skus]
         self.has_code, self.street = has_code, street
         self.total, self.captured = price_of(self.units) + SHIPPING, 0
         self.money: list[Money] = []
         self.purposes: list[Purpose] = []
-        self.parcels: list[Counter] = []  # without the units that were sent again
-        self.resent = Counter()
-        self.is_voided = self.is_cancelled = self.was_all_refunded = False
+        self.parcels = 0
+        self.replaced: list[Unit] = []  # the first copies of units that were sent again
+        self.exchanged = Counter()
+        self.is_voided = self.is_cancelled = self.was_all_refunded = self.was_repaid = False
+
+    def purpose(self, units, shipping=0, *, restock=False):
+        """Price the units. Money off their line comes off its last unit."""
+        amounts = Counter()
+        for sku, count in counts(units).items():
+            is_last = count == counts(self.unrefunded)[sku]
+            price = price_of(unit for unit in units if unit.sku == sku)
+            amounts[sku] = self.left(sku) if is_last else min(price, self.left(sku))
+        return Purpose(units, shipping, restock, amounts=amounts)
+
+    def left(self, sku):
+        refunded = sum(purpose.amounts[sku] for purpose in self.having(PENDING, SUCCEEDED))
+        return price_of(unit for unit in self.units if unit.sku == sku) - refunded
+
+    def pack(self, units):
+        for unit in units:
+            unit.parcel = self.parcels
+        self.parcels += 1
 
     def record(self, *purposes):
         """Add purposes, and apply the current status of every refund."""
@@ -99,6 +129,7 @@ class Order:
                 unit.is_restocked |= purpose.restock and not unit.is_removed
                 unit.is_removed = True
         self.was_all_refunded |= self.is_all_refunded
+        self.was_repaid |= 0 < self.captured == self.amount(SUCCEEDED) + self.cash
 
     def void(self):
         self.is_voided = True
@@ -115,15 +146,19 @@ class Order:
         return [
             movement
             for movement in self.money
-            if movement.status == status and movement.source != "uncaptured"
+            if movement.status == status and movement.source in ("api", "dashboard")
         ]
 
     def amount(self, status):
         return sum(refund.amount for refund in self.refunds(status))
 
     @property
+    def cash(self):
+        return sum(money.amount for money in self.money if money.source == "cash")
+
+    @property
     def refundable(self):
-        return self.captured - self.amount(SUCCEEDED) - self.amount(PENDING)
+        return self.captured - self.amount(SUCCEEDED) - self.amount(PENDING) - self.cash
 
     @property
     def is_all_refunded(self):
@@ -154,9 +189,17 @@ class Order:
 
     @property
     def unrefunded(self):
-        """In the order in which a refund takes them: bounced, unshipped, shipped."""
+        """In the order in which a refund takes them: bounced, unshipped, came back, the others."""
         units = [unit for unit in self.units if unit not in self.units_in(PENDING, SUCCEEDED)]
-        return sorted(units, key=lambda unit: (not unit.is_removed, unit.is_shipped))
+        return sorted(
+            units,
+            key=lambda unit: (
+                not unit.is_removed,
+                unit.is_shipped,
+                not unit.is_restocked,
+                unit.product,
+            ),
+        )
 
     @property
     def to_ship(self):
@@ -171,6 +214,10 @@ class Order:
         return counts(self.shipped) - counts(self.with_buyer)
 
     @property
+    def cancelled(self):
+        return counts(self.units) - counts(self.shipped) - counts(self.to_ship)
+
+    @property
     def shipping_left(self):
         return SHIPPING - sum(purpose.shipping for purpose in self.having(PENDING, SUCCEEDED))
 
@@ -182,7 +229,15 @@ class Order:
 
     @property
     def uses_code(self):
-        return self.has_code and (self.is_open or bool(self.shipped))
+        return self.has_code and ((self.is_open and not self.was_repaid) or bool(self.shipped))
+
+    def deductions(self, price, *sources):
+        """Return the unassigned money that can count towards a price, oldest first."""
+        shares = {}
+        for money, amount in self.unassigned.items():
+            if money.source in sources and (share := min(amount, price - sum(shares.values()))):
+                shares[money] = share
+        return shares
 
     def may_be_unpaid(self, units):
         return self.unassigned.total() >= cheapest(units)
@@ -196,16 +251,28 @@ class Order:
 
     def minimum_owed_for(self, failed):
         """A failed refund of units, less all later money that is not known to be for others."""
-        skus, later = counts(failed.units), self.money[self.money.index(failed.refund) + 1 :]
+        skus, later = failed.amounts.keys(), self.money[self.money.index(failed.refund) + 1 :]
         repaid = Counter({money: money.amount for money in later if money.status != FAILED})
         for purpose in self.having(PENDING, SUCCEEDED):
-            if not (counts(purpose.units) & skus or (purpose.shipping and failed.shipping)):
+            if not (purpose.amounts.keys() & skus or (purpose.shipping and failed.shipping)):
                 repaid -= Counter(purpose.shares)
         return min(failed.refund.amount - repaid.total(), self.refundable)
 
     @property
-    def stock_taken(self):
-        return counts(unit for unit in self.units if not unit.is_restocked) + self.resent
+    def off_the_shelf(self):
+        return [unit for unit in self.units + self.replaced if not unit.is_restocked]
+
+    @property
+    def mixed_lines(self):
+        """The lines whose shipped units differ, after an exchange or because some came back."""
+        came_back = (unit for unit in self.shipped if unit.is_restocked and not unit.is_removed)
+        return set(counts(came_back) + self.exchanged)
+
+    def can_identify(self, units):
+        """Whether their quantities say which of the shipped units are meant."""
+        lost = (u for u in self.off_the_shelf if u.is_shipped and u not in self.with_buyer)
+        doubtful = counts(lost) + counts(self.units_in(PENDING))
+        return not self.mixed_lines & counts(units).keys() & doubtful.keys()
 
     def vat_range(self, rate, refunds=()):
         """Return the minimum and maximum VAT charged at a rate, net of the refunds.
@@ -213,14 +280,14 @@ class Order:
         Shipping is taxed like the goods. Money that names no units can have either rate.
         """
 
-        def vat_of(units):
-            return vat_in(price_of(unit for unit in units if RATES[unit.sku] == rate), rate)
+        def vat_of(amounts):
+            return vat_in(sum(amount for sku, amount in amounts if RATES[sku] == rate), rate)
 
         money = [
             *(movement for movement in self.money if movement.source == "uncaptured"),
             *refunds,
         ]
-        average = vat_of(self.units) / price_of(self.units)
+        average = vat_of((unit.sku, unit.price) for unit in self.units) / price_of(self.units)
         vat, unnamed = self.total * average, sum(movement.amount for movement in money)
         if unnamed == self.total or not self.captured:
             return 0, 0
@@ -228,7 +295,8 @@ class Order:
             if paid := min(
                 sum(purpose.shares.get(movement, 0) for movement in money), purpose.price
             ):
-                vat -= (vat_of(purpose.units) + purpose.shipping * average) * paid / purpose.price
+                in_full = vat_of(purpose.amounts.items()) + purpose.shipping * average
+                vat -= in_full * paid / purpose.price
                 unnamed -= paid
         rounding = 2 + len(money)
         return vat - vat_in(unnamed, rate) - rounding, vat + rounding

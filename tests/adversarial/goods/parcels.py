@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from tests.adversarial.goods.model import FAILED, counts
+from dataclasses import replace
+
+from tests.adversarial.goods.forms import SKUS, fill_in
+from tests.adversarial.goods.model import COLOURS, FAILED, PENDING, counts
 from tests.adversarial.goods.sale import action, line_items, skus_in, take
 
 
@@ -29,9 +32,7 @@ def ship(sale):
     parcel = _newest_parcel(response)
     allowed = certain if "line_items" in body else order.to_ship
     assert counts(certain) <= parcel <= counts(allowed)
-    for unit in take(order.to_ship, parcel):
-        unit.is_shipped = True
-    order.parcels.append(parcel)
+    order.pack(take(order.to_ship, parcel))
 
 
 @action(2)
@@ -45,25 +46,57 @@ def ship_an_unpaid_unit(sale):
         sale.expect(409, "ship", body)
 
 
-@action(3, lambda sale: sale.order.parcels)
-def send_again(sale):
+@action(1, lambda sale: sale.order.returned)
+def send_a_refunded_unit_again(sale):
     order = sale.order
-    position = sale.random.choice([index for index, left in enumerate(order.parcels) if left])
-    units = sale.some(take(order.shipped, order.parcels[position]))
-    body = {"replaces": sale.document["shipments"][position]["id"], "line_items": line_items(units)}
-    if not (order.refundable and counts(units) <= counts(order.with_buyer)):
+    unit = sale.random.choice([unit for unit in order.shipped if unit not in order.with_buyer])
+    units = [unit, *(other for other in order.with_buyer if other.sku == unit.sku)]
+    body = {
+        "replaces": sale.document["shipments"][unit.parcel]["id"],
+        "line_items": line_items(units),
+    }
+    sale.expect(409, "ship", body | {"despite_holds": ["amount_unassigned"]})
+
+
+@action(8, lambda sale: sale.order.with_buyer)
+def send_again_or_exchange(sale):
+    order = sale.order
+    position = sale.random.choice(order.with_buyer).parcel
+    units = sale.some([unit for unit in order.with_buyer if unit.parcel == position])
+    others_are_back = any(unit.is_restocked for unit in order.with_buyer if unit not in units)
+    exchanges = sale.chance(0.6) and not order.refunds(PENDING)
+    products = {u.sku: COLOURS[u.product] for u in units if exchanges and u.product in COLOURS}
+    body = {
+        "replaces": sale.document["shipments"][position]["id"],
+        "line_items": line_items(units),
+        "restock": sale.restocks(units) and not others_are_back,
+    }
+    for item in body["line_items"]:
+        if product := products.get(SKUS[item["index"]]):
+            item["sku"] = product
+    if not order.refundable:
         sale.expect(409, "ship", body | {"despite_holds": ["amount_unassigned"]})
         return
     if order.may_be_unpaid(units):
         sale.expect(409, "ship", body)
         body["despite_holds"] = ["amount_unassigned"]
-    response = sale.post("ship", body)
     # A refund names no parcel, so it may have been for these units.
     is_ambiguous = len(order.with_buyer) < len(order.shipped) or order.refunds(FAILED)
-    if response.status == 409 and (is_ambiguous or sale.holds or sale.requests):
-        return
-    assert response.status == 200, response.content
-    assert _newest_parcel(response) == counts(units)
-    order.parcels[position] -= counts(units)
-    order.parcels.append(counts(units))
-    order.resent += counts(units)
+    may_be_held = is_ambiguous or sale.holds or sale.requests
+    if not (may_be_held or "despite_holds" in body) and sale.chance(0.5):
+        fields = {f"quantity_{i}": counts(units)[sku] for i, sku in enumerate(SKUS)}
+        fields |= {f"sku_{SKUS.index(sku)}": product for sku, product in products.items()}
+        fields["restock"] = "on" if body["restock"] else "off"
+        path = f"/orders/{sale.id}/parcels/{position + 1}/resend"
+        sale.submit(fill_in(sale, sale.history.manager, path, fields))
+    else:
+        response = sale.post("ship", body)
+        if response.status == 409 and may_be_held:
+            return
+        assert response.status == 200, response.content
+        assert _newest_parcel(response) == counts(units)
+    for unit in units:
+        order.replaced.append(replace(unit, is_restocked=unit.is_restocked or body["restock"]))
+        unit.product, unit.is_restocked = products.get(unit.sku, unit.product), False
+    order.exchanged += counts(unit for unit in units if unit.sku in products)
+    order.pack(units)

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 
+from orders.accounting.refunds_owed import amounts_owed
+from tests.adversarial.goods.forms import SKUS, decimal, fields_for, fill_in
 from tests.adversarial.goods.model import (
     FAILED,
     PENDING,
@@ -15,6 +18,8 @@ from tests.adversarial.goods.model import (
     price_of,
 )
 from tests.adversarial.goods.sale import action, line_items, take
+
+MONEY_OFF = 250
 
 
 def is_authorised(sale):
@@ -47,7 +52,8 @@ def capture_by_item(sale):
     _capture(sale, price_of(units) + SHIPPING, body)
     remaining = [unit for unit in order.units if unit not in units]
     uncaptured = order.money[0] if order.money else Money("uncaptured", 0, "")
-    order.record(Purpose(remaining, restock=restock, assigned={uncaptured: uncaptured.amount}))
+    purpose = order.purpose(remaining, restock=restock)
+    order.record(replace(purpose, assigned={uncaptured: uncaptured.amount}))
 
 
 @action(2, is_authorised)
@@ -59,7 +65,8 @@ def void(sale):
 @action(6, lambda sale: is_refundable(sale) and sale.order.unrefunded)
 def refund_by_item(sale):
     order = sale.order
-    purpose = Purpose(sale.some(order.unrefunded), restock=sale.chance(0.6))
+    units = sale.some(order.unrefunded)
+    purpose = order.purpose(units, restock=sale.restocks(units))
     body = {"line_items": line_items(purpose.units), "restock": purpose.restock}
     if not purpose.price:
         assert sale.expect(200, "refund", body)["object"] == "order"
@@ -78,6 +85,47 @@ def refund_by_item(sale):
     if order.unassigned:
         body["despite_unassigned"] = True
     sale.refund("refund", body, amount, purpose)
+
+
+def _lines_to_reduce(sale):
+    order = sale.order
+    lines = {
+        unit.sku
+        for unit in order.unrefunded
+        if unit.price and not order.left(unit.sku) % unit.price
+    }
+    return sorted(lines) if order.refundable >= MONEY_OFF else []
+
+
+@action(4, _lines_to_reduce)
+def take_money_off_a_line(sale):
+    sku = sale.random.choice(_lines_to_reduce(sale))
+    item, body = {"index": SKUS.index(sku), "amount": MONEY_OFF}, {"despite_unassigned": True}
+    sale.expect(409, "refund", body | {"line_items": [item | {"amount": sale.order.left(sku) + 1}]})
+    purpose = Purpose(amounts=Counter({sku: MONEY_OFF}))
+    sale.refund("refund", body | {"line_items": [item]}, MONEY_OFF, purpose)
+
+
+@action(3, lambda sale: is_refundable(sale) and sale.order.unrefunded)
+def refund_in_cash(sale):
+    order = sale.order
+    units = sale.some(order.unrefunded)
+    purpose = order.purpose(units, restock=sale.restocks(units))
+    if not (amount := min(purpose.price, order.refundable)):
+        return
+    fields = {"note": "Cash", "says": f"Mark {decimal(amount)} EUR as paid"}
+    path = f"/orders/{sale.id}/paid-another-way"
+    sale.submit(fill_in(sale, sale.history.manager, path, fields | fields_for(amount, purpose)))
+    order.money.append(Money("cash", amount, ""))
+    order.record(replace(purpose, assigned={order.money[-1]: amount}))
+
+
+@action(4, lambda sale: sale.order.refunds(FAILED) and amounts_owed([sale.id])[sale.id])
+def waive_the_failed_refunds(sale):
+    sale.submit(fill_in(sale, sale.history.manager, f"/orders/{sale.id}/waive-refund", {}))
+    assert amounts_owed([sale.id]) == {sale.id: 0}
+    for refund in sale.order.refunds(FAILED):
+        refund.is_waived = True
 
 
 @action(2, lambda sale: sale.order.units_in(PENDING, SUCCEEDED))
@@ -99,10 +147,10 @@ def refund_in_the_dashboard(sale):
         sale.refund_in_dashboard(amount)
 
 
-@action(0.5, is_refundable)
+@action(0.5, lambda sale: is_refundable(sale) and sale.order.can_identify(sale.order.units))
 def refund_the_rest(sale):
     order = sale.order
-    purpose = Purpose(order.unrefunded, order.shipping_left, restock=True)
+    purpose = order.purpose(order.unrefunded, order.shipping_left, restock=True)
     sale.refund("refund", {"restock": True}, order.refundable, purpose)
 
 
@@ -124,7 +172,8 @@ def _just_failed(sale):
         is_newest = purpose.refund and order.refunds(FAILED)[-1:] == order.money[-1:]
         is_same = take(order.unrefunded, counts(purpose.units)) == purpose.units
         if is_newest and is_same and purpose.refund is order.money[-1] and not purpose.assigned:
-            return purpose
+            is_owed = not purpose.refund.is_waived
+            return purpose if is_owed and order.can_identify(purpose.units) else None
     return None
 
 
@@ -155,13 +204,14 @@ def assign(sale):
     if not money.follows_failure:
         left.sort(key=lambda unit: unit.is_removed)
     units = sale.some(left) if sale.chance(0.8) else []
-    while price_of(units) > amount:
+    while order.purpose(units).price > amount:
         units.pop()
     is_goodwill = not price_of(units) or sale.chance(0.3)
-    purpose = Purpose(units, assigned={money: amount if is_goodwill else price_of(units)})
+    purpose = order.purpose(units)
+    purpose.assigned = {money: amount if is_goodwill else purpose.price}
     body = {"refund": money.reference, "goodwill": is_goodwill}
     if units:
-        purpose.restock = sale.chance(0.6)
+        purpose.restock = sale.restocks(units)
         body |= {"line_items": line_items(units), "restock": purpose.restock}
     sale.expect(200, "assign", body)
     order.record(purpose)
@@ -171,3 +221,10 @@ def assign(sale):
 def retry(sale):
     path, body, options = sale.random.choice(sale.completed)
     assert sale.post(path, body, **options).status in (200, 201, 202, 402)
+
+
+@action(2, lambda sale: sale.sent_forms)
+def send_a_form_again(sale):
+    form = sale.random.choice(sale.sent_forms)
+    sale.log.append(f"    {form.path}")
+    assert form.sender.send(form.path, form.fields).status_code < 500

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from collections import Counter
 
+from orders.models import Operation
+from tests.adversarial.goods.forms import SKUS, refund_form
 from tests.adversarial.goods.model import (
     FAILED,
     PENDING,
-    PRICES,
     SUCCEEDED,
     Money,
     counts,
     price_of,
 )
+from tests.orders.printing.reading import text_of
 from tests.support.shops.shop import new_key
 
-SKUS = list(PRICES)
 ADDRESS = {
     "name": "Eva Roth",
     "line1": "Ring 1",
@@ -54,11 +55,12 @@ class Sale:
     """`order` is the model, and `document` the order as the API last returned it."""
 
     def __init__(self, history, order, document, net_shipping):
-        self.shop, self.stripe = history.shop, history.stripe
+        self.history, self.shop, self.stripe = history, history.shop, history.stripe
         self.random, self.log = history.random, history.log
         self.order, self.document, self.net_shipping = order, document, net_shipping
         self.id, self.payment = document["order_id"], document["payment"]["reference"]
         self.completed = []  # requests whose retry must change nothing
+        self.sent_forms = []
         self.requests, self.request_count = {}, 0  # the buyer's pending ones, by type
 
     @property
@@ -71,6 +73,9 @@ class Sale:
     def some(self, units):
         size = min(self.random.choice([1, 1, 2, 3]), len(units))
         return take(units, counts(self.random.sample(units, size)))
+
+    def restocks(self, units):
+        return self.chance(0.6) and self.order.can_identify(units)
 
     def amount(self, maximum):
         """Return an amount near some units' price, but not one that replaces a failed refund."""
@@ -93,20 +98,39 @@ class Sale:
         assert response.status == status, response.content
         return response.json()
 
+    def submit(self, form, status=200):
+        """Send a form. Unless the provider could not be reached, it must lead to another page."""
+        page = form.sender.send(form.path, form.fields)
+        is_done = bool(page.redirect_chain)
+        assert (page.status_code, is_done) == (status, status == 200), text_of(page.text)
+        if is_done:
+            self.sent_forms.append(form)
+
     def refund(self, path, body, amount, purpose=None):
-        """Send a request that must refund `amount`, and give the refund a random outcome."""
+        """Refund `amount` through a random entry point, and give the refund a random outcome."""
         [outcome] = self.random.choices(list(OUTCOMES), OUTCOMES.values())
+        if outcome == PENDING and purpose and self.order.mixed_lines & purpose.amounts.keys():
+            outcome = SUCCEEDED  # a later refund could overtake it, and be for either unit
         self.log.append(f"    {amount}: {outcome}")
         provider, key, is_slow = self.shop.provider(), new_key(), outcome in (PENDING, FAILED)
+        has_form = purpose is None or amount <= purpose.price
+        form = has_form and self.chance(0.6) and refund_form(self, path, body, amount, purpose)
+        statuses = [202 if is_slow else 200]
         if outcome == "response lost":
             provider.fault("drop_after", kind="refund")
-            self.expect(202, path, body, key=key)
+            statuses.insert(0, 202)
         elif outcome == "not sent":
             provider.fault("rate_limited", kind="refund")
-            self.expect(503, path, body, key=key)
+            statuses.insert(0, 503)
         elif is_slow:
             provider.configure(insufficient_balance=True)
-        operation = self.expect(202 if is_slow else 200, path, body, key=key)
+        for status in statuses:
+            if form:
+                self.submit(form, 503 if status == 503 else 200)
+            else:
+                operation = self.expect(status, path, body, key=key)
+        if form:
+            operation = Operation.objects.filter(order=self.id).values().latest("created_at")
         assert operation.get("amount") == amount, operation
         refund = Money("api", amount, operation["reference"], PENDING if is_slow else SUCCEEDED)
         self._record(refund, purpose)

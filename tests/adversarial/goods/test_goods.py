@@ -10,7 +10,7 @@ import pytest
 from tests.adversarial.goods.history import History
 from tests.adversarial.test_histories import seeds
 
-ORDERS, STEPS = 2, 14
+ORDERS, STEPS = 2, 18
 
 
 @pytest.mark.sample("1", "4")

@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 
 from orders.models import Order, RefundRequest
-from orders.refunds.refund_by_user import left_within_limit
+from orders.refunds.support_limit import left_within_limit
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page, refund_request_by, set_support_limit
 from tests.orders.api.late_money import fail_as_not_sent
@@ -34,13 +34,12 @@ class TestARefundWithinTheLimit:
         ("amount_text", "refunded", "requests"),
         [("20.00", 2000, 0), ("25", 2500, 0), ("25,01", 0, 1), ("1.000", 0, 0)],
     )
-    def test_needs_one_submit_without_javascript_unless_the_amount_is_ambiguous(
+    def test_an_earlier_releases_form_needs_one_submit_unless_the_amount_is_ambiguous(
         self, acme: Shop, support: SignedInUser, amount_text: str, refunded: int, requests: int
     ) -> None:
         set_support_limit(acme, 2500)
         order_id = order_of(acme)
         path, label = page(order_id, "refund"), "Refund, or ask finance if above 25.00 USD"
-        assert f">{label}</button>" in support.see(path)
 
         support.do(path, amount=amount_text, reason="Late", says=label)
 

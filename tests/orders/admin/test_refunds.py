@@ -17,12 +17,12 @@ from tests.support.shops.users import SignedInUser, staff_of
 
 
 class TestARefund:
-    def test_defaults_to_the_remaining_amount_and_records_the_user(
+    def test_can_be_for_everything_and_records_the_user(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
         order_id = order_of(acme)
 
-        page_text = finance.do(page(order_id, "refund"), reason="It arrived broken")
+        page_text = finance.do(page(order_id, "refund-all"), reason="It arrived broken")
 
         assert "35.00 USD refunded." in page_text
         assert stripe.summary(acme.account).amount_refunded == 3500
@@ -44,7 +44,7 @@ class TestARefund:
         finance.do(page(order_id, "refund"), amount="10.50", reason="One of two")
 
         assert stripe.summary(acme.account).amount_refunded == 1050
-        assert 'value="24.50"' in finance.see(page(order_id, "refund"))
+        assert "Refund 24.50 USD" in finance.see(page(order_id, "refund-all"))
 
     def test_finance_can_refund_an_overcapture(
         self, stripe: SandboxControl, finance: SignedInUser
@@ -54,7 +54,7 @@ class TestARefund:
         capture_more(shop, stripe, order_id)
         shop.post_events(stripe)
 
-        page_text = finance.do(page(order_id, "refund"), reason="Too much was taken")
+        page_text = finance.do(page(order_id, "refund-all"), reason="Too much was taken")
 
         assert "40.25 USD refunded." in page_text
 
@@ -153,8 +153,8 @@ class TestARefund:
             ("usd", "-1", "in digits"),
             ("usd", "1e3", "in digits"),
             ("usd", "١٠", "in digits"),
-            ("usd", "0", "Must be from"),
-            ("usd", "", "required"),
+            ("usd", "0", "above zero"),
+            ("usd", "", "Enter a quantity or an amount"),
         ],
     )
     def test_rejects_an_amount_that_is_invalid_for_the_currency(
@@ -195,7 +195,9 @@ class TestARefund:
     ) -> None:
         order_id = order_of(acme)
 
-        response = finance.send(page(order_id, "refund"), finance.form(page(order_id, "refund")))
+        response = finance.send(
+            page(order_id, "refund"), finance.form(page(order_id, "refund"), extra="5")
+        )
 
         assert response.status_code == 422
         assert stripe.summary(acme.account).refunds == 0

@@ -8,7 +8,7 @@ import io
 import stripe as sdk
 
 from orders.models import Merchant, Operation, Order
-from orders.refunds.refund_by_user import left_within_limit
+from orders.refunds.support_limit import left_within_limit
 from orders.reports.exports import csv_lines, order_rows
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page

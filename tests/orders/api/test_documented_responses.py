@@ -49,6 +49,7 @@ def exercise_orders(shop: Shop, stripe: SandboxControl) -> None:
     for action in ("confirm", "ship", "refund"):
         shop.order_action(order, action)
     shop.order_action(order, "shipping", {"carrier": "UPS"})
+    shop.order_action(order, "restock", {"line_items": [{"index": 0, "quantity": 1}]})
     shop.order_action(reduced := shop.bought(), "refund", {"amount": 100})
     shop.order_action(reduced, "assign", {"goodwill": True})
     for action in ("capture", "void"):

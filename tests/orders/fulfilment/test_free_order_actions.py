@@ -23,8 +23,8 @@ class TestAFreeOrder:
         [
             ("capture", {}),
             ("void", {}),
-            ("refund", {}),
-            ("refund", {"expected_amount_refunded": 0}),
+            ("refund", {"amount": 1}),
+            ("refund", {"amount": 1, "expected_amount_refunded": 0}),
         ],
     )
     def test_has_no_payment_to_change(self, acme, stripe, action, body):

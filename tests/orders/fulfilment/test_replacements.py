@@ -158,7 +158,8 @@ def test_a_user_sends_one_unit_again(acme, mails, client, is_staff):  # noqa: F8
     user = staff_of("support") if is_staff else member_of(acme, "shipper")
     page = user.see(f"/admin/purchases/{order_id}/" if is_staff else f"/orders/{order_id}")
     form, other_tab = (
-        user.opens(link(page, "Send again"), quantity_0="1", quantity_1="0") for _ in range(2)
+        user.opens(link(page, "Send again or exchange"), quantity_0="1", quantity_1="0")
+        for _ in range(2)
     )
 
     for _ in range(2):

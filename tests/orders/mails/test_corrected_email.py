@@ -13,6 +13,7 @@ from idempotency.models import OutboxEvent
 from orders.buyers.shared_orders import orders_of_email
 from orders.mails.automatic import write_due_mail
 from orders.models import Buyer, Mail, Order
+from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401
 from tests.orders.erasure.scans import erase, everything, places
 from tests.orders.mails.test_buyer_updates import new_mails
 from tests.support.buyers.budgets import Assistant, stocked
@@ -235,3 +236,11 @@ class TestErasure:
         order = acme.order(order_id)
         assert (order["buyer"]["email"], order["shipping_address"]) == (emails[2], ADDRESS)
         assert "Email changed" in member_of(acme, "viewer").see(f"/orders/{order_id}")
+
+
+def test_sarvex_takes_over_from_a_store_that_has_the_old_address(mails, sale):  # noqa: F811
+    correct(sale.merchant, sale.id)
+
+    sale.act("refund", amount=500)
+
+    assert any("5.00" in mail for mail in new_mails(sale.merchant, mails, to=RIGHT))

@@ -64,7 +64,7 @@ class TestANewSecretKey:
             before.setattr(settings, "SECRET_KEY", old_key)
             order_id = acme.bought()
             user = member_of(acme, "manager")
-            manager, refund = user.client, user.opens(f"/orders/{order_id}/refund")
+            manager, refund = user.client, user.opens(f"/orders/{order_id}/refund-all")
             form = {"role": "agent", "name": "bot", "intent": "a" * 32, **CONFIRMED}
             [shown] = API_KEY.findall(manager.post("/orders/keys/new", form).content.decode())
 

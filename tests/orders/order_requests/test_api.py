@@ -63,7 +63,6 @@ def test_a_return_refunds_the_price_paid_and_the_shipping_if_chosen(acme):
     assert send_request(acme, order_id, 0, 0, 1).status == 400
     assert send_request(acme, order_id, type="return").status == 400
     first = requested(acme, order_id, 1)
-    assert send_request(acme, order_id, 2).status == 409
 
     assert decide(acme, first, "accept", expected_amount=998).json()["code"] == "amount_changed"
     assert decide(acme, first, "accept", expected_amount=999).json()["amount"] == 999

@@ -65,6 +65,6 @@ def test_unshipped_items_can_be_cancelled_during_a_return(acme):
 
     assert send_request(acme, order_id, 2).json()["id"] == returned["id"]
     assert decide(acme, cancellation, "approve").status == 409
-    assert decide(acme, cancellation, "accept", line_items=units(1)).status == 400
+    assert decide(acme, cancellation, "accept", line_items=units(2)).status == 400
     assert decide(acme, cancellation, "accept").json()["amount"] == 2999
     assert decide(acme, returned, "accept").json()["amount"] == 1998

@@ -48,7 +48,7 @@ def test_a_buyer_returns_an_item(acme, stripe):
     page = manager.see(f"/orders/{order_id}")
     assert decision_path(request, "accept") in page
     assert "&lt;b&gt;Chipped" in page
-    accept = manager.opens(decision_path(request, "accept"), restock="on", refund_shipping="on")
+    accept = manager.opens(decision_path(request, "accept"), restock="on", shipping="4.95")
     assert "14.94 USD refunded" in accept.send().text
     assert "Nothing was done twice" in accept.send().text
 
@@ -119,10 +119,10 @@ def test_the_form_shows_the_deduction(acme):
     acme.order_action(order_id, "refund", {"amount": 999})
 
     page = manager.do(decision_path(request, "accept"))
-    for text in ("Choose whether to deduct", "deduct it: refund 0.00 USD", "No: refund 9.99 USD"):
+    for text in ("Choose whether to deduct", "0.00 USD if you deduct", "otherwise 9.99 USD"):
         assert text in page
     form = manager.opens(
-        decision_path(request, "accept"), refund_shipping="on", deduct="yes", says="Continue"
+        decision_path(request, "accept"), shipping="4.95", deduct="yes", says="Continue"
     )
     assert "Accept and refund 4.95 USD" in form.send().text
     form.fields["says"] = "Accept and refund 4.95 USD"
@@ -136,9 +136,9 @@ def test_the_form_asks_if_the_deduction_matters_only_for_fewer_units(acme):
     acme.order_action(order_id, "refund", {"amount": 400})
     accept = decision_path(requested(acme, order_id, 3, 1), "accept")
 
-    assert "decline the return" in manager.do(accept, received_0="0", received_1="0")
-    assert "No: refund 20.00 USD" in manager.do(accept, received_0="0", received_1="1")
-    assert "20.00 USD refunded" in manager.do(accept, received_0="0", received_1="1", deduct="no")
+    assert "decline the request" in manager.do(accept, returned_0="0", returned_1="0")
+    assert "otherwise 20.00 USD" in manager.do(accept, returned_0="0", returned_1="1")
+    assert "20.00 USD refunded" in manager.do(accept, returned_0="0", returned_1="1", deduct="no")
 
 
 @pytest.mark.slow
@@ -153,4 +153,4 @@ def test_a_store_restocks_a_return_without_a_refund_only_if_the_form_asked(acme,
 
     form = member_of(acme, "manager").see(decision_path(requested(acme, order_id, 0, 1), "accept"))
 
-    assert "Put the items back in stock" in form
+    assert "Restock the items" in form

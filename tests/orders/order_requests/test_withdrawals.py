@@ -99,7 +99,7 @@ def test_a_german_buyer_withdraws_and_is_refunded_once(shop, mails):
     events = OutboxEvent.objects.filter(merchant=shop.id).values_list("payload")
     assert "The merchant received the withdrawal" in str(list(events))
     assert "has withdrawn from this order" in manager.see(f"/orders/{order_id}")
-    accept = manager.opens(decision_path(request, "accept"), received_0="3", received_1="1")
+    accept = manager.opens(decision_path(request, "accept"))
     assert "54.92 USD refunded" in accept.send().text
     assert refunded(shop, request) == 5492
     assert path in receipt

@@ -76,6 +76,7 @@ SELF_SERVICE = {"password", "email", "exports", "purchase-views", "purchase-view
 ORDER_ACTIONS = {"refund", "capture", "void", "confirm", "ship", "shipping"}
 ORDER_ACTIONS |= {"parcel-delivered", "parcel-tracking", "parcel-resend"}
 SHIPPERS = (ORDER_ACTIONS - {"refund", "void"}) | {"ship-many", "shipment", "comments", "follow-up"}
+SHIPPERS |= {"restock"}
 # Routes that viewers cannot use.
 MANAGERS = (POST_ONLY - {"export"}) | {
     "comments",
@@ -89,6 +90,9 @@ MANAGERS = (POST_ONLY - {"export"}) | {
     "store-refund-paid",
     "store-refund-mistake",
     "refund-items",
+    "refund-all",
+    "restock",
+    "waive-refund",
     "capture-items",
     "assign",
     "cancel-order",

@@ -27,7 +27,7 @@ class TestARefund:
 
     @pytest.mark.fast
     def test_needs_no_reason(self, acme: Shop, stripe: SandboxControl) -> None:
-        path = f"/orders/{acme.bought()}/refund"
+        path = f"/orders/{acme.bought()}/refund-all"
 
         assert "35.00 USD refunded." in member_of(acme, "manager").do(path)
 

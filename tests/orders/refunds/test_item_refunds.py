@@ -1,5 +1,6 @@
 """Refunds by item through the API."""
 
+import re
 from functools import partial
 
 import pytest
@@ -188,7 +189,10 @@ class TestAFailedRefund:
         assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 0], (9, 0))
 
     def test_passes_its_items_to_a_payment_made_another_way(self, acme, order_id):
-        member_of(acme, "manager").do(f"/orders/{order_id}/paid-another-way", note="Cash")
+        manager, path = member_of(acme, "manager"), f"/orders/{order_id}/paid-another-way"
+        assert re.search('name="restock"[^>]* checked', manager.see(path))
+
+        manager.do(path, note="Cash", restock="on")
 
         assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 1], (10, 0))
         assert refund(acme, order_id, 0, 1).status == 409

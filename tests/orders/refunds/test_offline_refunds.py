@@ -65,7 +65,7 @@ class TestPaidAnotherWay:
         stale_refund = manager.opens(f"/orders/{order_id}/refund")
         stale_record = manager.opens(path_of(order_id), amount="4.00", note=NOTE)
 
-        assert "up to the 10.00 USD" in manager.do(path_of(order_id), amount="10.01", note=NOTE)
+        assert "up to the 35.00 USD" in manager.do(path_of(order_id), amount="35.01", note=NOTE)
         assert "is required" in manager.do(path_of(order_id), note=" ")
         manager.do(path_of(order_id), amount="4.00", note=NOTE)
 

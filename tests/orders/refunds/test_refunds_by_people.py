@@ -12,16 +12,18 @@ from orders.core.rules.order_rules import AmountRefundedChanged, InvalidTransiti
 from orders.models import Order
 from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import Options
+from orders.refunds import request_refund
 from orders.refunds.approve_refund import OwnRequest, approve_refund
-from orders.refunds.record_offline_refund import record_offline_refund
-from orders.refunds.refund_by_user import AboveLimit, left_within_limit
+from orders.refunds.record_offline_refund import record_as_paid
+from orders.refunds.refund_command import RefundCommand
 from orders.refunds.refund_request_rules import (
     AlreadyDecided,
     AlreadyRefundedOffline,
     RefundTotalsSnapshot,
 )
 from orders.refunds.reject_refund import reject_refund
-from orders.refunds.request_refund import AlreadyRequested, request_refund
+from orders.refunds.request_refund import AlreadyRequested
+from orders.refunds.support_limit import AboveLimit, left_within_limit
 from tests.orders.admin.conftest import set_support_limit
 from tests.orders.api.late_money import post_cancel
 from tests.orders.payouts.steps import staff_claim
@@ -39,14 +41,8 @@ def claim(shop, order_id, actor="staff:finance"):
 
 def request_approval(shop, order_id, amount=1000, snapshot=NO_REFUNDS, items=None):
     support = claim(shop, order_id, "staff:support")
-    return request_refund(
-        claim=support,
-        amount=amount,
-        reason="Late",
-        snapshot=snapshot,
-        items=items,
-        now=timezone.now(),
-    )
+    command = RefundCommand(amount=amount, reason="Late", snapshot=snapshot, items=items)
+    return request_refund.request_approval(command, claim=support, now=timezone.now())
 
 
 def approve(shop, request, actor="staff:finance"):
@@ -61,9 +57,8 @@ def reject(shop, request):
 
 def pay_another_way(shop, order_id, amount):
     finance = claim(shop, order_id)
-    record_offline_refund(
-        amount=amount, note="Cash", expected_owed=amount, claim=finance, now=timezone.now()
-    )
+    command = RefundCommand(amount=amount, reason="Cash", is_offline=True)
+    record_as_paid(command, expected_owed=amount, claim=finance, now=timezone.now())
 
 
 def owed(order_id):

@@ -259,18 +259,19 @@ class TestAnHttpStore:
         )
         assert len(store.received("order.update_shipping")) == 1
 
-    def test_deducts_a_replacement_once(self, acme, store):
+    @pytest.mark.parametrize(("came_back", "stock"), [(False, 4), (True, 5)])
+    def test_deducts_a_replacement_once(self, acme, store, came_back, stock):
         order_id = buy(acme, items(POSTER=2))
         do(acme, order_id, "ship")
         sync(order_id)
         store.sql("UPDATE products SET stock = 5")
 
-        do(acme, order_id, "ship", replaces=f"shp_{order_id}_1", line_items=ONE)
+        do(acme, order_id, "ship", replaces=f"shp_{order_id}_1", line_items=ONE, restock=came_back)
         sync(order_id)
         do(acme, order_id, "shipping", tracking_number="1Z2")
         sync(order_id)
 
-        assert store.sql("SELECT stock FROM products WHERE sku = 'POSTER'")[0]["stock"] == 4
+        assert store.sql("SELECT stock FROM products WHERE sku = 'POSTER'")[0]["stock"] == stock
 
     def test_written_for_an_earlier_release_is_not_sent_the_new_action(self, acme, store):
         store.edit("order.", lambda body: body["order"].pop("shipping_reference"), times=100)

@@ -5,7 +5,6 @@ from django.core.management import call_command
 
 from orders.accounting.refund_records import read_account
 from orders.models import Merchant, Order, RefundRequest, StoreOrder
-from orders.refunds.refund_from_store import StoreRefund, _describe_discrepancy
 from tests.orders.api.woocommerce.conftest import merchant, sale, staff  # noqa: F401
 from tests.orders.stores.test_following import parcels
 from tests.orders.stores.woocommerce.samples import BUYER
@@ -88,17 +87,6 @@ def test_finance_also_confirms_that_a_refund_is_additional(woo, sale):
     form = finance.opens(path, is_additional="on")
     assert [form.send().status_code for _ in range(2)] == [200, 200]
     assert sale.in_sarvex()["amount_refunded"] == 1500
-
-
-def test_a_payment_made_another_way_stops_only_its_repeat_in_the_plugin():
-    paid = {"amount_total": 7700, "amount_captured": 7700, "amount_refunded_offline": 2000}
-    order = Order(currency="usd", line_items=[], **paid)
-    form = {"quantities": {}, "amounts": [], "restock": False, "reason": ""}
-
-    assert not _describe_discrepancy(
-        order, StoreRefund(amount=1500, total=7700, refunded=0, **form)
-    )
-    assert _describe_discrepancy(order, StoreRefund(amount=2000, total=7700, refunded=0, **form))
 
 
 def test_a_swapped_unit_ships(woo, sale):

@@ -19,7 +19,7 @@ from tests.support.shops.shop import Shop
 if TYPE_CHECKING:  # Playwright is slow to import
     from tests.journeys.browser import Visitor
 
-FILLED_IN = re.compile(r'<input type="(?:hidden|text)" name="(\w+)" value="([^"]*)"')
+FILLED_IN = re.compile(r'<input type="(?:hidden|text|number)" name="(\w+)" value="([^"]*)"')
 TOKEN = "csrfmiddlewaretoken"
 PASSWORD = "quince-lantern-58"
 PASSWORD_FIELD = "current_password"
@@ -155,5 +155,5 @@ def member_of(shop: Shop, role: str) -> SignedInUser:
 
 
 def filled_in(page: str) -> dict[str, str]:
-    """Return the values of the hidden and the text fields of a page's forms."""
+    """Return the values of the hidden, text and number fields of a page's forms."""
     return dict(FILLED_IN.findall(page))

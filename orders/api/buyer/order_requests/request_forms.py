@@ -18,7 +18,7 @@ from orders.base.geography.addresses import POSTAL_FIELDS
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.buyers.eu_purchases import withdrawal_path
 from orders.core.request_results import results_by_order
-from orders.core.rules.request_rules import MAX_REQUESTS, request_obstacle
+from orders.core.rules.request_rules import MAX_REQUESTS, is_open, request_obstacle, requested_units
 from orders.models import Order, OrderRequest
 from orders.order_requests.create_request import NewRequest
 
@@ -61,10 +61,23 @@ class RequestForm(forms.Form):
     position = forms.IntegerField(widget=forms.HiddenInput, min_value=0, max_value=2 * MAX_REQUESTS)
 
     def __init__(
-        self, order: Order, request_type: str, data: QueryDict | None = None, *, position: int = 0
+        self,
+        order: Order,
+        request_type: str,
+        data: QueryDict | None = None,
+        *,
+        position: int = 0,
+        pending: Mapping[int, int] | None = None,
     ) -> None:
         super().__init__(data, initial={"position": position}, auto_id=f"{request_type}_%s")
         self.type, lines = request_type, units_of(order)
+        self.has_quantities = any(name.startswith(QUANTITY) for name in self.data)
+        self.unshipped: dict[int, int] = {}
+        if pending:  # a new request replaces it, so it starts with the same items
+            self.initial = {
+                **self.initial,
+                **{f"{QUANTITY}{line.index}": pending.get(line.index, 0) for line in lines},
+            }
         if request_type == Type.ADDRESS:
             self.title, self.button = _("Change the address"), _("Request address change")
             fields = AddressForm().fields
@@ -79,6 +92,9 @@ class RequestForm(forms.Form):
                     if is_pickup(order)
                     else _("Cancel the unshipped items")
                 )
+            self.unshipped = {line.index: line.to_ship for line in lines if line.to_ship}
+            if sum(self.unshipped.values()) > 1 or self.has_quantities:
+                self.fields |= quantity_fields(self, order, self.unshipped, selects_all=True)
         else:
             self.title, self.button = _("Return items"), _("Request return")
             limits = {line.index: line.returnable for line in lines}
@@ -93,14 +109,17 @@ class RequestForm(forms.Form):
     def clean(self) -> dict[str, Any]:
         if self.type == Type.RETURN and not (self.errors or self.new_request().quantities):
             raise forms.ValidationError(_("Enter how many of an item you want to return."))
+        if self.has_quantities and not (self.errors or entered_quantities(self)):
+            raise forms.ValidationError(_("Enter how many of an item you want to cancel."))
         return self.cleaned_data
 
     def new_request(self, buyer_id: str = "") -> NewRequest:
         values = self.cleaned_data
         address = {name: values[name] for name in POSTAL_FIELDS if values.get(name)}
+        quantities = entered_quantities(self)
         return NewRequest(
             type=self.type,
-            quantities=entered_quantities(self),
+            quantities={} if quantities == self.unshipped else quantities,
             address=address,
             buyer_id=buyer_id,
             reason=values["reason"],
@@ -112,6 +131,7 @@ def requests_context(order: Order, link: BuyerLink) -> dict[str, Any]:
     results = results_by_order([order])[order.id]
     earlier = [result.request for result in results]
     position = sum(not request.withdrawal for request in earlier)
+    pending = {request.type: requested_units(request) for request in filter(is_open, earlier)}
     # A checkout with the merchant's own prices does not say whether it is a parcel.
     is_delivered = order.shipping_address or order.checkout.pricing
     return {
@@ -119,7 +139,7 @@ def requests_context(order: Order, link: BuyerLink) -> dict[str, Any]:
         "order_path": link.path,
         "withdrawal_path": withdrawal_path(order, shop_of(order.merchant_id).sells_to_eu),
         "request_forms": [
-            RequestForm(order, request_type, position=position)
+            RequestForm(order, request_type, position=position, pending=pending.get(request_type))
             for request_type in (Type.values if is_delivered else [Type.CANCEL, Type.RETURN])
             if not request_obstacle(order, request_type, earlier)
         ],

@@ -81,6 +81,7 @@ ROUTES = {
             ("ship", 200),
             ("shipping", 400),  # it needs a field
             ("assign", 400),
+            ("restock", 400),
             ("refund", 200),
             ("void", 409),
         )

@@ -24,6 +24,7 @@ from tests.real_shop.sales import sell
 from tests.support.buyers.order_requests import decide, requested
 from tests.support.database.restores import lose_refunds
 from tests.support.shops.stores import items
+from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.system
 
@@ -339,3 +340,24 @@ def test_explains_each_rejection(sale, press, stripe):
 
     sale.merchant.refund_in_dashboard(stripe, sale.id, 500)
     assert "already had 5.00 USD back" in press(page, "5")
+
+
+def test_a_payment_made_another_way_stops_only_its_repeat(sale, press, stripe):
+    manager = member_of(sale.merchant, "manager")
+    manager.do(f"/orders/{sale.id}/paid-another-way", unshipped_0="1", note="Cash")
+    assert press(sale.in_shop(), "22.00", TEE=(1, 22)).startswith("refunded")
+    sale.sync()
+
+    assert "16.50 USD back another way" in press(sale.in_shop(), "16.50", MUG=MUG)
+    assert books(sale, stripe)[0] == 2200
+    press(sale.in_shop(), "16.50", "This refund is in addition", MUG=MUG)
+    assert books(sale, stripe)[0] == 3850
+
+
+def test_asks_before_it_refunds_a_replaced_item(sale, press, stripe):
+    sale.act("ship")
+    sale.act("ship", replaces=f"shp_{sale.id}_1")
+
+    assert "already been sent a replacement" in press(sale.in_shop(), "16.50", MUG=MUG)
+    assert books(sale, stripe)[0] == 0
+    assert press(sale.in_shop(), "16.50", "Refund it as well", MUG=MUG).startswith("refunded")

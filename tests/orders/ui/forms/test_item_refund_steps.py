@@ -1,5 +1,7 @@
 """Refunding items and cancelling an order on its page."""
 
+from functools import partial
+
 import pytest
 
 from orders.models import RefundRequest
@@ -32,7 +34,7 @@ def test_an_empty_form_refunds_nothing(acme):
 
     page = member_of(acme, "manager").do(f"/orders/{order_id}/refund-items", restock="on")
 
-    assert "Enter a quantity or a shipping amount." in page
+    assert "Enter a quantity or an amount." in page
     assert acme.order(order_id)["amount_refunded"] == 0
 
 
@@ -110,21 +112,22 @@ def test_a_download_has_a_plain_quantity(acme):
     assert ("Quantity (up to 2)" in page, "Not shipped" in page) == (True, False)
 
 
-def test_only_a_refund_by_amount_says_that_it_does_not_restock(acme):
-    order_id, manager = buy_items(acme), member_of(acme, "manager")
+def test_says_whether_the_refund_restocks(acme):
+    path, manager = f"/orders/{buy_items(acme)}/refund", member_of(acme, "manager")
+    preview = partial(manager.do, path, preview="")
 
-    pages = [manager.see(f"/orders/{order_id}/{action}") for action in ("refund", "cancel-order")]
+    assert "does not restock" in preview(extra="5", restock="on")
+    assert "The items are restocked." in preview(unshipped_0="1", restock="on")
+    assert "The items are not restocked." in preview(unshipped_0="1")
+    assert acme.orders()[0]["amount_refunded"] == 0
 
-    assert ["does not restock" in page for page in pages] == [True, False]
 
-
-def test_the_two_refund_forms_link_to_each_other_until_one_is_sent(acme, ui_user):
+def test_links_to_its_other_uses_until_it_is_sent(acme, ui_user):
     order_id = acme.bought()
-    by_amount, by_item = (ui_user.path(order_id, action) for action in ("refund", "refund-items"))
-    assert f'href="{by_item}"' in ui_user.session.see(by_amount)
-    assert f'href="{by_amount}"' in ui_user.session.see(by_item)
+    empty, filled = (ui_user.path(order_id, action) for action in ("refund", "refund-all"))
+    assert f'href="{filled}"' in ui_user.session.see(empty)
 
-    form = ui_user.session.opens(by_amount, amount="5", reason="Late")
+    form = ui_user.session.opens(empty, extra="5", reason="Late")
     form.send()
 
-    assert by_item not in ui_user.session.see(f"{by_amount}?intent={form.fields['intent']}")
+    assert filled not in ui_user.session.see(f"{empty}?intent={form.fields['intent']}")

@@ -83,9 +83,9 @@ class TestARefund:
     def test_ambiguous_amount_needs_confirmation(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser, entered: str, formatted: str
     ) -> None:
-        path = ui_user.path(acme.bought(), "refund")
+        path = ui_user.path(acme.bought(shipping_amount=2_000_000), "refund")
 
-        page = ui_user.session.do(path, amount=entered, reason="Late", says=f"Refund {entered} USD")
+        page = ui_user.session.do(path, extra=entered, reason="Late", says=f"Refund {entered} USD")
 
         assert f">Refund {formatted} USD</button>" in page
         assert stripe.summary(acme.account).refunds == 0
@@ -102,7 +102,7 @@ class TestARefund:
     def test_pending_refund_shows_the_expected_delay(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
-        path = ui_user.path(acme.bought("pm_card_pendingRefund"), "refund")
+        path = ui_user.path(acme.bought("pm_card_pendingRefund"), "refund-all")
 
         page = ui_user.session.do(path, reason="Late")
 
@@ -116,7 +116,7 @@ class TestARefund:
     ) -> None:
         path = ui_user.path(acme.bought(), "refund")
         stripe.fault(fault, account=acme.account, method="POST", path=REFUNDS)
-        form = ui_user.session.opens(path, reason="Late")
+        form = ui_user.session.opens(path, extra="35", reason="Late")
 
         page = form.send().text
 
@@ -135,7 +135,7 @@ class TestARefund:
             type="invalid_request_error", code="charge_disputed", message="Charge is disputed.",
         )  # fmt: skip
 
-        page = ui_user.session.do(ui_user.path(order_id, "refund"), reason="Late")
+        page = ui_user.session.do(ui_user.path(order_id, "refund-all"), reason="Late")
 
         assert "The payment provider declined it:" in page
         assert acme.order(order_id)["amount_refund_pending"] == 0
@@ -146,7 +146,7 @@ class TestARefund:
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
         order_id = acme.bought()
-        form = ui_user.session.opens(ui_user.path(order_id, "refund"), reason="Sleeve torn")
+        form = ui_user.session.opens(ui_user.path(order_id, "refund-all"), reason="Sleeve torn")
 
         form.send()
 

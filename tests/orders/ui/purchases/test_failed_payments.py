@@ -36,7 +36,7 @@ def test_a_form_names_the_missing_permission(acme, stripe, ui_user):
     order_id = acme.bought()
     acme.set_stripe_key(stripe.restricted_key(acme.account, without=["refunds:write"]))
 
-    page = ui_user.session.do(ui_user.path(order_id, "refund"), reason="Returned")
+    page = ui_user.session.do(ui_user.path(order_id, "refund-all"), reason="Returned")
 
     assert "rak_refund_write" in page.partition("payment setup is not working")[2]
 

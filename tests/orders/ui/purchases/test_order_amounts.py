@@ -49,7 +49,7 @@ def test_the_remainder_of_a_partly_lost_dispute_is_refunded(acme, stripe, ui_use
     stripe.move_dispute(dispute["id"], "lost", is_charge_refundable=True)
     acme.post_events(stripe)
 
-    page = ui_user.session.do(ui_user.path(order_id, "refund"), reason="Returned")
+    page = ui_user.session.do(ui_user.path(order_id, "refund-all"), reason="Returned")
     assert headline(page)[0].endswith("returned 30.00 USD to the buyer. Refunded: 70.00 USD.")
 
     stripe.end_refund(acme.operations()[0]["reference"], "failed")
@@ -63,7 +63,7 @@ def test_the_largest_amount_is_found_captured_and_refunded(acme):
 
     assert is_listed(acme, order_id, "q=9,999,999,999.99")
     manager.do(f"/orders/{order_id}/capture", amount="9,999,999,999.98 IDR")
-    manager.do(f"/orders/{order_id}/refund")
+    manager.do(f"/orders/{order_id}/refund-all")
 
     assert acme.order(order_id)["amount_refunded"] == MAX_AMOUNT - 1
 

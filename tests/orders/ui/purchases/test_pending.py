@@ -86,7 +86,7 @@ class TestAPendingRefund:
     def test_reads_as_pending_when_its_form_is_reopened(self, acme):
         path = f"/orders/{acme.bought('pm_card_pendingRefund')}/refund"
         manager = member_of(acme, "manager")
-        form = manager.opens(path)
+        form = manager.opens(path, extra="35")
         form.send()
 
         page = manager.see(f"{path}?intent={form.fields['intent']}")

@@ -19,7 +19,7 @@ def assert_owes(shop, order_id, amount):
     if amount:
         assert f": {amount} USD has not reached the buyer" in state["status_message"]
         assert state["status_message"] in manager.see(f"/orders/{order_id}")
-        assert manager.form(f"/orders/{order_id}/refund")["amount"] == amount
+        assert manager.form(f"/orders/{order_id}/refund")["extra"] == amount
 
 
 def refund(shop, order_id, amount):

@@ -1,0 +1,98 @@
+"""The products in a replacement, and the stock that it moves."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from datetime import datetime
+
+from django.db.models import QuerySet
+
+from orders.accounting.line_items import line_name, product_of, with_options
+from orders.accounting.line_stock import first, stock_of
+from orders.accounting.order_units import parcels_of
+from orders.accounting.price_rows import price_rows
+from orders.base.order_items import Parcel, Restock, Substitute
+from orders.errors import Invalid
+from orders.fulfilment.restock_items import is_in_store
+from orders.models import Order, Product
+from orders.payments.effects import stock
+from orders.stores.catalogue.sales import current_price, current_price_sql
+
+
+def alternatives(order: Order, index: int, *, now: datetime) -> QuerySet[Product]:
+    """Return the products with the ordered one's tax class, and its price then or now."""
+    products = Product.objects.filter(merchant_id=order.merchant_id, requires_shipping=True)
+    ordered = products.filter(sku=order.line_items[index].get("sku") or "").first()
+    if ordered is None or order.checkout.pricing is None or is_in_store(order):
+        return products.none()
+    line = price_rows(order.checkout).lines[index]
+    return products.alias(price=current_price_sql(now)).filter(
+        price__in=[line.amount // line.quantity, current_price(ordered, now)],
+        taxable=ordered.taxable,
+        tax_class=ordered.tax_class,
+        is_active=True,
+    )
+
+
+def substitutes(
+    order: Order, parcel_id: str, skus: Mapping[int, str], *, now: datetime
+) -> dict[int, Substitute]:
+    """Return a replacement's products by line, where they are not the ordered ones.
+
+    A line without a SKU gets the product that the replaced parcel had. Raises `Invalid`.
+    """
+    items = _parcel(order, parcel_id)["line_items"]
+    products = {item["index"]: item["substitute"] for item in items if "substitute" in item}
+    for index, sku in skus.items():
+        if sku == order.line_items[index].get("sku"):
+            products.pop(index, None)
+        elif index not in products or sku != products[index]["sku"]:
+            products[index] = _substitute(order, index, sku, now=now)
+    return products
+
+
+def move_stock(order: Order, *, restock: bool | None) -> None:
+    """Deduct the newest parcel, a replacement. By default, `restock` only exchanged units."""
+    parcel, lines = parcels_of(order)[-1], stock_of(order)
+    replaced = {item["index"]: item for item in _parcel(order, parcel["replaces"])["line_items"]}
+    sent: list[Restock] = []
+    back: list[Restock] = []
+    for item in parcel["line_items"]:
+        line, count = lines[item["index"]], item["quantity"]
+        new, old = (
+            product_of(order.line_items, each).get("sku") or ""
+            for each in (item, replaced[item["index"]])
+        )
+        sent += line.rows(Counter({new: count}))
+        if new != old if restock is None else restock:
+            back += line.rows(first(Counter({old: line.due[old]}), count))
+    if back and is_in_store(order):
+        order.parcels = [*parcels_of(order)[:-1], {**parcel, "came_back": True}]
+    elif back:
+        order.restocks = [*(order.restocks or ()), *back]
+    stock.move(order, back=back, sent=sent)
+
+
+def _substitute(order: Order, index: int, sku: str, *, now: datetime) -> Substitute:
+    if is_in_store(order):
+        raise _invalid("Your store has this order's products. Exchange them there.")
+    if order.checkout.pricing is None:  # the merchant's server sets the prices
+        return Substitute(sku=sku, name=sku)
+    product = alternatives(order, index, now=now).filter(sku=sku).first()
+    if product is None:
+        raise _invalid(
+            f"{sku} is not a product with the price and tax of"
+            f" {line_name(order.line_items[index])}. For another price, refund the return and"
+            " make a new order."
+        )
+    name = with_options(product.name, product.options)
+    return Substitute(sku=sku, name=name, shop_sku=product.shop_sku)
+
+
+def _parcel(order: Order, parcel_id: str) -> Parcel:
+    return next(parcel for parcel in parcels_of(order) if parcel["id"] == parcel_id)
+
+
+def _invalid(message: str) -> Invalid:
+    return Invalid(message, errors={"line_items": [message]})

@@ -1,0 +1,104 @@
+"""A request names items, and a newer one replaces it."""
+
+import pytest
+from django.test import Client
+
+from tests.orders.order_requests.test_pages import decision_path, link_of, requests_of
+from tests.support.buyers.order_requests import current, decide, requested, send_request
+from tests.support.shops.bookshop import BOOK, MUG, TEE, buy, line, sold
+from tests.support.shops.users import filled_in, member_of
+
+pytestmark = pytest.mark.slow
+
+
+class TestCancellingOneItem:
+    @pytest.mark.parametrize("way", [pytest.param("rest", marks=pytest.mark.fast), "pages"])
+    def test_refunds_it_and_lets_the_others_ship(self, acme, way):
+        order_id = buy(acme)
+        if way == "rest":
+            request = requested(acme, order_id, line_items=line(MUG))
+        else:
+            link = link_of(order_id)
+            form = filled_in(Client().get(link).text) | {"quantity_0": "0", "quantity_2": "0"}
+            assert Client().post(f"{link}/requests", form | {"type": "cancel"}).status_code == 303
+            [request] = requests_of(acme, order_id)
+        assert request["line_items"] == line(MUG)
+        assert [hold["code"] for hold in acme.order(order_id)["shipping_holds"]] == [
+            "cancellation_requested"
+        ]
+
+        if way == "rest":
+            decide(acme, request, "accept")
+        else:
+            member_of(acme, "manager").do(decision_path(request, "accept"), restock="on")
+
+        order = acme.order(order_id)
+        assert (order["amount_refunded"], order["shipping_holds"]) == (910, [])
+        assert sold(acme) == {"BOOK": 1, "TEE-M": 1}
+        assert (
+            decide(acme, requested(acme, order_id, line_items=line(BOOK)), "accept").status == 200
+        )
+        assert acme.order_action(order_id, "ship").json()["shipments"][0]["line_items"] == line(TEE)
+
+    def test_never_voids_the_other_items(self, acme):
+        order_id = buy(acme, capture="manual")
+        body = {"type": "cancel", "line_items": line(MUG)}
+        request = acme.order_action(order_id, "requests", body).json()
+
+        response = decide(acme, request, "accept")
+        assert (response.status, "Capture the items" in response.json()["detail"]) == (409, True)
+        acme.order_action(order_id, "capture", {"line_items": [*line(BOOK), *line(TEE)]})
+
+        [request] = requests_of(acme, order_id)
+        assert "already cancelled or refunded" in request["status_message"]
+        assert acme.order(order_id)["shipping_holds"] == []
+
+    def test_closes_when_the_item_ships(self, acme):
+        order_id = buy(acme)
+        request = requested(acme, order_id, line_items=line(MUG))
+
+        body = {"line_items": line(MUG), "despite_holds": ["cancellation_requested"]}
+        acme.order_action(order_id, "ship", body)
+
+        assert "Ask for a return instead" in current(acme, request)["status_message"]
+        assert acme.order(order_id)["shipping_holds"] == []
+        assert send_request(acme, order_id, line_items=line(MUG)).status == 409
+
+
+class TestANewerRequest:
+    @pytest.mark.fast
+    def test_adds_an_item_to_a_pending_return(self, acme):
+        order_id = buy(acme, ships=True)
+        first = requested(acme, order_id, 1)
+
+        second = requested(acme, order_id, 1, 1)
+
+        assert current(acme, first)["status"] == "closed"
+        assert decide(acme, first, "accept").status == 409
+        assert decide(acme, second, "accept").json()["amount"] == 1980
+
+    def test_starts_from_the_pending_items_on_the_buyers_page(self, acme):
+        order_id = buy(acme, ships=True)
+        requested(acme, order_id, 1)
+        link = link_of(order_id)
+
+        form = filled_in(Client().get(link).text) | {"type": "return", "quantity_1": "1"}
+        Client().post(f"{link}/requests", form)
+
+        assert requests_of(acme, order_id)[0]["line_items"] == [*line(BOOK), *line(MUG)]
+
+    def test_keeps_the_items_of_an_approved_return(self, acme):
+        order_id = buy(acme, ships=True)
+        decide(acme, requested(acme, order_id, 1), "approve")
+
+        assert "Include its items" in send_request(acme, order_id, 0, 1).json()["detail"]
+        assert requested(acme, order_id, 1, 1)["waiting_for"] == "merchant"
+
+    def test_widens_a_cancellation_and_keeps_the_order_on_hold(self, acme):
+        order_id = buy(acme)
+        requested(acme, order_id, line_items=line(MUG))
+
+        whole = requested(acme, order_id)
+
+        assert len(acme.order(order_id)["shipping_holds"]) == 1
+        assert decide(acme, whole, "accept").json()["amount"] == 4470
