@@ -138,8 +138,9 @@ def refund(
         restock(shop, order, lines or [])
     order["refund_ids"].append(record["id"])
     order["modified"] = shop.now
-    # An order with a free item keeps its status until every unit is refunded.
-    has_free_item = not all(Decimal(item["total"]) for item in order["line_items"])
+    # An order with a free item keeps its status until every unit is refunded. PHP compares the
+    # stored text, so "0.00" is not free.
+    has_free_item = any(item["total"] == "0" for item in order["line_items"])
     is_full = not remaining and not (has_free_item and _units_left(shop, order) > 0)
     set_meta(shop, record, "_refund_type", "full" if is_full else "partial")
     _send_email(shop, order, "refunded" if is_full else "partially_refunded")

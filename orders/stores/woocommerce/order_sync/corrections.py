@@ -27,6 +27,7 @@ from orders.stores.woocommerce.order_sync.lines import (
     TAX_FEE,
     lines_of,
     tax_fee,
+    total_text,
 )
 from orders.stores.woocommerce.order_sync.rounding import Rounding, Target, rates_of
 from orders.stores.woocommerce.values import decimal, major, minor
@@ -167,7 +168,7 @@ def _quoted_lines(order: OrderSnapshot, pairs: list[Pair]) -> Record:
     """Sending the lines makes the store recalculate, even if none has changed."""
     body: Record = {}
     for line, stored in pairs:
-        change = {"id": stored["id"], "total": decimal_text(line.amount, order.currency)}
+        change = {"id": stored["id"], "total": total_text(order, line)}
         if line.kind == ITEMS:
             change["subtotal"] = decimal_text(line.amount + line.discount, order.currency)
         body.setdefault(line.kind, []).append(change)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from orders.accounting.line_items import line_name, line_subtotal
-from orders.currencies import get_currency
+from orders.currencies import decimal_text, get_currency
 from orders.stores.quotes import Quote
 from orders.stores.records import OrderSnapshot
 from orders.stores.woocommerce.order_sync.copies import meta_value
@@ -121,3 +121,12 @@ def _allocate(amount: int, subtotals: Sequence[int], *, step: int) -> list[int]:
         shares[index] += extra
         remainder -= extra
     return shares
+
+
+def total_text(order: OrderSnapshot, line: Line) -> str:
+    """Return a line's total as it is sent.
+
+    WooCommerce counts an item as free only if its total is "0". With "0.00", the first restock
+    would set a free order to Refunded, and its other items would not be packed.
+    """
+    return decimal_text(line.amount, order.currency) if line.amount or order.total else "0"

@@ -21,6 +21,7 @@ from orders.stores.woocommerce.order_sync.lines import (
     SHIPPING,
     Line,
     lines_of,
+    total_text,
 )
 from orders.stores.woocommerce.responses import expected_shape
 
@@ -145,7 +146,7 @@ def _item(order: OrderSnapshot, line: Line, link: dict[str, Any]) -> dict[str, A
         **link,
         **line.fields,
         "name": line.name.strip() or link.get("name"),
-        "total": decimal_text(line.amount, order.currency),
+        "total": total_text(order, line),
     }
     # Only the store knows a discounted price's fractions of a cent, so it fills in that subtotal.
     if not (order.quote and line.discount and "product_id" in link):
