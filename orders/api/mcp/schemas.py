@@ -82,7 +82,7 @@ ADDRESS_FIELDS = {
 ADDRESS = _object(
     ADDRESS_FIELDS,
     "country",
-    description="Replaces the whole address. A part is enough for an estimate.",
+    description="Replaces the whole address. A part gives an estimate.",
 )
 ITEM = _object(
     {"sku": _text("From find_products."), "quantity": {"type": "integer", "minimum": 1}},
@@ -168,7 +168,7 @@ REQUEST = {
 }
 RETURNED_ITEM = _object(
     {
-        "index": {"type": "integer", "description": "From get_order."},
+        "index": {"type": "integer", "minimum": 0, "description": "From get_order."},
         "quantity": {"type": "integer", "minimum": 1},
     },
     "index",
@@ -181,7 +181,7 @@ NEW_ADDRESS = _object(ADDRESS_FIELDS, "line1", "country", description="The whole
 REQUEST_ADDRESS_CHANGE = _object(
     {**REQUEST, "shipping_address": NEW_ADDRESS}, "order_id", "shipping_address"
 )
-GET_MANDATE = _object({"mandate_id": _text("Omit it to list your mandates."), "cursor": CURSOR})
+GET_MANDATE = _object({"mandate_id": _text("Omit it to list all."), "cursor": CURSOR})
 GET_REQUEST_STATUS = _object({"idempotency_key": _text()}, "idempotency_key")
 GET_SHOP_INFO = _object({"topic": _text("returns, shipping or contact. Omit it for all.")})
 SIGN_IN = _object({"reason": _text()})  # unused; see `_object`

@@ -161,7 +161,7 @@ TOOLS = (
     _tool(
         shop_info.get_shop_info,
         "Get the shop's policies and contact",
-        "Read the shop's policies, contact details, FAQ and legal links.",
+        "Read the shop's policies, contact, FAQ and legal links.",
         schemas.GET_SHOP_INFO,
         schemas.SHOP_INFO,
         read_only=True,
