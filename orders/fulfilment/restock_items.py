@@ -125,7 +125,4 @@ def _close(order: Order, units: Mapping[int, int], origin: Origin) -> Rows:
 
 
 def _conflict(order: Order, violation: str) -> InvalidTransition:
-    preconditions = [{"name": "items_are_out_of_stock", "passed": False}]
-    return InvalidTransition(
-        violation, order=order, preconditions=preconditions, violations=[violation]
-    )
+    return InvalidTransition.of(order, "items_are_out_of_stock", violation)

@@ -141,7 +141,4 @@ def _invalid(field: str, message: str) -> Invalid:
 
 
 def _conflict(order: Order, violation: str) -> InvalidTransition:
-    preconditions = [{"name": "amount_is_unassigned", "passed": False}]
-    return InvalidTransition(
-        violation, order=order, preconditions=preconditions, violations=[violation]
-    )
+    return InvalidTransition.of(order, "amount_is_unassigned", violation)

@@ -55,10 +55,7 @@ def owed_as_expected(order: Order, expected: int) -> int:
 
 
 def owed_error(order: Order, violation: str) -> InvalidTransition:
-    preconditions = [{"name": "refund_owed", "passed": False}]
-    return InvalidTransition(
-        violation, order=order, preconditions=preconditions, violations=[violation]
-    )
+    return InvalidTransition.of(order, "refund_owed", violation)
 
 
 def require_undecided(request: RefundRequest) -> None:

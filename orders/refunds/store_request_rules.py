@@ -32,7 +32,4 @@ def reject_outdated(request: RefundRequest, order: Order) -> None:
 
 
 def _outdated(order: Order, violation: str) -> InvalidTransition:
-    preconditions = [{"name": "request_is_current", "passed": False}]
-    return InvalidTransition(
-        violation, order=order, preconditions=preconditions, violations=[violation]
-    )
+    return InvalidTransition.of(order, "request_is_current", violation)

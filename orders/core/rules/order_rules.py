@@ -37,6 +37,12 @@ class InvalidTransition(OrderStateError):
 
     code = "invalid_transition"
 
+    @classmethod
+    def of(cls, order: Order, precondition: str, violation: str) -> InvalidTransition:
+        """Return the error for one failed precondition."""
+        preconditions = [{"name": precondition, "passed": False}]
+        return cls(violation, order=order, preconditions=preconditions, violations=[violation])
+
 
 class RefundExceedsCaptured(OrderStateError):
     """The refund exceeds the remaining captured amount."""
