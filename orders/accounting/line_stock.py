@@ -82,9 +82,18 @@ def stock_of(order: Order) -> list[LineStock]:
     return lines
 
 
+def unclear_restocks(order: Order) -> dict[int, Counter[str]]:
+    """Return the restocked units that may have been the buyer's, by line and SKU."""
+    units: dict[int, Counter[str]] = {}
+    for row in order.restocks or ():
+        if row.get("is_unclear"):
+            units.setdefault(row["index"], Counter())[row["sku"]] += row["quantity"]
+    return units
+
+
 def unclear_lines(order: Order) -> set[int]:
     """Return the lines whose next refund may restock a unit twice, or the wrong product."""
-    unclear = {row["index"] for row in order.restocks or () if row.get("is_unclear")}
+    unclear = unclear_restocks(order)
     return {
         index
         for index, line in enumerate(stock_of(order))

@@ -9,7 +9,7 @@ from datetime import datetime
 from django.db.models import QuerySet
 
 from orders.accounting.line_items import line_name, product_of, with_options
-from orders.accounting.line_stock import first, stock_of
+from orders.accounting.line_stock import first, stock_of, unclear_restocks
 from orders.accounting.order_units import parcels_of
 from orders.accounting.price_rows import price_rows
 from orders.base.order_items import Parcel, Restock, Substitute
@@ -53,8 +53,11 @@ def substitutes(
 
 
 def move_stock(order: Order, *, restock: bool | None) -> None:
-    """Deduct the newest parcel, a replacement. By default, `restock` only exchanged units."""
-    parcel, lines = parcels_of(order)[-1], stock_of(order)
+    """Deduct the newest parcel, a replacement.
+
+    By default, `restock` only exchanged units, and none that may be restocked already.
+    """
+    parcel, lines, unclear = parcels_of(order)[-1], stock_of(order), unclear_restocks(order)
     replaced = {item["index"]: item for item in _parcel(order, parcel["replaces"])["line_items"]}
     sent: list[Restock] = []
     back: list[Restock] = []
@@ -65,8 +68,9 @@ def move_stock(order: Order, *, restock: bool | None) -> None:
             for each in (item, replaced[item["index"]])
         )
         sent += line.rows(Counter({new: count}))
+        due = line.due - unclear.get(item["index"], Counter()) if restock is None else line.due
         if new != old if restock is None else restock:
-            back += line.rows(first(Counter({old: line.due[old]}), count))
+            back += line.rows(first(Counter({old: due[old]}), count))
     if back and is_in_store(order):
         order.parcels = [*parcels_of(order)[:-1], {**parcel, "came_back": True}]
     elif back:

@@ -33,15 +33,17 @@ from orders.payments.retries import keys
 NOT_CAPTURED = "The payment is not captured. Voiding it restocks the items."
 IN_STORE = "Your store counts the stock of these items. Restock them there."
 STILL_PAID = "The buyer has paid for these unshipped items. Refund them, which can restock them."
+NEEDS_MANAGER = "Only a manager or finance can take unshipped items off the order."
 
 
 def restock_items(
-    *, claim: Claim, items: Sequence[Mapping[str, Any]], now: datetime
+    *, claim: Claim, items: Sequence[Mapping[str, Any]], may_close: bool = True, now: datetime
 ) -> ActionResponse:
     """Restock units of the claim's order; 200 with the order.
 
     Each item has an `index` and a `quantity`, and after an exchange a `sku`. Shipped units are
-    taken first, unless `quantity_returned` is lower. Units that were still to ship are taken off.
+    taken first, unless `quantity_returned` is lower. Units that were still to ship are taken off,
+    if the caller `may_close` them.
 
     Raises:
         InvalidTransition: the units are restocked already, or are unshipped and still paid for.
@@ -57,6 +59,8 @@ def restock_items(
         known, to_close = len(order.restocks or ()), Counter[int]()
         for item in items:
             to_close[item["index"]] += _record(order, item)
+        if +to_close and not may_close:
+            raise _conflict(order, NEEDS_MANAGER)
         facts = {"line_items": list(map(dict, items))}
         rows: Rows = [
             audit_entries.of_order(order, "restock", origin=origin, handler_response=facts)

@@ -108,7 +108,8 @@ class ShipInput(StrictSerializer):
     replaces = Text(required=False, max_length=100, help_text="The id of a shipment to send again.")
     restock = StrictBooleanField(
         required=False,
-        help_text="With replaces: restocks the replaced units. Defaults to true if exchanged.",
+        help_text="With replaces: restocks the replaced units. By default, exchanged ones are"
+        " restocked unless they may have been already.",
     )
     despite_refund = StrictBooleanField(required=False)
     despite_dispute = StrictBooleanField(required=False)

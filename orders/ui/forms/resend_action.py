@@ -10,6 +10,7 @@ from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.line_items import line_name, product_of, with_options
+from orders.accounting.line_stock import unclear_restocks
 from orders.accounting.replacements import resendable_units
 from orders.accounting.shipments import shipped_label
 from orders.accounting.shipping_holds import Hold
@@ -36,6 +37,7 @@ OPEN_WITHDRAWAL = (
     "The buyer has withdrawn from the contract, and that stays open. If they agreed to this parcel"
     " instead, accept the withdrawal without a refund."
 )
+RESTOCKED_BEFORE = "A unit of {} was restocked before. Choose Yes if another has come back."
 SKU, MAX_PRODUCTS = "sku_{}", 200
 
 
@@ -63,7 +65,10 @@ class ResendForm(ParcelForm):
             )
             self.fields[name].widget.attrs |= {"max": maximum, "inputmode": "numeric"}
             names += [name, self._add_product(item)]
-        self.show_only_if("restock", condition=has_stock(self.action.row))
+        order = self.action.row
+        self.show_only_if("restock", condition=has_stock(order))
+        if unclear := [line_name(order.line_items[i]) for i in sorted(unclear_restocks(order))]:
+            self.fields["restock"].help_text = RESTOCKED_BEFORE.format(", ".join(unclear))
         self.order_fields([*names, "restock"])
         for hold in self.action.holds():
             if hold.code in CHECKBOXES:
@@ -91,6 +96,14 @@ class ResendForm(ParcelForm):
         )
         self.show_only_if(name, condition=bool(choices))
         return name
+
+    def clean(self) -> dict[str, Any]:
+        super().clean()
+        for item in self.action.parcel["line_items"]:
+            quantity, sku = QUANTITY.format(item["index"]), SKU.format(item["index"])
+            if self.cleaned_data.get(sku) and self.cleaned_data.get(quantity) == 0:
+                self.add_error(quantity, "Enter how many to exchange, or choose the same product.")
+        return self.cleaned_data
 
     def body(self) -> dict[str, Any]:
         newer = ("restock", SKU.format(""))  # a form of an earlier release keeps its fingerprint

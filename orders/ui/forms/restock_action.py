@@ -12,6 +12,7 @@ from idempotency.responses import ActionResponse, Claim
 from orders.accounting.line_items import line_name
 from orders.accounting.line_stock import stock_of
 from orders.accounting.order_account import account_of
+from orders.accounting.order_units import parcels_of
 from orders.fulfilment.restock_items import amount_unpaid_for_goods, is_in_store, restock_items
 from orders.models import Order
 from orders.ui.forms.action_forms import ActionForm
@@ -55,12 +56,18 @@ class Restock(OrderAction):
     ]
     success_message = "The items are restocked."
 
+    @property
+    def may_close(self) -> bool:
+        """Closing assigns refunds to the items, which only a manager or finance may do."""
+        return self.viewer.has_permission(WITHOUT_LIMIT)
+
     @cached_property
     def closes(self) -> bool:
-        """Whether the buyer has their money back for a unit that is still to ship."""
+        """Whether the viewer can close a unit that is still to ship, as its money has gone back."""
         order = self.row
         is_paid = order.amount_captured == order.amount_total == order.amount_refundable
-        if is_paid or not order.amount_captured or order.status not in Order.UNSHIPPED:
+        is_open = order.amount_captured and order.status in Order.UNSHIPPED
+        if is_paid or not (is_open and self.may_close):
             return False
         account, unpaid = account_of(order), amount_unpaid_for_goods(order)
         return any(0 < account.unit_price(u.index) <= unpaid for u in account.lines if u.to_ship)
@@ -86,28 +93,28 @@ class Restock(OrderAction):
     def title(self) -> str:
         return "Close and restock" if self.closes else "Restock"
 
-    def has_permission(self) -> bool:
-        """Closing assigns refunds to the items, which only a manager or finance may do."""
-        return self.viewer.has_permission(WITHOUT_LIMIT if self.closes else self.permission)
-
     def get_violations(self) -> list[str]:
         has_units = any(item["quantity"] for item in self.items.values())
         return [] if has_units and not self.row.is_excluded else ["Nothing can be restocked."]
 
     def initial(self) -> dict[str, Any]:
-        """Fill in the unshipped units if none is paid for, unless a refund by item took them."""
+        """Fill in the unshipped units, unless a refund by item took them.
+
+        No unit may still be paid for: a smaller refund may have been for a parcel and its shipping.
+        """
         account = account_of(self.row)
-        lines = [line for line in account.lines if line.unshipped]
         prices = (
-            min(account.unit_price(u.index) * u.to_ship, account.left[u.index]) for u in lines
+            min(account.unit_price(u.index) * (u.to_ship + u.returnable), account.left[u.index])
+            for u in account.lines
         )
-        if sum(prices) > amount_unpaid_for_goods(self.row):
+        shipping = account.left[-1] if parcels_of(self.row) else 0
+        if sum(prices) + shipping > amount_unpaid_for_goods(self.row):
             return {}
-        names = (f"unshipped_{line.index}" for line in lines)
+        names = (f"unshipped_{line.index}" for line in account.lines if line.unshipped)
         return {name: self.items[name]["quantity"] or None for name in names}
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         chosen = self.items.items()
         items = [item | {"quantity": form_data[name]} for name, item in chosen if name in form_data]
         del self.items  # an error shows the form again, with fresh limits
-        return restock_items(claim=claim, items=items, now=timezone.now())
+        return restock_items(claim=claim, items=items, may_close=self.may_close, now=timezone.now())

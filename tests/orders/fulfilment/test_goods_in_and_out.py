@@ -102,6 +102,29 @@ class TestExchange:
 
         assert sold(acme) == AS_ORDERED
 
+    def test_is_not_dropped_from_a_form_without_its_quantity(self, acme):
+        order_id = buy(acme, ships=True)
+        requested(acme, order_id, 0, 1)
+
+        page = member_of(acme, "manager").do(f"/orders/{order_id}/parcels/1/resend", sku_2="TEE-L")
+
+        assert "Enter how many to exchange" in page
+        assert sold(acme) == AS_ORDERED
+
+    @pytest.mark.parametrize(("fields", "missing"), [({}, {"TEE-M": 1}), ({"restock": True}, {})])
+    def test_does_not_restock_a_lost_unit_by_default(self, acme, fields, missing):
+        order_id = buy(acme, ships=True)
+        replace(acme, order_id, line(TEE))
+        restock(acme, order_id, line(TEE))
+        page = member_of(acme, "manager").see(f"/orders/{order_id}/parcels/2/resend")
+
+        replace(acme, order_id, line(TEE, sku="TEE-L"), parcel=2, **fields)
+
+        assert sold(acme) == EXCHANGED | missing
+        assert "A unit of Tee-M was restocked before" in page
+        replace(acme, order_id, line(TEE, sku="TEE-M"), parcel=3)
+        assert "TEE-L" not in sold(acme)
+
     def test_honours_the_price_that_was_paid(self, acme):
         order_id = buy(acme, ships=True)
         Product.objects.filter(merchant=acme.id, sku="TEE-M").update(unit_amount=1500)
@@ -240,6 +263,36 @@ class TestAnUnshippedOrder:
         assert ("amount_unassigned" in order, order["shipping_holds"]) == (False, [])
         assert restock(acme, order_id, line(BOOK)).status == 409
         assert sold(acme) == {"BOOK": 1, "TEE-M": 1}
+
+    @pytest.mark.parametrize(("amount", "missing"), [(2490, AS_ORDERED), (4470, {"TEE-M": 1})])
+    def test_is_filled_in_only_if_the_refund_was_not_just_for_a_parcel(self, acme, amount, missing):
+        order_id = buy(acme)
+        acme.order_action(order_id, "ship", {"line_items": line(TEE)})
+        acme.order_action(order_id, "refund", {"amount": amount})
+
+        member_of(acme, "manager").do(f"/orders/{order_id}/restock")
+
+        assert sold(acme) == missing
+
+    def test_is_not_filled_in_after_a_refund_of_a_parcel_and_its_shipping(self, acme):
+        buy(acme)
+        express = add(acme, "shipping-options", name="Express", amount=990)
+        order_id = buy(acme, shipping_option=express["id"])
+        acme.order_action(order_id, "ship", {"line_items": [*line(BOOK), *line(TEE)]})
+        acme.order_action(order_id, "refund", {"amount": 1070 + 2490 + 990})
+
+        assert "Enter a quantity." in member_of(acme, "manager").do(f"/orders/{order_id}/restock")
+
+    def test_lets_a_shipper_restock_a_parcel_but_not_close(self, acme):
+        order_id, shipper = buy(acme), member_of(acme, "shipper")
+        acme.order_action(order_id, "ship", {"line_items": line(TEE)})
+        acme.order_action(order_id, "refund", {"amount": 2490})
+        path = f"/orders/{order_id}/restock"
+
+        assert "Only a manager or finance" in shipper.do(path, unshipped_1="1")
+        shipper.do(path, returned_2_0="1")
+
+        assert sold(acme) == {"BOOK": 1, "MUG": 1}
 
     def test_gives_up_no_unit_for_goodwill(self, acme):
         order_id = buy(acme)
