@@ -140,7 +140,7 @@ _TEXTS = {
     ),
     Code.CANCELLATION_REQUESTED: (
         "request to cancel",
-        "The buyer has asked to cancel this order.",
+        "The buyer has asked to cancel this order or some of its items.",
         _DECIDE,
     ),
     Code.ADDRESS_REQUESTED: (

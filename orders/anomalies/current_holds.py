@@ -114,7 +114,7 @@ def _name_cancelled_items(found: dict[str, dict[str, str]], orders: dict[str, Or
         order = request.order = orders[request.order_id]
         items = ", ".join(item_names(order, request.line_items))
         if not items:
-            found[order.id].setdefault(code, "")
+            found[order.id].setdefault(code, "The buyer has asked to cancel this order.")
         elif is_open(request):
             verb = "withdrawn from the contract for" if request.withdrawal else "asked to cancel"
             found[order.id][code] = f"The buyer has {verb} {items}."

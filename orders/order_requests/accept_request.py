@@ -22,7 +22,7 @@ from orders.core.request_results import (
 from orders.core.responses import success_response
 from orders.core.rules.item_rules import ItemChoice, quantities_of
 from orders.core.rules.order_rules import AmountRefundedChanged, amount_to_capture_or_void
-from orders.core.rules.request_rules import is_full_cancellation, requested_units
+from orders.core.rules.request_rules import cancelled_units, is_full_cancellation, requested_units
 from orders.currencies import format_amount
 from orders.errors import Invalid, first_or_404
 from orders.fulfilment.update_shipping import change_address
@@ -257,8 +257,10 @@ class _Accept:
         request.message = self.decision.message
         received = self.decision.options.received
         is_cancellation = request.type == OrderRequest.Type.CANCEL and not request.withdrawal
-        if is_cancellation and not (received or is_full_cancellation(request)):
-            received = quantities_of(request.line_items)  # the other units still ship
+        if is_cancellation and not received and self.action != VOID:
+            named, cancelled = quantities_of(request.line_items), cancelled_units(request)
+            if cancelled != named or not is_full_cancellation(request):
+                received = cancelled or named  # the other units have shipped, or still will
         if received:
             request.received_items = [
                 {"index": i, "quantity": received[i]} for i in sorted(received)

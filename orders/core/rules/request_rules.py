@@ -137,16 +137,28 @@ def requested_units(request: OrderRequest) -> dict[int, int]:
     lines, exchanged = units_of(request.order), exchanged_units(request.order)
     is_whole = request.type == Type.CANCEL and not request.line_items
     left = {line.index: line.to_ship for line in lines if is_whole}
+    cancelled = cancelled_units(request) if request.type == Type.CANCEL else {}
     for item in request.line_items:
         line = lines[item["index"]]
         if request.type == Type.CANCEL:
-            taken, limit = line.removed + line.removing - item["removed_before"], line.to_ship
+            taken, limit = cancelled.get(line.index, 0), line.to_ship
         else:
             taken = max(line.shipped - line.returnable - item["returned_before"], 0)
             taken += exchanged[line.index] - item.get("exchanged_before", 0)
             limit = line.returnable
         left[line.index] = min(item["quantity"] - max(taken, 0), limit)
     return {index: quantity for index, quantity in left.items() if quantity > 0}
+
+
+def cancelled_units(request: OrderRequest) -> dict[int, int]:
+    """Return the units of a cancellation's `line_items` that refunds have taken since, by line."""
+    lines, units = units_of(request.order), {}
+    for item in request.line_items:
+        line = lines[item["index"]]
+        taken = line.removed + line.removing - item["removed_before"]
+        if taken > 0:
+            units[line.index] = min(taken, item["quantity"])
+    return units
 
 
 def is_full_cancellation(request: OrderRequest) -> bool:

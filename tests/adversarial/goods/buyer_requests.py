@@ -124,7 +124,10 @@ def accept_the_cancellation(sale):
         purpose = order.purpose(units, restock=True)
         purpose.assigned = order.deductions(purpose.price, "uncaptured")
         _refund_units(sale, path, {}, purpose)
-    order.is_cancelled = is_whole
+    has_shipped = request.quantities and request.quantities - (
+        order.cancelled - request.taken_before
+    )
+    order.is_cancelled = is_whole and not has_shipped
     del sale.requests["cancel"]
 
 

@@ -26,6 +26,7 @@ BEANS_AND_MUGS = {
     "buyer": BUYER,
 }
 CANCEL = "The buyer has asked to cancel this order."
+CANCEL_ANY = "The buyer has asked to cancel this order or some of its items."
 
 
 def codes(order):
@@ -56,7 +57,7 @@ def test_a_pending_cancellation_is_shown_everywhere(acme):
 
     request = requested(acme, order_id)
 
-    holds = [{"code": "cancellation_requested", "message": CANCEL}]
+    holds = [{"code": "cancellation_requested", "message": CANCEL_ANY}]
     assert acme.order(order_id)["shipping_holds"] == acme.orders()[0]["shipping_holds"] == holds
     assert acme.get(f"{{m}}/orders/{order_id}", role="agent").json()["shipping_holds"] == holds
     page = manager.see(f"/orders/{order_id}")

@@ -23,9 +23,9 @@ class TestCancellingOneItem:
             assert Client().post(f"{link}/requests", form | {"type": "cancel"}).status_code == 303
             [request] = requests_of(acme, order_id)
         assert request["line_items"] == line(MUG)
-        assert [hold["code"] for hold in acme.order(order_id)["shipping_holds"]] == [
-            "cancellation_requested"
-        ]
+        [hold] = acme.order(order_id)["shipping_holds"]
+        assert hold["code"] == "cancellation_requested"
+        assert "or some of its items" in hold["message"]
 
         if way == "rest":
             decide(acme, request, "accept")
@@ -52,6 +52,23 @@ class TestCancellingOneItem:
         [request] = requests_of(acme, order_id)
         assert "already cancelled or refunded" in request["status_message"]
         assert acme.order(order_id)["shipping_holds"] == []
+
+    @pytest.mark.parametrize("shipped", [[BOOK], [BOOK, TEE]])
+    @pytest.mark.parametrize("way", ["rest", "page"])
+    def test_is_not_reported_as_accepted_for_an_item_that_has_shipped(self, acme, way, shipped):
+        order_id = buy(acme)
+        request = requested(acme, order_id, line_items=[*line(BOOK), *line(MUG)])
+        parcel = [item for index in shipped for item in line(index)]
+        body = {"line_items": parcel, "despite_holds": ["cancellation_requested"]}
+        acme.order_action(order_id, "ship", body)
+
+        if way == "rest":
+            decide(acme, request, "accept")
+        else:
+            member_of(acme, "manager").do(decision_path(request, "accept"))
+
+        message = current(acme, request)["status_message"]
+        assert "It is accepted only for 1 × Mug. 9.10 EUR was refunded." in message
 
     def test_closes_when_the_item_ships(self, acme):
         order_id = buy(acme)

@@ -9,7 +9,7 @@ from orders.reconciliation.restored_stores import recheck_stores
 from orders.stores.http.example_store import Rejected
 from orders.stores.sender import sync_due
 from tests.orders.fulfilment.test_failed_refunds import MUGS, fail_refund, parcels
-from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, CANCEL, codes, overrides
+from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, CANCEL_ANY, codes, overrides
 from tests.orders.stores.test_following import buy, do, notes, shop, sync  # noqa: F401
 from tests.support.buyers.order_requests import decide, requested
 from tests.support.shops.http_store import http_store  # noqa: F401
@@ -57,7 +57,7 @@ class TestHttpStore:
             store.drop("order.update_holds", after=is_applied)
             sync(order_id)
 
-        held = [{"code": "cancellation_requested", "message": CANCEL}]
+        held = [{"code": "cancellation_requested", "message": CANCEL_ANY}]
         assert [update["shipping_holds"] for update in updates(store)] == [held, [], held, [], []]
         assert len({r["idempotency_key"] for r in store.received("order.update_holds")}) == 4
 
@@ -189,7 +189,7 @@ class TestWooCommerce:
         sync(order_id)
 
         begun, changed, ended, renewed = (note.split(" [Sarvex")[0] for note in notes(woo))
-        assert begun == renewed == f"On hold in Sarvex: do not ship. {CANCEL}"
+        assert begun == renewed == f"On hold in Sarvex: do not ship. {CANCEL_ANY}"
         assert "names no items" in changed
         assert ended.startswith("No longer on hold")
 
@@ -208,7 +208,7 @@ class TestWooCommerce:
         recheck_stores(merchant)
         sync_due()
 
-        assert [CANCEL in note for note in notes(woo)] == [True, True]
+        assert [CANCEL_ANY in note for note in notes(woo)] == [True, True]
 
     def test_is_held_and_lifted_once_despite_lost_responses(self, acme, woo, settings):
         settings.SARVEX_URL = "https://pay.example"
