@@ -92,7 +92,7 @@ groups:
           runbook_url: docs/runbook.md#comparison-failed
 
       - alert: SarvexComparisonFoundDifference
-        expr: max by (kind) (sarvex_findings_open{kind=~"orphan_charge|orphan_payout|provider_differs|order_differed|not_at_the_provider|overlapping_refund|captured_more_than_agreed|spending_differs|mandate_sums_differ|wrong_mode"}) > 0
+        expr: max by (kind) (sarvex_findings_open{kind=~"orphan_charge|orphan_payout|provider_differs|order_differed|not_at_the_provider|overlapping_refund|captured_more_than_agreed|spending_differs|mandate_sums_differ|journal_differs|wrong_mode"}) > 0
         labels: {severity: page}
         annotations:
           summary: "Reconciliation found a discrepancy: {{ $labels.kind }}"

@@ -1267,7 +1267,6 @@ ALIASES: dict[str, str] = {
     ),
     "orders.refunds.unassigned_rules:doubt_about": "double_refund_warning",
     "orders.reports.attempt_rollups:roll_up_due.at_most": "time_limit",
-    "orders.reports.dispute_taxes:TAKEN": "WITHDRAWN",
     "orders.reports.export_evidence:give_evidence": "export_evidence",
     "orders.reports.export_list:note_export": "record_export",
     "orders.reports.exports:AT_ONCE": "BATCH_SIZE",

@@ -62,6 +62,7 @@ TASKS = {
     "orders.sync_saved_methods": [_due("orders_consent", "next_sync_at")],
     "orders.index_orders": _UNINDEXED,
     "orders.catch_up_index": _UNINDEXED,
+    "orders.book_orders": ["orders_unbookedorder ORDER BY order_id"],
     "orders.copy_revocations": ["orders_revocation WHERE NOT is_copied ORDER BY created_at"],
 }
 SENDERS = {

@@ -14,6 +14,7 @@ from orders.buyers import saved_methods
 from orders.cards.sync import sync_due
 from orders.core.revocation_log import copy_entries
 from orders.fulfilment.announce_holds import announce_holds
+from orders.journal.book import book
 from orders.merchants.go_live import update_modes
 from orders.order_requests.close_requests import close_obsolete
 from orders.payments import look_up
@@ -80,6 +81,13 @@ def read_balances() -> None:
     """Import the due batches of balance transactions, and update the daily rollups."""
     for merchant in read_due_balances(time_limit=TIME_LIMIT):
         roll_up(merchant, now=timezone.now())
+
+
+@shared_task(name="orders.book_orders", ignore_result=True)
+def book_orders() -> None:
+    """Append the orders' new movements to the journal."""
+    if remaining := book(time_limit=TIME_LIMIT):
+        log.info("filling_journal", remaining=remaining)
 
 
 @shared_task(name="orders.roll_up_attempts", ignore_result=True)

@@ -202,6 +202,7 @@ _PERIODIC_TASKS: dict[str, dict[str, Any]] = {
     # These two only poll; orders/reconciliation/schedule.py decides when work is due.
     "reconcile providers": {"task": "orders.reconcile_providers", "schedule": 30.0},
     "read the balances": {"task": "orders.read_balances", "schedule": 60.0},
+    "write the journal": {"task": "orders.book_orders", "schedule": 30.0},
     "roll up payment attempts": {"task": "orders.roll_up_attempts", "schedule": 60.0},
     "reconcile stores": {"task": "orders.reconcile_stores", "schedule": 30.0},
     "close obsolete requests": {"task": "orders.close_requests", "schedule": 60.0},

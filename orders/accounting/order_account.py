@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from orders import currencies
+from orders.accounting.captured_shipping import Shares, shipping_shares
 from orders.accounting.fees import fees_of
 from orders.accounting.order_units import Units, units_of
 from orders.accounting.paid_amounts import Paid, paid_amounts, shipping_parts
@@ -61,6 +62,8 @@ class SplitRefund:
     request_id: str = ""  # of the approved `RefundRequest`
     parts: tuple[RefundPart, ...] = ()
     unassigned: int = 0
+    # For uncaptured money: the rates of the remaining shipping, if they are not the quote's.
+    shipping_shares: Shares = field(default_factory=dict)
 
     @property
     def tax(self) -> int:
@@ -230,9 +233,23 @@ def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterat
             )
             for amount, paid, count, named in zip(amounts, left, units, share, strict=True)
         )
-        yield (split := replace(refund, parts=parts))
+        split = replace(refund, parts=parts)
+        yield (
+            split := _with_shipping_tax(order, left, split) if refund.id == UNCAPTURED else split
+        )
         if refund.counts:
             left, units = _less(left, [split]), _minus(units, [part.quantity for part in parts])
+
+
+def _with_shipping_tax(order: Order, ordered: list[Paid], uncaptured: SplitRefund) -> SplitRefund:
+    """Leave the captured shipping the tax of the captured goods, which can be more than it had."""
+    if not any(entry.get("retaxes_shipping") for entry in order.item_refunds or ()):
+        return uncaptured
+    if not (shares := shipping_shares(order.checkout, _less(ordered, [uncaptured]))):
+        return uncaptured
+    *lines, shipping = uncaptured.parts
+    shipping = replace(shipping, tax=ordered[-1].tax - sum(each.tax for each in shares.values()))
+    return replace(uncaptured, parts=(*lines, shipping), shipping_shares=shares)
 
 
 def _with_fees_in_shipping(order: Order, refund: SplitRefund) -> SplitRefund:

@@ -34,9 +34,10 @@ def read_accounts(order_ids: Collection[str]) -> dict[str, Account]:
     return {order.id: account for order, account in orders_with_accounts(order_ids)}
 
 
-def orders_with_accounts(order_ids: Collection[str]) -> list[tuple[Order, Account]]:
-    """The orders have only the fields that their accounts need."""
-    orders = Order.objects.filter(id__in=order_ids).select_related("checkout").only(*ACCOUNT_FIELDS)
+def orders_with_accounts(order_ids: Collection[str], *fields: str) -> list[tuple[Order, Account]]:
+    """The orders have only these `fields`, and those that their accounts need."""
+    orders = Order.objects.filter(id__in=order_ids).select_related("checkout")
+    orders = orders.only(*ACCOUNT_FIELDS, *fields)
     refunds = _refunds(orders)
     return [(order, account_of(order, refunds[order.id])) for order in orders]
 

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 from django.utils.functional import cached_property
 
 from orders import currencies
+from orders.accounting.captured_shipping import Shares
 from orders.accounting.fees import quote_reference
 from orders.accounting.order_account import Account, SplitRefund
 from orders.accounting.paid_amounts import Paid, shipping_parts
@@ -54,6 +55,7 @@ def tax_by_rate(checkout: CheckoutSession, account: Account) -> OrderRates:
     sale = _Sale(checkout, ordered)
     captured = sale.stated
     if account.uncaptured:
+        sale.retax_shipping(account.uncaptured.shipping_shares)
         pairs = zip(ordered, _parts_of(account.uncaptured), strict=True)
         captured = sale.split(
             [Paid(paid.total - off.total, paid.tax - off.tax) for paid, off in pairs]
@@ -115,6 +117,14 @@ class _Sale:
         self._parts = [_taxed([part]) for part in ordered]
         self._whole = _taxed(ordered)
         self.stated = stated_rates(self._lines, self._whole)
+
+    def retax_shipping(self, shares: Shares) -> None:
+        if shares and self._by_part:
+            self._parts[-1] = _taxed(list(shares.values()))
+            self._by_part[-1] = _summed(
+                (UNTAXED if at is None else _rate_of(self._lines[at]), _taxed([paid]))
+                for at, paid in shares.items()
+            )
 
     def split(self, parts: list[Paid]) -> ByRate:
         """Split a partial amount of each line, and of the shipping, by rate."""

@@ -62,6 +62,7 @@ _DESCRIPTIONS = {
         "A mandate's sums differ from its reservations",
         Runbook.DISCREPANCY,
     ),
+    kinds.JOURNAL_DIFFERS: ("The journal differs from the orders", Runbook.DISCREPANCY),
     kinds.STORE_ORDER_DIFFERS: ("An order differs in the store", Runbook.STORE_DISCREPANCY),
     kinds.STORE_ORDER_MISSING: ("An order is missing from the store", Runbook.STORE_DISCREPANCY),
     kinds.STORE_ORDER_DUPLICATED: ("An order is in the store twice", Runbook.STORE_DISCREPANCY),

@@ -58,6 +58,7 @@ NOT_RECONCILED = "not_compared"
 MISSING_AT_PROVIDER = "not_at_the_provider"
 SPENDING_DIFFERS = "spending_differs"
 MANDATE_SUMS_DIFFER = "mandate_sums_differ"
+JOURNAL_DIFFERS = "journal_differs"
 WRONG_MODE = "wrong_mode"
 RECONCILIATION_KINDS = (
     ORDER_DIFFERED,
@@ -65,6 +66,7 @@ RECONCILIATION_KINDS = (
     MISSING_AT_PROVIDER,
     SPENDING_DIFFERS,
     MANDATE_SUMS_DIFFER,
+    JOURNAL_DIFFERS,
     WRONG_MODE,
     *EXTRA_COPIES,
 )

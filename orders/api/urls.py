@@ -14,6 +14,7 @@ from orders.api.rest import (
     confirmations,
     evidence,
     idempotency_keys,
+    journal,
     mandates,
     mutations,
     operations,
@@ -53,6 +54,7 @@ urlpatterns = [
     path(f"{MERCHANT_PATH}/orders/<order:order_id>/void", order_actions.VoidOrder.as_view()),
     path(f"{MERCHANT_PATH}/purchases/<purchase:purchase_id>", purchases.ReadPurchase.as_view()),
     path(f"{MERCHANT_PATH}/anomalies", anomalies.ListAnomalies.as_view()),
+    path(f"{MERCHANT_PATH}/journal", journal.ListJournal.as_view()),
     path(f"{MERCHANT_PATH}/mutations", mutations.ListMutations.as_view()),
     path(f"{MERCHANT_PATH}/operations", operations.ListOperations.as_view()),
     path(

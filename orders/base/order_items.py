@@ -112,6 +112,8 @@ class ItemRefund(TypedDict):
     covers: NotRequired[dict[str, int]]
     # The maximum amount that counts towards earlier failed refunds. If absent, there is no limit.
     repays: NotRequired[int]
+    # The items were not captured, and the shipping is taxed like the rest. 0.5.0 did not do that.
+    retaxes_shipping: NotRequired[bool]
     # See `ItemChoice`.
     split: NotRequired[list[int]]
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from django.db.models import BooleanField, Func, Model, Q
 
-from orders.models import ExternalMovement, Merchant, OfflineRefund
+from orders.models import ExternalMovement, Merchant
 
 
 class _MerchantIsLive(Func):
@@ -20,7 +20,7 @@ class _MerchantIsLive(Func):
 IS_TEST = Q(livemode=False)
 _IS_NOT_TEST = Q(livemode=True) | Q(livemode=None)
 MERCHANT_IS_LIVE = Q(_MerchantIsLive("merchant"))
-# For orders, operations and balance transactions of any merchants.
+# For orders, operations, journal rows and balance transactions of any merchants.
 IS_COUNTED = _IS_NOT_TEST | ~MERCHANT_IS_LIVE
 # The values of a list's `mode` filter.
 MODES = {"": IS_COUNTED, "live": _IS_NOT_TEST, "test": IS_TEST, "all": Q()}
@@ -30,6 +30,6 @@ def counted_for(merchant: Merchant, model: type[Model]) -> Q:
     """Return `IS_COUNTED` for one merchant's rows, by the `is_live` that the caller has read."""
     if not merchant.is_live:
         return Q()
-    if model in (ExternalMovement, OfflineRefund):
+    if model is ExternalMovement:
         return ~Q(order__livemode=False)
     return _IS_NOT_TEST

@@ -61,6 +61,9 @@ class BalanceCoverage:
     limits: str = ""
     # False if fees or payouts are estimated or partly missing. Reports then mark them incomplete.
     is_exact: bool = True
+    # Whether every row of a Sarvex payment has its `payment`. A charge, refund or dispute without
+    # one is then another system's, and reports show it apart.
+    names_own_payments: bool = False
     # Whether an unknown fee of a charge or refund can still come. Its UTC day is then read again.
     has_late_fees: bool = False
     # Why no late fee can come with these credentials. No day is read again while it is set.

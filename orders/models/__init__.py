@@ -19,6 +19,7 @@ from orders.models.feed_ids import FeedId
 from orders.models.findings import AnomalyRun, Finding
 from orders.models.intended_repeats import IntendedRepeat
 from orders.models.invitations import Invitation
+from orders.models.journal import JournalRow, UnbookedOrder
 from orders.models.mails import Mail
 from orders.models.mandates import LimitChange, Mandate
 from orders.models.merchant_events import MerchantEvent, MerchantEventStream
@@ -82,6 +83,7 @@ __all__ = [
     "Finding",
     "IntendedRepeat",
     "Invitation",
+    "JournalRow",
     "LimitChange",
     "LostSpend",
     "Mail",
@@ -130,6 +132,7 @@ __all__ = [
     "Store",
     "StoreOrder",
     "TaxRate",
+    "UnbookedOrder",
     "UnreadPeriod",
     "WebhookAttempt",
     "WebhookDelivery",

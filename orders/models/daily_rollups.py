@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from django.db import connection, models, transaction
+from django.utils import timezone
 
 from orders.models.merchants import merchant_foreign_key
+
+# A day is summed once no transaction or late list can add to it.
+CLOSED_AFTER = timedelta(days=1)
 
 
 class DailyRollup(models.Model):
@@ -17,12 +21,10 @@ class DailyRollup(models.Model):
     """
 
     class Source(models.TextChoices):
-        """The rows that are summed."""
+        """The rows that are summed. Release 0.5.0 uses other names, for other sums."""
 
-        PAYMENTS = "payments"  # captured immediately
-        CAPTURES = "captures"  # captured later
-        REFUNDS = "refunds"
-        BALANCE = "balance"
+        JOURNAL = "journal"
+        BALANCE = "provider"
 
     id = models.BigAutoField(primary_key=True)
     merchant = merchant_foreign_key("+")
@@ -38,9 +40,9 @@ class DailyRollup(models.Model):
     count = models.BigIntegerField()
     amount = models.BigIntegerField()
     fee = models.BigIntegerField()
-    # The sales tax in `amount`; null if an earlier release summed the day.
+    # Only release 0.5.0 uses it.
     tax = models.BigIntegerField(null=True)
-    # `tax` by country and rate, as a list of `RateSum`; null as for `tax`.
+    # The journal's net and tax by country and rate, as a list of `RateSum`.
     tax_by_rate = models.JSONField(null=True)
     # How many of the rows have a fee that the provider did not state.
     unknown_fees = models.BigIntegerField(default=0, db_default=0)
@@ -56,6 +58,11 @@ class DailyRollup(models.Model):
 
     def __str__(self) -> str:
         return f"{self.merchant_id} {self.source} {self.day}"
+
+    @staticmethod
+    def may_cover(moment: datetime) -> bool:
+        """Whether a time's day can have been summed, allowing for clocks that differ."""
+        return moment < timezone.now() - CLOSED_AFTER / 2
 
     @classmethod
     def invalidate(cls, merchant_id: str, source: str, since: datetime) -> None:

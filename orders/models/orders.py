@@ -373,7 +373,7 @@ class Order(QuickTransitions, QuickInit):
                 condition=Q(noted_holds__isnull=False, status__in=["created", "confirmed"]),
                 name="orders_with_noted_holds",
             ),
-            # For `orders.reports.ledger`. A payment that is captured at once is in neither.
+            # For the date filters and Totals. A payment that is captured at once is in neither.
             models.Index(
                 fields=["merchant", "captured_at"],
                 condition=Q(captured_at__isnull=False),

@@ -46,6 +46,7 @@ class RefundRow:
     total: str
     tax: str
     amount: int
+    reference: str = ""  # in the journal
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +96,7 @@ def refund_rows(order: Order, dates: Dates) -> list[RefundRow]:
             total=local_amount(refund.amount, order.currency),
             tax=local_amount(refund.tax, order.currency),
             amount=refund.amount,
+            reference=refund.provider_id or refund.id,
         )
         for refund in read_account(order).refunds
     ]

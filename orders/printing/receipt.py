@@ -2,26 +2,31 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from orders.accounting.charged_prices import charged_prices, charged_rates, rate_labels
-from orders.base.locales import active_locale
+from orders.base.locales import active_locale, local_date
 from orders.core.messages.destinations import destinations
 from orders.currencies import local_amount
 from orders.handlers.registry import label_of
+from orders.journal.booked import Booked, booked_movements
 from orders.mails.receipts import receipt
 from orders.mails.shop_profile import shop_profile
-from orders.models import Order
+from orders.models import JournalRow, Order
 from orders.models.orders import CAPTURE_FAILED
-from orders.printing.contents import Dates, payment_method, refund_rows
+from orders.printing.contents import Dates, RefundRow, payment_method, refund_rows
+
+CAPTURE, REFUND = JournalRow.Type.CAPTURE, JournalRow.Type.REFUND
 
 
 def receipt_context(order: Order) -> dict[str, Any]:
     """Return the context of `documents/receipt.html`, in the active language."""
     dates, unpaid = Dates.of(order), unpaid_notice(order)
+    booked = booked_movements([order.id])[order.id]
     return {
         "order": order,
         "merchant": order.merchant,
@@ -36,7 +41,8 @@ def receipt_context(order: Order) -> dict[str, Any]:
         "taxes": _tax_rows(order),
         "method": "" if order.is_free else payment_method(order) or label_of(order.payment_handler),
         "paid": [] if unpaid else receipt(order).context["paid"],
-        "refunds": refund_rows(order, dates),
+        "refunds": _as_booked(refund_rows(order, dates), booked, order),
+        "corrections": _payment_corrections(booked, order),
     }
 
 
@@ -51,6 +57,37 @@ def unpaid_notice(order: Order) -> str:
     if order.payment_status == Order.Payment.VOIDED:
         return _("Not paid. The order was cancelled.")
     return ""
+
+
+def _as_booked(refunds: list[RefundRow], booked: list[Booked], order: Order) -> list[RefundRow]:
+    """Keep each refund's tax as its month reported it. A later correction gets its own row."""
+    rows = []
+    for refund in refunds:
+        own = [each for each in booked if (each.type, each.reference) == (REFUND, refund.reference)]
+        later = [each for each in own[1:] if each.tax]
+        tax = local_amount(-own[0].tax, order.currency) if own else refund.tax  # it is pending
+        rows.append(replace(refund, tax=tax, items=[] if later else refund.items))
+        rows += [
+            RefundRow(
+                refunded_on=local_date(each.booked_on),
+                items=[_("Tax correction"), *refund.items],
+                total=local_amount(-each.amount, order.currency),
+                tax=local_amount(-each.tax, order.currency),
+                amount=-each.amount,
+            )
+            for each in later
+        ]
+    return rows
+
+
+def _payment_corrections(booked: list[Booked], order: Order) -> list[str]:
+    tax, notes = 0, []
+    for each in (each for each in booked if each.type == CAPTURE):
+        if each.is_correction and each.tax:
+            facts = {"date": local_date(each.booked_on), "tax": local_amount(tax, order.currency)}
+            notes.append(_("Corrected on %(date)s. The tax was %(tax)s until then.") % facts)
+        tax += each.tax
+    return notes
 
 
 def _tax_rows(order: Order) -> list[tuple[str, str, str, str]]:

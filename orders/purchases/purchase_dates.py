@@ -20,7 +20,8 @@ from django.db.models.functions import Coalesce
 from audit.models import MutationAttempt
 from idempotency.models import Arrival
 from orders.base.inline import Inline, exists_per_row
-from orders.models import ExternalMovement, Operation, Order
+from orders.models import ExternalMovement, JournalRow, Operation, Order
+from orders.models.journal import IS_BOOKED_LATER
 from orders.purchases.payment_attempts import IS_CHARGE, IS_DECLINED, IS_RETRY
 from orders.search.merchant_scope import IsAnyOf
 
@@ -115,9 +116,6 @@ def dated_disputes() -> QuerySet[ExternalMovement]:
     return disputes.filter(was_withdrawn).annotate(at=Coalesce("opened_at", "created_at"))
 
 
-# Payments, refunds and their reversals have the same dates as in `orders.reports.ledger`.
-
-
 def _captures() -> list[Events]:
     captured = Q(amount_captured__gt=0)
     return [
@@ -132,11 +130,14 @@ def _refunds() -> list[Events]:
     )
     external = ExternalMovement.objects.filter(kind=ExternalMovement.Kind.REFUND, operation=None)
     made = external.exclude(status=External.PENDING).annotate(at=Coalesce("made_at", "created_at"))
+    # Reports count these in a later month, and link to this list.
+    later = JournalRow.objects.filter(IS_BOOKED_LATER, type=JournalRow.Type.REFUND)
     return [
         Events(internal, "submitted_at"),
         Events(internal.exclude(reversed_at=None), "reversed_at"),
         Events(made, "at", "order__checkout"),
         Events(external.filter(status=External.FAILED), "updated_at", "order__checkout"),
+        Events(later.filter(is_correction=False), "booked_at", "order__checkout"),
     ]
 
 

@@ -46,6 +46,7 @@ from orders.models import (
 from orders.models.orphan_charges import MAX_CLOCK_SKEW
 from orders.payments.outcomes import absences
 from orders.payments.settle import settle_locked
+from orders.reconciliation.check_journal import check_journal
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_older
@@ -195,6 +196,7 @@ def reconcile_merchant(
         begin = until
     last = reconcile_unfinished(merchant, handlers, until=begin, actor=actor)
     last.findings.extend(check_mandates(merchant))
+    last.findings.extend(check_journal(merchant))
     last.findings.extend(review_mandates(merchant, suspend=suspend_mandates, actor=actor))
     last.findings.extend(uncounted_payments(merchant))
     yield last

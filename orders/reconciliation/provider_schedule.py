@@ -13,6 +13,7 @@ from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import handler_for
 from orders.models import ProviderComparison
 from orders.reconciliation import schedule
+from orders.reconciliation.check_journal import check_journal
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.reconcile_payment import recheck_reviews
@@ -66,6 +67,7 @@ def _reconcile_batch(progress: ProviderComparison, *, actor: str, now: datetime)
             recheck_findings(**scope, seen_before=seen_before)
             recheck_reviews(**scope)
             check_mandates(merchant)
+            check_journal(merchant)
     except Exception as error:
         # One merchant's failure must not block the others.
         if isinstance(error, ProviderUnreadable):

@@ -10,6 +10,7 @@ from orders.clock import database_now
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import handler_for, label_of
 from orders.models import ComparisonRun, Merchant
+from orders.reconciliation.check_journal import check_journal
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
 from orders.reconciliation.reconcile_payment import recheck_reviews
@@ -68,7 +69,7 @@ def reconcile_day(run: ComparisonRun, *, actor: str) -> Iterator[Discrepancy | C
         step = next_step(step, took=timedelta(seconds=time.monotonic() - began))
     recheck_findings(merchant=run.merchant, handler=run.handler, seen_before=run_began, actor=actor)
     recheck_reviews(run.merchant, run.handler, actor=actor)
-    for discrepancy in check_mandates(run.merchant):
+    for discrepancy in [*check_mandates(run.merchant), *check_journal(run.merchant)]:
         run.for_a_person += 1
         yield discrepancy
     if end < day_end:

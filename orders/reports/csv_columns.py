@@ -56,6 +56,7 @@ ORDER_COLUMNS = {
     "shipments": "shipments",
     "shipping_holds": "shipping_holds",
     "item_shop_skus": "item_shop_skus",
+    "amount_tax_captured": "amount_tax_captured",
 }
 OPERATION_COLUMNS = {
     "operation_id": "id",
@@ -116,6 +117,29 @@ MUTATION_COLUMNS = {
     "attempted_at_local": "attempted_at",
     "order_number": "order_number",
 }
+JOURNAL_COLUMNS = {
+    "date": "date",
+    "type": "type",
+    "is_correction": "is_correction",
+    "order_number": "order.number",
+    "entry": "entry",
+    "currency": "currency",
+    "country": "country",
+    "tax_name": "tax_name",
+    "tax_rate": "tax_rate",
+    "amount_net": "net",
+    "amount_tax": "tax",
+    "amount": "amount",
+    "provider": "provider",
+    "payment": "order.payment_reference",
+    "reference": "reference",
+    "occurred_at": "occurred_at",
+    "occurred_at_local": "occurred_at",
+    "order_id": "order_id",
+    "merchant_id": "merchant_id",
+    "livemode": "livemode",
+    "id": "id",
+}
 # The cells are built in `money_movements.py`, in this order.
 MOVEMENT_COLUMNS = (
     "date", "type", "gross", "fee", "net", "currency", "sales_tax", "fee_tax", "payout",
@@ -128,6 +152,7 @@ MONTH_COLUMNS = (
     "net", "tax_collected", "tax_refunded", "tax", "bank_payouts", "incomplete", "notes", "amount",
     "amount_returned", "status", "payee", "invoice_reference", "date_local", "merchant_id",
     "tax_disputed", "country", "tax_rate", "net_sales", "tax_refunded_offline", "tax_to_report",
+    "other_fees",
 )  # fmt: skip
 # `GET /orders/export` and `POST /admin/export/orders/` keep the columns of version 0.1.0.
 SHORT_ORDER_COLUMNS = {

@@ -1,25 +1,38 @@
-"""Sum one source of money movements by day, optionally with sales tax."""
+"""Sum one source of money movements by day."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import date, datetime
 from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
-from django.db.models import Count, Max, Q, QuerySet, Sum, Value
+from django.db.models import Count, Max, Min, Q, QuerySet, Sum, Value
 from django.db.models.functions import TruncDate
 
+from orders.accounting.tax_by_rate import UNTAXED, Rate
 from orders.core.mode_filters import counted_for
-from orders.models import Merchant
-from orders.reports.daily_taxes import RateSum, daily_taxes
+from orders.models import DailyRollup, JournalRow, Merchant
+from orders.models.journal import JOURNAL_KINDS
+from orders.reports.totals import start_of_day
+
+
+class RateSum(NamedTuple):
+    """Signed minor units. `rate` is a percentage, empty if not stated, and None without tax."""
+
+    country: str
+    rate: str | None
+    has_net: bool
+    net: int
+    tax: int
 
 
 class Entry(NamedTuple):
     """The sum of a day's movements of one kind; `amount` is positive where the merchant gains.
 
-    `tax` and `tax_by_rate` are the sales tax in `amount`, or None if that was not summed.
+    Only the journal's sums have `tax_by_rate`. Their `count` of charges is net of failed captures.
     """
 
     day: date
@@ -30,7 +43,6 @@ class Entry(NamedTuple):
     amount: int
     fee: int
     last_at: datetime
-    tax: int | None = None
     unknown_fees: int = 0
     tax_by_rate: list[RateSum] | None = None
 
@@ -46,43 +58,76 @@ class Source:
     handler: str = "handler"
     fee: Any = None
     rollup: str = ""
-    # Fields between which `at` lies. They narrow the rows before a costly `at` is computed.
-    bounds: tuple[str, str] | None = None
-    # 1 if the rows add their sales tax, and -1 if they return it.
-    tax_sign: int = 0
 
-    def counted(self, merchant: Merchant) -> QuerySet[Any]:
+    def between(self, merchant: Merchant, begin: datetime | None, end: datetime) -> QuerySet[Any]:
         rows = self.rows(merchant.id)
-        return rows.filter(counted_for(merchant, rows.model))
+        bounds = {f"{self.at}__lt": end} | ({f"{self.at}__gte": begin} if begin else {})
+        return rows.filter(counted_for(merchant, rows.model), **bounds)
 
-    def read(
-        self, merchant: Merchant, begin: datetime, end: datetime, *, with_tax: bool = False
-    ) -> list[Entry]:
-        """Sum the rows from `begin` to before `end`. The tax costs a query with a join."""
-        if begin >= end:
-            return []
-        rows = self.counted(merchant).filter(**{f"{self.at}__gte": begin, f"{self.at}__lt": end})
-        if self.bounds:
-            earliest, latest = self.bounds
-            rows = rows.filter(**{f"{earliest}__lt": end, f"{latest}__gte": begin})
+    def first_at(
+        self, merchant: Merchant, begin: datetime | None, end: datetime
+    ) -> datetime | None:
+        at: datetime | None = self.between(merchant, begin, end).aggregate(at=Min(self.at))["at"]
+        return at
+
+    def read(self, merchant: Merchant, begin: datetime, end: datetime) -> list[Entry]:
+        """Sum the rows from `begin` to before `end`."""
         day = TruncDate(self.at, tzinfo=ZoneInfo(merchant.time_zone))
-        groups = rows.annotate(on_day=day, of_kind=self.kind)
-        columns = ("on_day", "currency", self.handler, "of_kind")
-        sums = groups.values_list(*columns).annotate(
+        groups = self.between(merchant, begin, end).annotate(on_day=day, of_kind=self.kind)
+        sums = groups.values_list("on_day", "currency", self.handler, "of_kind").annotate(
             number=Count("*"),
             total=Sum(self.amount),
             fees=Sum(self.fee) if self.fee else Value(0),
             latest=Max(self.at),
             unstated=Count("pk", filter=Q(is_fee_known=False)) if self.fee else Value(0),
         )
-        entries = [
-            Entry(*row)._replace(unknown_fees=unstated) for *row, unstated in sums.order_by()
-        ]
-        if not (entries and with_tax and self.tax_sign):
-            return entries
-        taxes = daily_taxes(groups, columns, sign=self.tax_sign, kind=entries[0].kind)
-        return [_with_tax(entry, taxes.get(entry[:4], [])) for entry in entries]
+        return [Entry(*row) for row in sums.order_by()]
 
 
-def _with_tax(entry: Entry, rates: list[RateSum]) -> Entry:
-    return entry._replace(tax=sum(rate.tax for rate in rates), tax_by_rate=rates)
+class Journal:
+    """The journal as a source. Its rows have their own date, so a period is of whole days."""
+
+    rollup = DailyRollup.Source.JOURNAL
+
+    def between(
+        self, merchant: Merchant, begin: datetime | None, end: datetime
+    ) -> QuerySet[JournalRow]:
+        zone = ZoneInfo(merchant.time_zone)
+        return JournalRow.objects.filter(
+            counted_for(merchant, JournalRow),
+            merchant=merchant.id,
+            booked_on__gte=begin.astimezone(zone).date() if begin else date.min,
+            booked_on__lt=end.astimezone(zone).date(),
+        )
+
+    def first_at(
+        self, merchant: Merchant, begin: datetime | None, end: datetime
+    ) -> datetime | None:
+        day = self.between(merchant, begin, end).aggregate(on=Min("booked_on"))["on"]
+        return start_of_day(day, ZoneInfo(merchant.time_zone)) if day else None
+
+    def read(self, merchant: Merchant, begin: datetime, end: datetime) -> list[Entry]:
+        columns = ("booked_on", "currency", "handler", "type", "country")
+        sums = (
+            self.between(merchant, begin, end)
+            .values_list(*columns, "tax_name", "tax_rate", "has_net")
+            .annotate(
+                number=Count("pk", filter=Q(line=1, is_correction=False)),
+                amount_sum=Sum("amount"),
+                net_sum=Sum("net"),
+                tax_sum=Sum("tax"),
+                latest=Max("occurred_at"),
+            )
+        )
+        days = defaultdict(list)
+        for day, currency, handler, type_, country, *rate, count, amount, net, tax, at in sums:
+            percentage = None if Rate(*rate) == UNTAXED else rate[1]
+            sign = -1 if type_ == JournalRow.Type.FAILED_CAPTURE else 1
+            days[day, currency, handler, JOURNAL_KINDS[type_]].append(
+                (sign * count, amount, at, RateSum(country, percentage, rate[2], net, tax))
+            )
+        entries = []
+        for key, parts in days.items():
+            counts, amounts, times, rates = zip(*parts, strict=True)
+            entries.append(Entry(*key, sum(counts), sum(amounts), 0, max(times), 0, list(rates)))
+        return entries

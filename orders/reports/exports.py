@@ -23,17 +23,20 @@ from typing import Any, TypeVar
 from zoneinfo import ZoneInfo
 
 from django.db import connection, transaction
-from django.db.models import QuerySet
+from django.db.models import Prefetch, QuerySet
 
 from audit.models import MutationAttempt
 from orders.accounting.line_items import line_name, shop_sku
+from orders.accounting.order_account import account_of
 from orders.core.paging import position_of, rows_after
 from orders.core.purchase_status.states import UTC
 from orders.currencies import decimal_text
-from orders.models import BalanceTransaction, CheckoutSession, Operation, Order, Payout
+from orders.handlers.registry import label_of
+from orders.models import BalanceTransaction, CheckoutSession, JournalRow, Operation, Order, Payout
 from orders.purchases.purchase_facts import states_of_checkouts, states_of_orders
 from orders.purchases.purchase_lists import ListedPurchase
 from orders.reports.csv_columns import (
+    JOURNAL_COLUMNS,
     MUTATION_COLUMNS,
     OPERATION_COLUMNS,
     ORDER_COLUMNS,
@@ -69,6 +72,9 @@ class CsvFormat:
         text = decimal_text(amount, currency)
         return Figure(text.replace(".", ",") if self.has_decimal_comma else text)
 
+    def percentage(self, rate: str) -> Figure:
+        return Figure(rate.replace(".", ",") if self.has_decimal_comma else rate)
+
     def time(self, moment: datetime) -> Figure:
         return Figure(moment.astimezone(self.zone).isoformat(timespec="seconds"))
 
@@ -80,8 +86,10 @@ class CsvFormat:
 PLAIN = CsvFormat()
 
 
-Row = TypeVar("Row", Order, Operation, MutationAttempt, BalanceTransaction, CheckoutSession)
-OLDEST_FIRST = ("mutation_id",)
+Row = TypeVar(
+    "Row", Order, Operation, MutationAttempt, BalanceTransaction, CheckoutSession, JournalRow
+)
+OLDEST_FIRST, BY_DATE = ("mutation_id",), ("booked_on", "id")
 BYTE_ORDER_MARK = b"\xef\xbb\xbf"
 REVERSED = {
     "status": Operation.Status.FAILED.value,
@@ -138,7 +146,13 @@ def purchase_cells(
         row = purchase.order or _without_order(purchase)
         state = states[row.id or row.checkout_id]
         holds = "; ".join(hold.code for hold in state.holds)
+        tax = (
+            account_of(order).tax_captured
+            if (order := purchase.order) and row.amount_captured
+            else 0
+        )
         values = {
+            "amount_tax_captured": csv_format.money(tax, row.currency),
             "state.word": state.export_label,
             "shipping_holds": holds,
             **_items(row.line_items),
@@ -241,6 +255,22 @@ def mutation_rows(
         for row in batch:
             values = {"order_number": numbers.get(row.order_id or "", "")}
             yield _cells(row, MUTATION_COLUMNS, csv_format, values)
+
+
+def journal_rows(rows: QuerySet[JournalRow], *, csv_format: CsvFormat) -> Iterator[list[str]]:
+    """Yield the header and a line for each row of the journal, oldest first."""
+    yield list(JOURNAL_COLUMNS)
+    orders = Order.objects.only("merchant_order_id", "serial", "payment_reference", "status")
+    for batch in iter_batches(rows.prefetch_related(Prefetch("order", orders)), BY_DATE):
+        for row in batch:
+            values = {
+                "date": Figure(row.booked_on),
+                "is_correction": str(row.is_correction).lower(),
+                "tax_rate": csv_format.percentage(row.tax_rate),
+                "provider": label_of(row.handler),
+                **({} if row.has_net else {"net": ""}),
+            }
+            yield _cells(row, JOURNAL_COLUMNS, csv_format, values)
 
 
 def _cells(

@@ -27,8 +27,8 @@ from orders.handlers.registry import (
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, Order, Payout
 from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
 from orders.reports.exports import LIVEMODE_CELLS, CsvFormat, iter_batches
-from orders.reports.sales_tax import tax_by_transaction
 from orders.reports.supplier_payouts import BANK_PAYOUT, SUPPLIER_PAYOUT, payouts_by_transaction
+from orders.reports.transaction_taxes import tax_by_transaction
 from orders.search.merchant_scope import Merchants, owned_by
 
 OLDEST_FIRST = ("made_at", "id")
@@ -182,15 +182,15 @@ def movement_rows(
     for batch in iter_batches(rows, OLDEST_FIRST):
         handlers.update(row.handler for row in batch)
         orders = _orders_of(batch)
-        taxes = tax_by_transaction(orders)
-        sale_taxes = taxes | _taxes_before_conversion(batch, orders)
+        taxes = tax_by_transaction(batch, orders)
         payouts = payouts_by_transaction(batch)
         for row in batch:
             order = orders.get((row.merchant_id, row.payment))
+            tax, sale_tax = taxes.get(row.id, (None, None))
             for side in _both_payouts(row) if row.kind == PAYOUT else [row]:
                 yield [
-                    *_line(side, order, taxes.get(row.id), csv_format),
-                    *_sale_cells(order, sale_taxes.get(row.id), csv_format),
+                    *_line(side, order, tax, csv_format),
+                    *_sale_cells(order, sale_tax, csv_format),
                     *_payout_cells(row, payouts.get(row.id)),
                 ]
     for handler in sorted(handlers):
@@ -216,18 +216,6 @@ def _orders_of(batch: list[BalanceTransaction]) -> dict[tuple[str, str], Order]:
         (order.merchant_id, order.payment_reference): order
         for order in orders.select_related("checkout")
     }
-
-
-def _taxes_before_conversion(
-    batch: list[BalanceTransaction], orders: dict[tuple[str, str], Order]
-) -> dict[int, int]:
-    converted = {
-        key: orders[key]
-        for row in batch
-        if (key := (row.merchant_id, row.payment)) in orders
-        and orders[key].currency != row.currency
-    }
-    return tax_by_transaction(converted, in_sale_currency=True)
 
 
 def _sale_cells(order: Order | None, tax: int | None, csv_format: CsvFormat) -> list[str]:

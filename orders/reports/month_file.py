@@ -5,18 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from orders.handlers.registry import label_of
+from orders.journal.book import unbooked_notice
 from orders.reports import month_report
 from orders.reports.csv_columns import MONTH_COLUMNS
 from orders.reports.exports import CsvFormat, Figure
 from orders.reports.month_report import FIGURES, Line, MonthReport
 from orders.reports.month_taxes import RateLine
+from orders.reports.period_totals import other_activity_of
 
 
 def month_rows(report: MonthReport, *, csv_format: CsvFormat) -> Iterator[list[str]]:
     """Yield the header, the provider and total rows, the excluded amounts, and the tax rates."""
     yield list(MONTH_COLUMNS)
     month = f"{report.period.begin:%Y-%m}"
-    for cells in _rows(report, csv_format):
+    for cells in (*_rows(report, csv_format), *_omissions(report, csv_format)):
         cells |= {"month": month, "merchant_id": report.period.merchant.id}
         yield [cells.get(name, "") for name in MONTH_COLUMNS]
 
@@ -52,12 +54,22 @@ def _rows(report: MonthReport, csv_format: CsvFormat) -> Iterator[dict[str, str]
             yield {"type": "tax_rate", **_rate_cells(rate, currency.currency, csv_format)}
 
 
+def _omissions(report: MonthReport, csv_format: CsvFormat) -> Iterator[dict[str, str]]:
+    for code, (gross, fees) in other_activity_of(report.period).items():
+        yield {
+            "type": "other_activity",
+            "currency": code.upper(),
+            "amount": csv_format.money(gross, code),
+            "other_fees": "" if fees is None else csv_format.money(fees, code),
+        }
+    if notice := unbooked_notice(report.period.unbooked):
+        yield {"type": "note", "notes": f"Not complete: {notice}"}
+
+
 def _rate_cells(line: RateLine, currency: str, csv_format: CsvFormat) -> dict[str, str]:
     return {
         "country": line.country,
-        "tax_rate": Figure(
-            line.rate.replace(".", ",") if csv_format.has_decimal_comma else line.rate
-        ),
+        "tax_rate": csv_format.percentage(line.rate),
         "notes": line.note,
         **_figure_cells(month_report.rate_figures(line), currency, csv_format),
     }

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime, timedelta
 from typing import NamedTuple
 
 from django.db.models import QuerySet
 
+from orders.accounting.order_account import account_of
+from orders.accounting.refund_records import ACCOUNT_FIELDS
 from orders.handlers.registry import label_of
-from orders.models import BalanceTransaction, Merchant, Payout
+from orders.models import BalanceTransaction, Merchant, Order, Payout
 from orders.reports.balance_gaps import BalanceGaps, balance_gaps
 from orders.reports.daily_sums import Entry
+from orders.reports.ledger import JOURNAL, OFFLINE_REFUND
 from orders.reports.month_taxes import OFFLINE_FIGURES, RATE_FIGURES, RateLine, rate_lines
-from orders.reports.offline_taxes import OFFLINE_REFUND
 from orders.reports.period_totals import (
     Amounts,
     Period,
@@ -40,7 +42,6 @@ FIGURES = {
     "bank_payouts": "Bank payouts",
 }
 ALL_PROVIDERS = "All providers"
-TAX_PENDING = "Tax is still being calculated for part of this month. Check again later."
 
 
 class Figure(NamedTuple):
@@ -102,7 +103,7 @@ def month_report(merchant: Merchant, month: date, *, now: datetime) -> MonthRepo
     """Return the report for a day's month in the merchant's time zone, its own currency first."""
     first = month.replace(day=1)
     last = (first + timedelta(days=31)).replace(day=1) - timedelta(days=1)
-    period = read_period(merchant, first=first, last=last, with_tax=True)
+    period = read_period(merchant, first=first, last=last)
     gaps = balance_gaps(period, now=now)
     lines = [line for handler in gaps for line in _lines(period, handler, gaps[handler])]
     is_balance_complete = all(each.is_complete for each in gaps.values())
@@ -112,6 +113,8 @@ def month_report(merchant: Merchant, month: date, *, now: datetime) -> MonthRepo
         if providers := [line for line in lines if line.currency == each.currency]:
             total = _sum(providers, is_balance_complete=is_balance_complete)
             rates = rate_lines(row for row in period.recorded if row.currency == each.currency)
+            for rate in rates if period.unbooked else ():
+                rate.incomplete.update(RATE_FIGURES)
             currencies.append(
                 CurrencyReport(
                     currency=each.currency, providers=providers, total=total, rates=rates
@@ -128,6 +131,16 @@ def month_report(merchant: Merchant, month: date, *, now: datetime) -> MonthRepo
     )
 
 
+def unassigned_orders(period: Period) -> Iterator[tuple[Order, int]]:
+    """Yield each order whose tax in the period can still be corrected, and its unassigned money."""
+    rows = JOURNAL.between(period.merchant, period.begin, period.end).filter(is_unassigned=True)
+    orders = Order.objects.filter(id__in=rows.exclude(tax=0).values("order"))
+    orders = orders.select_related("checkout").only(*ACCOUNT_FIELDS, "merchant_order_id", "serial")
+    for order in orders.order_by("id"):
+        if amount := account_of(order).amount_unassigned:
+            yield order, amount
+
+
 def _lines(period: Period, handler: str, gaps: BalanceGaps) -> Iterable[Line]:
     recorded = [entry for entry in period.recorded if entry.handler == handler]
     reported = [entry for entry in period.reported if entry.handler == handler]
@@ -136,9 +149,8 @@ def _lines(period: Period, handler: str, gaps: BalanceGaps) -> Iterable[Line]:
         own_entries = [entry for entry in recorded if entry.currency == currency]
         provider_entries = [entry for entry in reported if entry.currency == currency]
         provider = label_of(handler)
-        taxes = _taxes(own_entries)
-        notes = [] if all(entry.tax_by_rate is not None for entry in own_entries) else [TAX_PENDING]
-        if gaps.is_complete and not provider_entries:
+        notes = []
+        if gaps.is_complete and not provider_entries and amounts.fees is None:
             notes.append(
                 f"{provider} reported nothing in {currency.upper()} for this month. Its fees may"
                 " be in the currency that it settles in, or in the next month."
@@ -150,8 +162,10 @@ def _lines(period: Period, handler: str, gaps: BalanceGaps) -> Iterable[Line]:
             "refunds": Figure(amounts.refunds),
             "disputes": Figure(amounts.disputes),
             **_balance_figures(amounts, provider_entries, is_complete=gaps.is_complete),
-            **taxes,
+            **_taxes(own_entries),
         }
+        if period.unbooked:
+            figures = {name: each._replace(is_complete=False) for name, each in figures.items()}
         yield Line(
             provider=provider,
             currency=currency,
@@ -176,8 +190,8 @@ def _balance_figures(
 
 def _taxes(recorded: list[Entry]) -> dict[str, Figure]:
     def tax_in(*kinds: str, sign: int = 1) -> Figure:
-        taxes = [entry.tax for entry in recorded if entry.kind in kinds]
-        return UNKNOWN if None in taxes else Figure(sign * sum(filter(None, taxes)))
+        rates = (entry.tax_by_rate or () for entry in recorded if entry.kind in kinds)
+        return Figure(sign * sum(tax for each in rates for *_, tax in each))
 
     return {
         "tax_collected": tax_in(Kind.CHARGE),

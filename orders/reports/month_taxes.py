@@ -9,8 +9,7 @@ from decimal import Decimal
 
 from orders.accounting.tax_by_rate import UNSTATED, UNTAXED
 from orders.reports.daily_sums import Entry
-from orders.reports.daily_taxes import RateSum
-from orders.reports.offline_taxes import OFFLINE_REFUND
+from orders.reports.ledger import OFFLINE_REFUND
 
 # Each figure's column in the file, and its label.
 OFFLINE_FIGURES = {
@@ -32,7 +31,6 @@ _COLUMNS = {
     OFFLINE_REFUND: ("tax_refunded_offline", -1),
 }
 _NOTES = {None: UNTAXED.name, "": UNSTATED.name}
-PENDING = "Still being calculated"
 
 
 @dataclass(slots=True)
@@ -54,19 +52,13 @@ def rate_lines(recorded: Iterable[Entry]) -> list[RateLine]:
     lines: dict[tuple[str, str, str], RateLine] = {}
     for entry in recorded:
         column, sign = _COLUMNS[entry.kind]
-        sums, is_pending = entry.tax_by_rate or [], entry.tax_by_rate is None
-        if is_pending:
-            net = 0 if entry.tax is None else entry.amount - entry.tax
-            sums = [RateSum("", "", has_net=True, net=net, tax=entry.tax or 0)]
-        for country, rate, has_net, net, tax in sums:
-            key = country, rate or "", PENDING if is_pending else _NOTES.get(rate, "")
+        for country, rate, has_net, net, tax in entry.tax_by_rate or ():
+            key = country, rate or "", _NOTES.get(rate, "")
             line = lines.get(key) or lines.setdefault(key, RateLine(*key))
             line.amounts.update({"net_sales": net, "tax_to_report": tax, column: sign * tax})
             if entry.kind != OFFLINE_REFUND:
                 line.amounts["tax"] += tax
-            if entry.tax is None:
-                line.incomplete |= {"net_sales", "tax", "tax_to_report", column}
-            elif not has_net:
+            if not has_net:
                 line.incomplete.add("net_sales")
     if all(line.note == UNTAXED.name and not line.country for line in lines.values()):
         return []

@@ -7,14 +7,15 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
-from django.db.models import Sum
 from django.utils import timezone
 
 from audit.snapshot import consistent_snapshot
+from orders.base.inline import page_query_plan
 from orders.handlers.registry import coverage_of
+from orders.journal.book import book_for_report
 from orders.models import BalanceTransaction, Merchant
 from orders.reports.daily_sums import Entry
-from orders.reports.ledger import BALANCE, OFFLINE_REFUNDS, PENDING, RECORDS, entries
+from orders.reports.ledger import BALANCE, JOURNAL, OFFLINE_REFUND, PENDING, UNRELATED, entries
 from orders.reports.money_movements import overdue_balances, read_until_by_handler
 from orders.reports.totals import start_of_day
 
@@ -62,6 +63,8 @@ class Period:
 
     `read_until` says, by handler, up to when `reported` has the provider's balance transactions.
     `overdue` has the handlers for which that is too early, with None for one never read.
+    `unrelated` are the transactions of payments without an order, as from the merchant's own site.
+    `recorded` is the journal, which still lacks changes of `unbooked` orders.
     """
 
     merchant: Merchant
@@ -69,7 +72,9 @@ class Period:
     end: datetime
     recorded: list[Entry]
     reported: list[Entry]
+    unrelated: list[Entry]
     pending: list[Entry]
+    unbooked: int
     read_until: dict[str, datetime]
     overdue: dict[str, datetime | None]
 
@@ -88,18 +93,21 @@ def period_totals(merchant: Merchant, *, first: date, last: date) -> list[Curren
     return totals_of(read_period(merchant, first=first, last=last))
 
 
-def read_period(merchant: Merchant, *, first: date, last: date, with_tax: bool = False) -> Period:
+def read_period(merchant: Merchant, *, first: date, last: date) -> Period:
     """Read the days from `first` to `last` inclusive, in the merchant's time zone."""
     zone = ZoneInfo(merchant.time_zone)
     begin, end = start_of_day(first, zone), start_of_day(last + timedelta(days=1), zone)
-    sources = (*RECORDS, OFFLINE_REFUNDS) if with_tax else RECORDS
-    with consistent_snapshot():
+    unbooked = book_for_report([merchant.id])
+    with consistent_snapshot(), page_query_plan():
+        balance = list(entries(merchant, BALANCE, begin=begin, end=end))
         return Period(
             merchant=merchant,
             begin=begin,
             end=end,
-            recorded=list(entries(merchant, *sources, begin=begin, end=end, with_tax=with_tax)),
-            reported=list(entries(merchant, BALANCE, begin=begin, end=end)),
+            recorded=list(entries(merchant, JOURNAL, begin=begin, end=end)),
+            unbooked=unbooked,
+            reported=[entry for entry in balance if entry.kind != UNRELATED],
+            unrelated=[entry for entry in balance if entry.kind == UNRELATED],
             pending=list(entries(merchant, *PENDING, begin=begin, end=end)),
             read_until=read_until_by_handler(merchant.id),
             overdue=overdue_balances(merchant.id, begin=begin, end=end, now=timezone.now()),
@@ -108,10 +116,22 @@ def read_period(merchant: Merchant, *, first: date, last: date, with_tax: bool =
 
 def offline_refunds_of(period: Period) -> dict[str, int]:
     """Sum by currency the refunds recorded as paid another way. Totals exclude them."""
-    refunds = OFFLINE_REFUNDS.counted(period.merchant).filter(
-        created_at__gte=period.begin, created_at__lt=period.end
-    )
-    return dict(refunds.order_by().values_list("order__currency").annotate(Sum("amount")))
+    sums: Counter[str] = Counter()
+    for entry in period.recorded:
+        if entry.kind == OFFLINE_REFUND:
+            sums[entry.currency] -= entry.amount
+    return dict(sums)
+
+
+def other_activity_of(period: Period) -> dict[str, tuple[int, int | None]]:
+    """Sum by currency the gross and fees of payments without an order. None is an unknown fee."""
+    sums: dict[str, Counter[str]] = defaultdict(Counter)
+    for entry in period.unrelated:
+        sums[entry.currency].update(gross=entry.amount, fees=entry.fee, unknown=entry.unknown_fees)
+    return {
+        currency: (each["gross"], None if each["unknown"] else each["fees"])
+        for currency, each in sorted(sums.items())
+    }
 
 
 def totals_of(period: Period) -> list[CurrencyTotals]:
@@ -119,11 +139,11 @@ def totals_of(period: Period) -> list[CurrencyTotals]:
     sums: dict[str, dict[date, Counter[str]]] = defaultdict(lambda: defaultdict(Counter))
     for entry in period.recorded:
         day = sums[entry.currency][entry.day]
-        day["recorded"] += 1
-        day["unread"] += not period.is_read(entry)
+        if entry.kind != OFFLINE_REFUND and (entry.count or entry.amount):  # at the provider
+            day["recorded"] += 1
+            day["unread"] += not period.is_read(entry)
         day[entry.kind] += entry.amount
-        if entry.kind == Kind.CHARGE:
-            day["payments"] += entry.count if entry.amount > 0 else -entry.count
+        day["payments"] += entry.count if entry.kind == Kind.CHARGE else 0
     for entry in period.reported:
         day = sums[entry.currency][entry.day]
         day["reported"] += entry.kind != Kind.PAYOUT

@@ -5,27 +5,30 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from datetime import date, timedelta
-from functools import partial
-from typing import Any
+from datetime import date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from django.db.models import Case, Exists, OuterRef, Q, QuerySet, Subquery, Sum, When
-from django.db.models.functions import Coalesce
+from django.db.models.functions import Coalesce, Sign
+from django.db.models.lookups import Exact
 
 from orders.base.inline import Inline, exists_per_row
-from orders.core.mode_filters import counted_for
 from orders.handlers.registry import label_of
-from orders.models import BalanceTransaction, ExternalMovement, Operation, Order
-from orders.reports.daily_sums import Source
-from orders.reports.ledger import RECORDS, entries, external_refunds, open_operations
+from orders.models import BalanceTransaction, ExternalMovement, JournalRow, Operation, Order
+from orders.reports.ledger import (
+    BALANCE,
+    JOURNAL,
+    OF_ORDERS,
+    OFFLINE_REFUND,
+    external_refunds,
+    open_operations,
+)
 from orders.reports.money_movements import reports_movements
 from orders.reports.period_totals import CurrencyTotals, Period
 from orders.reports.totals import start_of_day
 
 Kind = BalanceTransaction.Kind
 PENDING = ExternalMovement.Status.PENDING
-OF_ORDERS = (Kind.CHARGE, Kind.REFUND, Kind.DISPUTE)
 # Matching costs an index lookup for each balance transaction.
 MAX_MATCHED = 5_000
 MAX_MATCHED_DAYS = 100
@@ -51,8 +54,10 @@ class Reconciliation:
 
 def reconcile(period: Period, totals: list[CurrencyTotals]) -> dict[str, Reconciliation]:
     """Return each currency's reconciliation."""
+    recorded = [entry for entry in period.recorded if entry.kind != OFFLINE_REFUND]
+    period = replace(period, recorded=recorded)
     movements_net: Counter[str] = Counter()
-    for entry in period.reported:
+    for entry in (*period.reported, *period.unrelated):
         if entry.kind != Kind.PAYOUT:
             movements_net[entry.currency] += entry.amount - entry.fee
     reasons: dict[str, Counter[str]] = defaultdict(Counter)
@@ -82,40 +87,39 @@ def _not_reported(period: Period) -> Iterator[Difference]:
         reason = NOT_REPORTED.format(provider)
         if not reports_movements(handler):
             reason = f"Processed by {provider}, which does not report money movements"
-        unread = period.recorded
-        if read_until and read_until > period.begin:
-            unread = list(entries(period.merchant, *RECORDS, begin=read_until, end=period.end))
-        yield from (
-            (each.currency, reason, -each.amount) for each in unread if each.handler == handler
-        )
+        sums = [(each.currency, each.amount) for each in period.recorded if each.handler == handler]
+        if read_until:
+            sums = _sums(_unread(period, handler, read_until))
+        yield from ((currency, reason, -amount) for currency, amount in sums)
 
 
 def _recorded_late(period: Period) -> Iterator[Difference]:
     """Undo `_not_reported` for transactions that were reported before Sarvex recorded them."""
     for handler in period.read_until.keys() & {entry.handler for entry in period.reported}:
         reason = NOT_REPORTED.format(label_of(handler))
-        since = max(period.read_until[handler], period.begin)
-        for source in RECORDS:
-            reported = replace(source, rows=partial(_already_reported, source, period, handler))
-            for entry in reported.read(period.merchant, since, period.end):
-                yield entry.currency, reason, entry.amount
-
-
-def _already_reported(
-    source: Source, period: Period, handler: str, merchant_id: str
-) -> QuerySet[Any]:
-    rows = source.rows(merchant_id).filter(**{source.handler: handler}).alias(gross=source.amount)
-    same = _transactions(period).exclude(payment=Inline("")).filter(gross=OuterRef("gross"))
-    if rows.model is Order:
-        same = same.filter(kind=Kind.CHARGE, payment=OuterRef("payment_reference"))
-    else:
+        same = _transactions(period).exclude(payment=Inline(""))
         same = same.filter(
-            payment=OuterRef("order__payment_reference"), source=OuterRef("reference")
+            Q(Exact(OuterRef("reference"), ""), kind=Kind.CHARGE) | Q(source=OuterRef("reference")),
+            Exact(Sign("gross"), Sign(OuterRef("amount"))),
+            payment=OuterRef("order__payment_reference"),
         )
-    return rows.filter(exists_per_row(same))
+        rows = _unread(period, handler, period.read_until[handler]).filter(exists_per_row(same))
+        yield from ((currency, reason, amount) for currency, amount in _sums(rows))
+
+
+def _unread(period: Period, handler: str, read_until: datetime) -> QuerySet[JournalRow]:
+    rows = JOURNAL.between(period.merchant, max(read_until, period.begin), period.end)
+    rows = rows.exclude(type=JournalRow.Type.OFFLINE_REFUND)
+    return rows.filter(handler=handler, occurred_at__gt=read_until)
+
+
+def _sums(rows: QuerySet[JournalRow]) -> list[tuple[str, int]]:
+    return list(rows.values_list("currency").annotate(Sum("amount")).order_by())
 
 
 def _adjustments(period: Period) -> Iterator[Difference]:
+    for entry in period.unrelated:
+        yield entry.currency, WITHOUT_ORDER, entry.amount - entry.fee
     for entry in period.reported:
         if entry.kind == Kind.OTHER:
             yield entry.currency, ADJUSTMENTS, entry.amount
@@ -124,12 +128,7 @@ def _adjustments(period: Period) -> Iterator[Difference]:
 
 
 def _transactions(period: Period) -> QuerySet[BalanceTransaction]:
-    return BalanceTransaction.objects.filter(
-        counted_for(period.merchant, BalanceTransaction),
-        merchant=period.merchant,
-        made_at__gte=period.begin,
-        made_at__lt=period.end,
-    )
+    return BALANCE.between(period.merchant, period.begin, period.end)
 
 
 def _pending_refunds(period: Period) -> Iterator[Difference]:
@@ -163,7 +162,7 @@ def _unmatched(period: Period) -> Iterator[Difference]:
     if not on_days:
         return
     orders = Order.objects.filter(merchant=period.merchant, payment_reference=OuterRef("payment"))
-    rows = _transactions(period).filter(on_days, kind__in=OF_ORDERS)
+    rows = _transactions(period).filter(on_days, figure__in=OF_ORDERS)
     paid = orders.annotate(at=Coalesce("captured_at", "created_at"))
     outside = paid.exclude(at__gte=period.begin, at__lt=period.end)
     matched = rows.annotate(

@@ -6,16 +6,16 @@ from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from django.db import transaction
-from django.db.models import Max, Min
+from django.db.models import Max, Q
 
-from orders.models import DailyRollup, Merchant, Operation
-from orders.reports.daily_sums import Source
-from orders.reports.ledger import BALANCE, RECORDS, open_operations
+from orders.journal.book import book
+from orders.models import DailyRollup, Merchant
+from orders.models.daily_rollups import CLOSED_AFTER
+from orders.reports.daily_sums import Journal, Source
+from orders.reports.ledger import BALANCE, JOURNAL
 from orders.reports.money_movements import read_until_by_handler
 from orders.reports.totals import start_of_day
 
-# A day is summed once no transaction or late list can add to it.
-CLOSED_AFTER = timedelta(days=1)
 # Recent days are summed again on every run, which repairs a write that raced the last run.
 RECOMPUTE_WINDOW = timedelta(days=7)
 # Short, because an invalidation waits for the batch while it holds an order's lock.
@@ -26,31 +26,29 @@ MAX_ATTEMPTS = 3
 
 def roll_up(merchant: Merchant, *, now: datetime) -> None:
     """Sum the merchant's closed days that have no rollup yet."""
-    DailyRollup.objects.filter(merchant=merchant).exclude(time_zone=merchant.time_zone).delete()
-    refunds = open_operations(merchant.id).filter(type=Operation.Type.REFUND)
-    # An open refund counts on the day it was sent once it succeeds.
-    open_since = {
-        DailyRollup.Source.REFUNDS.value: refunds.aggregate(at=Min("created_at"))["at"] or now,
-        # A late or failing provider must not hold up the others: its rows invalidate their days.
-        DailyRollup.Source.BALANCE.value: max(
-            read_until_by_handler(merchant.id).values(), default=None
-        ),
-    }
-    for source in (*RECORDS, BALANCE):
-        if source.rollup and (since := open_since.get(source.rollup, now)):
-            for _ in range(MAX_ATTEMPTS):
-                if _extend(merchant, source, closed_before=min(since, now) - CLOSED_AFTER):
-                    break
+    is_current = Q(time_zone=merchant.time_zone, source__in=DailyRollup.Source.values)
+    DailyRollup.objects.filter(~is_current, merchant=merchant).delete()
+    # A late or failing provider must not hold up the others: its rows invalidate their days.
+    read_until = max(read_until_by_handler(merchant.id).values(), default=None)
+    sources: list[tuple[Source | Journal, datetime | None]] = [
+        (JOURNAL, now),
+        (BALANCE, read_until),
+    ]
+    for source, until in sources:
+        for _ in range(MAX_ATTEMPTS):
+            if not until or _extend(merchant, source, closed_before=min(until, now) - CLOSED_AFTER):
+                break
 
 
 def rebuild(merchant_id: str, *, now: datetime) -> None:
     """Sum all of a merchant's days again, after rows were written with dates in the past."""
+    book(Q(merchant=merchant_id))
     for source in DailyRollup.Source.values:
         DailyRollup.invalidate(merchant_id, source, since=datetime.fromtimestamp(0, UTC))
     roll_up(Merchant.objects.get(id=merchant_id), now=now)
 
 
-def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> bool:
+def _extend(merchant: Merchant, source: Source | Journal, *, closed_before: datetime) -> bool:
     """Sum the source's days in batches. Return False if another writer interrupted that."""
     zone = ZoneInfo(merchant.time_zone)
 
@@ -62,11 +60,8 @@ def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> b
     until = midnight(closed_before)
     if done_until := rollups.aggregate(at=Max("ends_at"))["at"]:
         begin = min(done_until, until - RECOMPUTE_WINDOW)
-        earlier = rollups.filter(tax_by_rate__isnull=True)
-        if source.tax_sign and (untaxed := earlier.aggregate(on=Min("day"))["on"]):
-            begin = min(begin, start_of_day(untaxed, zone))  # summed by an earlier release
     else:
-        begin = source.counted(merchant).aggregate(at=Min(source.at))["at"] or until
+        begin = source.first_at(merchant, None, until) or until
     begin = midnight(begin)
     while begin < until:
         end = min(midnight(begin + BATCH), until)
@@ -75,10 +70,7 @@ def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> b
                 return False
             stored.exclude(excludes_tests=merchant.is_live).delete()
             # An invalidation since the last batch can have left earlier rows without a sum.
-            skipped = source.counted(merchant).filter(**{f"{source.at}__lt": begin})
-            if done_until := rollups.aggregate(at=Max("ends_at"))["at"]:
-                skipped = skipped.filter(**{f"{source.at}__gte": done_until})
-            if skipped.aggregate(at=Min(source.at))["at"]:
+            if source.first_at(merchant, rollups.aggregate(at=Max("ends_at"))["at"], begin):
                 return False
             rollups.filter(ends_at__gt=begin, ends_at__lte=end).delete()
             DailyRollup.objects.bulk_create(
@@ -91,7 +83,7 @@ def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> b
                         ends_at=start_of_day(entry.day + timedelta(days=1), zone),
                         **entry._asdict(),
                     )
-                    for entry in source.read(merchant, begin, end, with_tax=True)
+                    for entry in source.read(merchant, begin, end)
                 ),
                 ignore_conflicts=True,
             )

@@ -21,12 +21,14 @@ from audit.queries import attempts_between
 from idempotency.fingerprints import fingerprint
 from idempotency.responses import Claim
 from orders.core.mode_filters import IS_COUNTED
-from orders.models import Merchant, Operation, Order
+from orders.journal.book import book_for_report, unbooked_notice
+from orders.models import JournalRow, Merchant, Operation, Order
 from orders.reconciliation.read_balances import read_balance
 from orders.reports.export_list import record_export
 from orders.reports.exports import (
     CsvFormat,
     csv_lines,
+    journal_rows,
     mutation_rows,
     operation_rows,
     order_rows,
@@ -116,6 +118,19 @@ def _operations(scope: ExportScope) -> Iterator[list[str]]:
     return operation_rows(rows, csv_format=scope.csv_format, external=external)
 
 
+def _journal(scope: ExportScope) -> Iterator[list[str]]:
+    notice = unbooked_notice(book_for_report(scope.merchant_ids))
+    rows = JournalRow.objects.filter(
+        IS_COUNTED,
+        merchant__in=scope.merchant_ids,
+        booked_on__gte=scope.begin.date(),
+        booked_on__lt=scope.end.date(),
+    )
+    yield from journal_rows(rows, csv_format=scope.csv_format)
+    if notice:
+        yield [f"Not complete: {notice}"]
+
+
 def _audit_log(scope: ExportScope) -> Iterator[list[str]]:
     rows = attempts_between(scope.merchant_ids, begin=scope.begin, end=scope.end)
     return mutation_rows(rows, csv_format=scope.csv_format)
@@ -123,6 +138,7 @@ def _audit_log(scope: ExportScope) -> Iterator[list[str]]:
 
 FILES = {
     "money-movements": File("Money movements", "orders.view_order", _movements),
+    "journal": File("Journal, by tax rate", "orders.view_order", _journal),
     "orders": File("Orders", "orders.view_order", _orders),
     "operations": File(
         "Charges, refunds, supplier payouts and other operations",

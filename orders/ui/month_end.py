@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import date, datetime, timedelta
+from itertools import islice
 from typing import Any
 from urllib.parse import urlencode
 from zoneinfo import ZoneInfo
@@ -30,6 +31,7 @@ from orders.reports.month_report import (
     MonthReport,
     month_report,
     rate_figures,
+    unassigned_orders,
 )
 from orders.reports.month_taxes import OFFLINE_FIGURES, RATE_FIGURES, RateLine
 from orders.reports.totals import start_of_day
@@ -44,10 +46,11 @@ from orders.ui.exports import (
     send_file,
 )
 from orders.ui.merchant_choice import MerchantField, suggested_merchants
-from orders.ui.totals import NOT_REPORTED
+from orders.ui.totals import NOT_REPORTED, period_notes
 from orders.ui.viewer import Viewer
 
 MAX_PAYOUTS = 200  # on the page; the file has all
+MAX_UNASSIGNED = 20
 SUMS = ("net", "tax", "tax_to_report")
 
 
@@ -91,8 +94,11 @@ def month_end(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
             return _send(request, viewer, merchant, month, now=now)
         values["month"] = f"{month:%Y-%m}"  # the form shows the default
         form.offer_months(today, month)
+        report = month_report(merchant, month, now=now)
         context |= {
-            **_context(month_report(merchant, month, now=now)),
+            **_context(report),
+            **period_notes(report.period),
+            **_unassigned(report, viewer),
             "shop": merchant,
             "month": f"{month:%B %Y}",
             "is_running": today < next_month(month),
@@ -156,6 +162,21 @@ def _context(report: MonthReport) -> dict[str, Any]:
         ],
         "payouts": listed and {"rows": listed[:MAX_PAYOUTS], "has_more": len(listed) > MAX_PAYOUTS},
         "paid": [(code.upper(), format_amount(amount, code)) for code, amount in paid_sums],
+    }
+
+
+def _unassigned(report: MonthReport, viewer: Viewer) -> dict[str, Any]:
+    orders = list(islice(unassigned_orders(report.period), MAX_UNASSIGNED + 1))
+    return {
+        "unassigned": [
+            (
+                viewer.url("purchase", purchase_id=order.id),
+                order.name,
+                format_amount(amount, order.currency),
+            )
+            for order, amount in orders[:MAX_UNASSIGNED]
+        ],
+        "has_more_unassigned": len(orders) > MAX_UNASSIGNED,
     }
 
 

@@ -14,6 +14,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_safe
 
 from orders.currencies import format_amount
+from orders.journal.book import unbooked_notice
 from orders.models import Merchant
 from orders.reports import period_totals
 from orders.reports.period_totals import Amounts
@@ -128,6 +129,20 @@ def fees_text(amounts: Amounts, currency: str) -> str:
     return format_amount(amounts.fees, currency) + ("" if amounts.fees_complete else " so far")
 
 
+def period_notes(period: period_totals.Period) -> dict[str, Any]:
+    """Return the context for what a report's figures leave out."""
+    other_activity = []
+    for code, (gross, fees) in period_totals.other_activity_of(period).items():
+        other_activity += [
+            (f"Payments less refunds and disputes, {code.upper()}", format_amount(gross, code)),
+            (
+                f"Their fees, {code.upper()}",
+                NOT_REPORTED if fees is None else format_amount(fees, code),
+            ),
+        ]
+    return {"unbooked": unbooked_notice(period.unbooked), "other_activity": other_activity}
+
+
 def _figures(merchant: Merchant, first: date, last: date) -> dict[str, Any]:
     period = period_totals.read_period(merchant, first=first, last=last)
     currencies = period_totals.totals_of(period)
@@ -136,6 +151,7 @@ def _figures(merchant: Merchant, first: date, last: date) -> dict[str, Any]:
     length = (last - first).days + 1
     days = [first + timedelta(days=n) for n in range(length if length <= MAX_CHART_DAYS else 0)]
     return {
+        **period_notes(period),
         "currencies": [
             _currency_totals(each, reconciliations[each.currency], days) for each in currencies
         ],

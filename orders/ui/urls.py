@@ -95,9 +95,10 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (f"{PURCHASE}/comments", "comments", comments),
     (f"{PURCHASE}/comments/<comment-id:comment_id>/done", "follow-up", followed_up),
     ("search", "search", search_page),
-    ("dashboard", "dashboard", dashboard),
-    ("totals", "totals", totals),
-    ("month-end", "month-end", month_end),
+    # These three write the journal, and then read their figures from one snapshot.
+    ("dashboard", "dashboard", writes_on_get(dashboard)),
+    ("totals", "totals", writes_on_get(totals)),
+    ("month-end", "month-end", writes_on_get(month_end)),
     ("exports", "exports", writes_on_get(exports)),
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
     *(

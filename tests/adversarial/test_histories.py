@@ -14,6 +14,7 @@ import pytest
 from orders.models import Operation, OrphanCharge, ProviderEvent
 from orders.webhooks.publish import publish_events
 from tests.adversarial.histories import History
+from tests.support.providers.journal import assert_journal_matches
 from tests.support.providers.variants import VARIANTS
 from tests.support.runner import proof
 
@@ -85,6 +86,7 @@ def check_orders_match_payments(history):
             paid_checkouts.append(order["checkout_session_id"])
     assert orders == {}, "an order has no payment"
     assert len(paid_checkouts) == len(set(paid_checkouts)), "a checkout was paid twice"
+    assert_journal_matches(history.shop, history.provider.payments())
 
 
 def check_webhooks_match_orders(shop):

@@ -27,6 +27,7 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import let_days_pass, post_cancel
 from tests.support.database.databases import drop_database, switch_timeline
 from tests.support.database.restores import after_restore
+from tests.support.providers.journal import assert_journal_matches
 from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.support.shops.shop import Reply, Shop, new_key, open_shop
 
@@ -172,3 +173,4 @@ class TestRequestsFromBeforeARestore:
         assert set(by_checkout.values()) | set(by_request.values()) <= {1}
         assert not sent & history.cancelled
         assert {charge["id"] for charge in charges} <= known
+        assert_journal_matches(shop, shop.provider().payments())

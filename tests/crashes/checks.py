@@ -10,13 +10,14 @@ from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.models import CheckoutSession, Operation, Order
 from tests.crashes.cells import Cell
 from tests.crashes.intentions import ClientRequest
+from tests.support.providers.journal import assert_journal_matches
 from tests.support.shops.shop import Reply
 
 
 def check(
     request: ClientRequest, cell: Cell, response: Reply | None, *, released: str = ""
 ) -> None:
-    """Check the provider, order, keys, response, audit log and outbox.
+    """Check the provider, order, keys, response, audit log, outbox and journal.
 
     `released` is the id of an unsent operation that staff or a cancellation ended, before a new
     attempt got `response`.
@@ -33,6 +34,7 @@ def check(
     _check_response(request, cell, operation, response)
     _check_audit_log(request, times)
     _check_outbox(request, times)
+    assert_journal_matches(request.shop, request.shop.provider().payments())
 
 
 def _check_order(request: ClientRequest, times: int) -> None:

@@ -110,6 +110,7 @@ CAUSES: list[tuple[str, dict[str, str]]] = [
     ("SarvexComparisonFoundDifference", open_finding("captured_more_than_agreed")),
     ("SarvexComparisonFoundDifference", open_finding("spending_differs")),
     ("SarvexComparisonFoundDifference", open_finding("mandate_sums_differ")),
+    ("SarvexComparisonFoundDifference", open_finding("journal_differs")),
     ("SarvexComparisonFoundDifference", open_finding("wrong_mode")),
     ("SarvexComparisonFoundDifference", open_finding("orphan_payout")),
     ("SarvexCardWriteFailing", open_finding("card_write_failing")),

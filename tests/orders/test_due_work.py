@@ -91,6 +91,7 @@ class TestTasks:
         acme.bought()
         publish_events()
         assert_due_until_run("orders.index_orders")
+        assert_due_until_run("orders.book_orders")
         assert due() == set()
 
         acme.let_time_pass(3600)

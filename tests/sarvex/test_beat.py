@@ -58,6 +58,7 @@ class TestQueues:
             "orders.copy_revocations": "long",
             "orders.finish_restore": "long",
             "orders.announce_holds": "long",
+            "orders.book_orders": "long",
             "orders.prune": "long",
         }
 

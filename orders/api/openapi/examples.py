@@ -20,6 +20,7 @@ from orders.core.api_objects.checkout_documents import (
     PurchaseDocument,
     checkout_document,
 )
+from orders.core.api_objects.journal_documents import JournalRowDocument
 from orders.core.api_objects.operation_documents import (
     operation_and_order_document,
     operation_document,
@@ -37,7 +38,7 @@ from orders.core.rules.mandate_rules import (
 )
 from orders.core.spending.mandate_usage import Sums, Usage
 from orders.errors import ServiceError, problem
-from orders.models import CheckoutSession, Mandate, Merchant, Operation, Order
+from orders.models import CheckoutSession, JournalRow, Mandate, Merchant, Operation, Order
 from orders.payouts.execute_mandate import NOTHING_PAID
 from orders.purchases.keys import ArrivalDocument, IdempotencyKeyDocument
 
@@ -231,6 +232,27 @@ MUTATION = mutation_document(
         to_status="shipped",
         preconditions=[{"name": "status", "passed": True}],
         request_id=_REQUEST_ID,
+    )
+)
+JOURNAL_ROW = JournalRowDocument.of(
+    JournalRow(
+        id=1,
+        order_id=_ORDER_ID,
+        entry=1,
+        type=JournalRow.Type.CAPTURE,
+        is_correction=False,
+        occurred_at=AT,
+        booked_on=AT.date(),
+        handler="stripe",
+        livemode=True,
+        currency="eur",
+        country="DE",
+        tax_name="Tax (DE)",
+        tax_rate="19",
+        has_net=True,
+        amount=11900,
+        net=10000,
+        tax=1900,
     )
 )
 ANOMALY = AnomalyDocument.of(

@@ -26,6 +26,7 @@ from orders.api.validation.checkout_inputs import CheckoutInput, CompleteInput
 from orders.api.validation.inputs import EmptyInput
 from orders.core.api_objects.audit_documents import MutationDocument
 from orders.core.api_objects.checkout_documents import CheckoutSessionDocument
+from orders.core.api_objects.journal_documents import JournalRowDocument
 from orders.core.api_objects.operation_documents import (
     OperationDocument,
     OperationWithOrderDocument,
@@ -309,6 +310,18 @@ LOOK_UP_OPERATION = describe_route(
     request=EmptyInput,
     codes=(*BODY_ERRORS, *KEY_ERRORS),
     notes=LOST,
+)
+LIST_JOURNAL = describe_route(
+    "listJournal",
+    "List the journal",
+    page("A page of journal rows.", JournalRowDocument, examples.JOURNAL_ROW),
+    parameters=[
+        query("since", "The first `date`, such as 2026-12-01.", OpenApiTypes.DATE),
+        query("until", "The last `date`, inclusive.", OpenApiTypes.DATE),
+        query("order_id", "Only return this order's rows."),
+        query("livemode", "Defaults to what reports count: a live merchant's omit tests.", bool),
+        *PAGE,
+    ],
 )
 LIST_MUTATIONS = describe_route(
     "listMutations",

@@ -26,6 +26,7 @@ from orders.handlers.paypal.reports import PAYMENT, REFUND
 COVERAGE = BalanceCoverage(
     delay=reports.DELAY,
     kept_for=REPORT_HISTORY,
+    names_own_payments=True,
     limits="PayPal does not say which sales a bank payout contains. The cost of a currency"
     " conversion is part of its exchange rate, and is not listed as a fee.",
 )

@@ -17,8 +17,7 @@ from orders.handlers.shop_pay.receipts import quoted
 from orders.handlers.shop_pay.records import Order, money, text, timestamp
 
 COVERAGE = BalanceCoverage(
-    limits="Fees and bank payouts cover the whole Shopify Payments account, including the shop's"
-    " other sales. Shopify does not state the tax on its fees."
+    limits="Shopify does not state the tax on its fees.", names_own_payments=True
 )
 PAYOUT_REVERSALS = ("TRANSFER_CANCEL", "TRANSFER_FAILURE")
 KINDS = {

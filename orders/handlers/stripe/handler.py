@@ -15,7 +15,7 @@ from django.utils.functional import cached_property
 from orders.base.keywords import renamed
 from orders.base.refund_reasons import REASON_CODES
 from orders.clock import RemoteClock
-from orders.handlers.balance import BalanceTransactionData
+from orders.handlers.balance import BalanceCoverage, BalanceTransactionData
 from orders.handlers.base import (
     ChargeRequest,
     ForgedEvent,
@@ -60,6 +60,7 @@ class StripeHandler(Handler):
     replays = "stored"
     id_prefixes: Mapping[str, tuple[str, ...]] = {"charge": CHARGE_IDS, "refund": REFUND_IDS}
     supports_partial_capture = True
+    balance_coverage = BalanceCoverage(names_own_payments=True)
     capabilities = Capabilities(label="Stripe", test_token="pm_card_visa")  # noqa: S106
     credential_schema = CredentialSchema(
         fields=(

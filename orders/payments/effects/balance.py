@@ -26,7 +26,6 @@ from orders.core.rules.item_rules import ItemChoice, released_by
 from orders.core.rules.transitions import apply_transition, ends_refunded, preconditions
 from orders.models import (
     CheckoutSession,
-    DailyRollup,
     ExternalMovement,
     Operation,
     Order,
@@ -80,8 +79,6 @@ def captured_amount_corrected(order: Order, amount: int, *, origin: Origin) -> R
     if amount > order.amount_captured:
         refunded_items.captured_more(order)
     order.amount_captured = amount
-    source = DailyRollup.Source.CAPTURES if order.captured_at else DailyRollup.Source.PAYMENTS
-    DailyRollup.invalidate(order.merchant_id, source, since=order.captured_at or order.created_at)
     return _update_statuses(order, origin=origin)
 
 

@@ -12,7 +12,7 @@ from orders.accounting.refunds_owed import UncoveredRefunds
 from orders.base.order_items import BOUNCED, PENDING, RELEASED, SUCCEEDED, ItemRefund, restocked
 from orders.core.failed_refunds import max_repaid, unreplaced_failures
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
-from orders.models import DailyRollup, ExternalMovement, Operation, Order
+from orders.models import ExternalMovement, Operation, Order
 from orders.payments.effects import stock
 
 
@@ -28,6 +28,8 @@ def hold(order: Order, choice: ItemChoice, paid: int, *, retry_of: str = "") -> 
         }
         if OFFLINE in choice.covers and order.amount_kept <= order.amount_refunded_offline:
             items["covers"][OFFLINE] = choice.covers[OFFLINE]  # the last money is never unassigned
+        if uncaptured_reference(order) in items["covers"]:
+            items["retaxes_shipping"] = True
     if (repays := max_repaid(order, items, retry_of=retry_of)) is not None:
         items["repays"] = repays
     if choice.replaces and (repays != 0 or retry_of):
@@ -234,10 +236,3 @@ def _release(order: Order, items: ItemRefund) -> None:
 
 def _replace(order: Order, old: ItemRefund, new: ItemRefund) -> None:
     order.item_refunds = [new if entry is old else entry for entry in order.item_refunds or ()]
-    if old.get("covers") and order.checkout.tax_amount:  # earlier amounts now have another tax
-        sources = DailyRollup.Source
-        for source in (
-            sources.CAPTURES if order.captured_at else sources.PAYMENTS,
-            sources.REFUNDS,
-        ):
-            DailyRollup.invalidate(order.merchant_id, source, order.captured_at or order.created_at)

@@ -70,6 +70,7 @@ def _merchant_context(
     context |= {
         "dates": PeriodForm(today=today, initial=period.query),
         "period": period,
+        "unbooked": report.unbooked,
         "overdue": report.overdue,
         "sync_errors": reading_errors([merchant.id]),
         "totals_query": urlencode(scope | period.query),

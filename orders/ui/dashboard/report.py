@@ -7,8 +7,8 @@ from datetime import datetime
 from urllib.parse import urlencode
 from zoneinfo import ZoneInfo
 
-from orders.base.inline import page_query_plan
 from orders.handlers.registry import label_of
+from orders.journal.book import unbooked_notice
 from orders.models import Merchant
 from orders.reports.attempt_counts import Attempts, attempt_counts
 from orders.reports.balance_gaps import late_syncs
@@ -38,8 +38,7 @@ class Report:
     ) -> None:
         self.merchant, self.period, self.is_staff = merchant, period, viewer.is_staff
         self._orders_url, self._totals_url = viewer.url("purchases"), viewer.url("totals")
-        with page_query_plan():
-            self._ledger = read_period(merchant, first=period.first, last=period.last)
+        self._ledger = read_period(merchant, first=period.first, last=period.last)
         self._late_syncs = late_syncs(self._ledger, now=now)
         counts = attempt_counts(merchant, first=period.first, last=period.last, now=now)
         self._money = {each.currency: each for each in totals_of(self._ledger)}
@@ -50,6 +49,10 @@ class Report:
         """The currencies with any activity, the merchant's own first."""
         codes = {*self._money, *self._attempts}
         return sorted(codes, key=lambda code: (code != self.merchant.currency, code))
+
+    @property
+    def unbooked(self) -> str:
+        return unbooked_notice(self._ledger.unbooked)
 
     @property
     def overdue(self) -> list[tuple[str, str]]:

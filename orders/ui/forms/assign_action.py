@@ -26,9 +26,7 @@ from orders.ui.forms.item_fields import ItemFields, chosen_items
 from orders.ui.forms.order_actions import OrderAction
 from orders.ui.forms.refund_action import WITHOUT_LIMIT
 
-CHANGES_TAX = (
-    "The amount takes its items' tax on its original date, also in a month that you have filed."
-)
+CHANGES_TAX = "The amount takes its items' tax. The journal gets a correction with today's date."
 
 
 class AssignForm(ItemFields):

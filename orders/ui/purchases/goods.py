@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from orders.accounting.line_stock import LineStock, stock_of
-from orders.accounting.order_account import account_of
+from orders.accounting.order_account import Account, account_of
 from orders.accounting.owed_units import owed_units
 from orders.accounting.paid_amounts import paid_amounts
 from orders.accounting.price_rows import PriceLine, price_rows
@@ -34,6 +34,8 @@ def goods_context(purchase: Purchase) -> dict[str, Any]:
         for line, share in zip(stock_of(order) if order else (), paid, strict=False)
         if order
     ]
+    if account and account.uncaptured:
+        prices = replace(prices, included=[])  # the tax of the total, which was not charged
     unassigned = account.amount_unassigned if account else 0
     rows = [
         ItemRow(
@@ -50,9 +52,18 @@ def goods_context(purchase: Purchase) -> dict[str, Any]:
         "prices": prices,
         # An authorisation, a partial capture or an unpaid checkout has not paid these amounts.
         "is_paid_in_full": order is not None and order.amount_captured == order.amount_total,
+        "captured": _captured(order, account) if order and account else [],
         "unassigned": format_amount(unassigned, checkout.currency) if unassigned else "",
         "awaits_stock": _awaits_catalogue_stock(purchase),
     }
+
+
+def _captured(order: Order, account: Account) -> list[tuple[str, str]]:
+    """Return the rows that follow the total of a partly captured order with tax."""
+    if not (account.uncaptured and order.checkout.tax_amount):
+        return []
+    amounts = {"Captured": order.amount_captured, "Tax captured": account.tax_captured}
+    return [(label, format_amount(amount, order.currency)) for label, amount in amounts.items()]
 
 
 def _counts(line: LineStock, order: Order, *, is_held: bool, is_free: bool) -> list[str]:

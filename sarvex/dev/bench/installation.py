@@ -33,6 +33,7 @@ BACKLOGS = {
     " WHERE delivered_at IS NULL AND parked_at IS NULL ORDER BY due_at LIMIT 1",
     "search indexing": "SELECT FROM orders_order WHERE search IS NULL"
     " ORDER BY created_at DESC LIMIT 1",
+    "the journal": "SELECT FROM orders_unbookedorder LIMIT 1",
     "audit sealing": "SELECT WHERE (SELECT max(id) FROM audit_mutationattempt)"
     " > (SELECT coalesce(max(last_id), 0) FROM audit_link)",
 }
@@ -69,6 +70,7 @@ class Installation:
         database.execute(MAKE_DUE)
         with Celery(broker=self.stack.redis_url) as queue:  # beat would wait up to a minute
             queue.send_task("audit.seal_trail", ignore_result=True)
+            queue.send_task("orders.book_orders", ignore_result=True)
         pools.reset()
         for name, query in BACKLOGS.items():
             while database.execute(query).rowcount:

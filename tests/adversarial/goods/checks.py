@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from decimal import Decimal
 
 from django.utils import timezone
@@ -21,6 +21,8 @@ from tests.adversarial.goods.model import (
 )
 from tests.orders.printing.reading import text_of
 from tests.orders.ui.test_exports import csv_rows
+from tests.support.providers.journal import assert_journal_matches, journal_of
+from tests.support.shops.months import filed, month_file
 
 
 def cents(text):
@@ -106,12 +108,12 @@ def check_provider(shop, sales):
 
 def check_receipt(order, page):
     """Return the receipt's figures under Month end's names, and the tax charged by rate."""
-    text = text_of(page)
+    text = text_of(page).replace("−", "-")
     assert ("Not paid" in text) == (not order.captured), text
     if not order.captured:
         return Counter()
     charges, _, refunds = text.partition("Refunds Date")
-    figures, pair = Counter(), r"([\d.]+) EUR ([\d.]+) EUR"
+    figures, pair = Counter(), r"(-?[\d.]+) EUR ([\d.]+) EUR"
     for rate, net, tax in re.findall(rf"(\d+)% {pair}", charges):
         figures.update(sales=cents(net) + cents(tax), tax_collected=cents(tax))
         figures[int(rate)] = cents(tax)
@@ -124,27 +126,58 @@ def check_receipt(order, page):
     return figures
 
 
-def check_month_end(manager, receipts, orders):
-    rows = csv_rows(manager.client.post(f"/orders/month-end?month={timezone.now():%Y-%m}"))
-    total = next((row for row in rows if row["type"] == "total"), {})
+def check_finished_months(history):
+    for ago, figures in enumerate(reversed(history.filed), start=1):
+        assert filed(month_file(history.shop, ago, history.manager)) == figures, f"{ago=}"
+
+
+def all_months(history):
+    """Return Month end's figures in cents, summed over all months: the total, and each rate."""
+    sums = defaultdict(Counter)
+    for figures in [*history.filed, filed(month_file(history.shop, 0, history.manager))]:
+        for (kind, _, rate), row in figures.items():
+            if kind == "total" or rate:
+                sums[int(rate) if rate else kind].update({n: cents(v) for n, v in row.items()})
+    return sums
+
+
+def check_month_end(history, receipts):
+    orders, rates = history.orders, all_months(history)
+    total = rates.pop("total", Counter())
     names = ("sales", "refunds", "tax_collected", "tax_refunded")
-    assert {name: cents(total.get(name)) for name in names} == {n: receipts[n] for n in names}
-    rates = {int(row["tax_rate"]): row for row in rows if row["country"] == "DE"}
-    assert sum(cents(row["tax"]) for row in rates.values()) == cents(total.get("tax"))
+    assert {name: total[name] for name in names} == {name: receipts[name] for name in names}
+    assert sum(row["tax"] for row in rates.values()) == total["tax"]
+    assert total["disputes"] == history.disputed
     for rate in RATES.values():
-        row = rates.get(rate, {})
+        row = rates[rate]
         ranges = (order.vat_range(rate, order.refunds(SUCCEEDED)) for order in orders)
         minimum, maximum = map(sum, zip(*ranges, strict=True))
-        assert cents(row.get("tax_collected")) == receipts[rate]
-        assert minimum <= cents(row.get("tax")) <= maximum, rate
+        assert row["tax_collected"] == receipts[rate]
+        assert minimum <= row["tax_collected"] - row["tax_refunded"] <= maximum, rate
 
 
-def check_money_movements(manager, receipts):
+def check_journal(history, sale):
+    """Return the order's remaining tax by rate. No refund may be pending."""
+    assert_journal_matches(history.shop, history.shop.provider().payments())
+    taxes = Counter()
+    for row in journal_of(history.shop, f"&order_id={sale.id}"):
+        taxes[row["tax_rate"]] += row["tax_amount"]
+    return {rate: tax for rate, tax in taxes.items() if tax}
+
+
+def check_money_movements(history, receipts):
     """These rows come from the provider's balance, so no refund may be pending."""
     form = {"file": "money-movements", "period": f"{timezone.now():%Y-%m}", "numbers": "point"}
     rows = [
-        row for row in csv_rows(manager.client.post("/orders/exports", form)) if row["order_id"]
+        row
+        for row in csv_rows(history.manager.client.post("/orders/exports", form))
+        if row["order_id"] and row["type"] != "dispute"
     ]
     gross, tax = (sum(cents(row[name]) for row in rows) for name in ("gross", "sales_tax"))
     assert gross == receipts["sales"] - receipts["refunds"]
-    assert tax == receipts["tax_collected"] - receipts["tax_refunded"]
+    months, corrected_later = {}, 0  # the provider has no transaction for these
+    for row in journal_of(history.shop):
+        first = months.setdefault((row["order_id"], row["type"], row["reference"]), row["date"][:7])
+        if row["date"][:7] != first and row["type"] in ("capture", "refund", "bounced_refund"):
+            corrected_later += row["tax_amount"]
+    assert tax + corrected_later == receipts["tax_collected"] - receipts["tax_refunded"]

@@ -18,10 +18,12 @@ from tests.adversarial.goods.model import (
     RATES,
     SHIPPING,
     STOCK,
+    SUCCEEDED,
     Order,
 )
 from tests.adversarial.goods.sale import ADDRESS, Sale
 from tests.support.shops.german_shop import add, add_rate
+from tests.support.shops.months import end_month, filed, month_file
 from tests.support.shops.shop import new_key, open_shop
 from tests.support.shops.stores import create_cart, items
 from tests.support.shops.users import member_of, staff_of
@@ -32,6 +34,7 @@ ACTIONS = [
     for function in vars(module).values()
     if hasattr(function, "applies")
 ]
+MAX_MONTHS = 3  # that end in one history; each is read again after every step
 TAX_CLASSES = {19: "", 7: "reduced"}
 
 
@@ -56,6 +59,7 @@ class History:
         self.manager = member_of(self.shop, "manager")
         self.finance, self.support = staff_of("finance"), staff_of("support")
         self.log, self.sales, self.receipts = [], [], {}
+        self.calendar, self.filed, self.disputed = Random(-seed), [], 0
 
     @property
     def orders(self):
@@ -74,7 +78,30 @@ class History:
                 break
         while sale.order.refunds(PENDING):
             self._run(payments.end_a_pending_refund, sale)
-        checks.check_money_movements(self.manager, sum(self.receipts.values(), Counter()))
+        checks.check_money_movements(self, sum(self.receipts.values(), Counter()))
+        taxes = checks.check_journal(self, sale)
+        if sale.order.captured > sale.order.amount(SUCCEEDED) and self.calendar.random() < 0.6:
+            self._dispute(sale, taxes)
+
+    def _dispute(self, sale, taxes):
+        """A dispute of the whole payment leaves no tax, and winning it returns the same."""
+        amount, end = sale.order.captured, self.calendar.choice(["won", "lost"])
+        self.log.append(f"  dispute, {end}")
+        dispute = self.stripe.dispute(sale.payment, amount=amount, account=self.shop.account)
+        self.shop.catch_up()
+        assert checks.check_journal(self, sale) == {}
+        self._end_month(0.5)
+        self.stripe.move_dispute(dispute["id"], end)
+        self.shop.catch_up()
+        self.disputed += amount * (end == "lost")
+        assert checks.check_journal(self, sale) == (taxes if end == "won" else {})
+        self._check_reports()
+
+    def _end_month(self, probability):
+        if len(self.filed) < MAX_MONTHS and self.calendar.random() < probability:
+            self.log.append("  the month ends")
+            self.filed.append(filed(month_file(self.shop, 0, self.manager)))
+            end_month(self.shop)
 
     def _buy(self):
         """Every buyer tries the code. It works until an order has it that is not cancelled."""
@@ -100,6 +127,7 @@ class History:
         return self.sales[-1]
 
     def _run(self, action, sale):
+        self._end_month(0.1)
         self.log.append(f"  {action.__name__}")
         action(sale)
         self._check(sale)
@@ -116,4 +144,8 @@ class History:
         checks.check_provider(self.shop, self.sales)
         page = self.manager.see(f"/orders/{sale.id}/print-receipt")
         self.receipts[sale.id] = checks.check_receipt(sale.order, page)
-        checks.check_month_end(self.manager, sum(self.receipts.values(), Counter()), self.orders)
+        self._check_reports()
+
+    def _check_reports(self):
+        checks.check_finished_months(self)
+        checks.check_month_end(self, sum(self.receipts.values(), Counter()))

@@ -88,6 +88,10 @@ class Purpose:
     def is_release(self):
         return not self.refund and [money.source for money in self.assigned] == ["uncaptured"]
 
+    @property
+    def is_uncaptured(self):
+        return any(money.source == "uncaptured" and n for money, n in self.assigned.items())
+
 
 class Order:
     def __init__(self, quantities, *, has_code, street):
@@ -277,7 +281,7 @@ class Order:
     def vat_range(self, rate, refunds=()):
         """Return the minimum and maximum VAT charged at a rate, net of the refunds.
 
-        Shipping is taxed like the goods. Money that names no units can have either rate.
+        Shipping is taxed like the captured goods. Money that names no units can have either rate.
         """
 
         def vat_of(amounts):
@@ -291,12 +295,25 @@ class Order:
         vat, unnamed = self.total * average, sum(movement.amount for movement in money)
         if unnamed == self.total or not self.captured:
             return 0, 0
+        rounding, shipping_rate = 2 + len(money), average
+        if releases := [each for each in self.purposes if each.is_uncaptured]:
+            goods = Counter(
+                {sku: price_of(u for u in self.units if u.sku == sku) for sku in PRICES}
+            )
+            goods.subtract(sum((each.amounts for each in releases), Counter()))
+            shipping = SHIPPING - sum(each.shipping for each in releases)
+            is_itemised = all(each.is_release for each in releases) and goods.total()
+            if is_itemised and goods.total() + shipping == self.captured:
+                shipping_rate = vat_of(goods.items()) / goods.total()
+                vat += shipping * (shipping_rate - average)
+            else:  # it is not known which goods were captured
+                rounding += vat_in(SHIPPING, rate)
         for purpose in self.having(SUCCEEDED):
             if paid := min(
                 sum(purpose.shares.get(movement, 0) for movement in money), purpose.price
             ):
-                in_full = vat_of(purpose.amounts.items()) + purpose.shipping * average
+                on_shipping = average if purpose.is_release else shipping_rate
+                in_full = vat_of(purpose.amounts.items()) + purpose.shipping * on_shipping
                 vat -= in_full * paid / purpose.price
                 unnamed -= paid
-        rounding = 2 + len(money)
         return vat - vat_in(unnamed, rate) - rounding, vat + rounding

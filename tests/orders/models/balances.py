@@ -6,16 +6,18 @@ from typing import Any
 
 from django.utils import timezone
 
+from orders.journal.book import book
 from orders.models import (
     AttemptRollup,
     AttemptRollupCursor,
     BalanceReading,
     BalanceTransaction,
     DailyRollup,
+    JournalRow,
     Merchant,
 )
 from tests.audit.rules import Violation
-from tests.orders.models.rows import a_merchant
+from tests.orders.models.rows import a_merchant, an_order
 
 NOW = timezone.now()
 
@@ -75,8 +77,23 @@ def two_attempt_cursors() -> None:
         AttemptRollupCursor.objects.create(merchant=merchant, rolled_until=NOW)
 
 
+def booked_rows():
+    order = an_order()
+    book()
+    return JournalRow.objects.filter(order=order)
+
+
+def book_twice() -> None:
+    row = booked_rows().get()
+    row.id = None
+    row.save(force_insert=True)
+
+
 IMMUTABLE = "balance_transactions_stand"
 VIOLATIONS = [
+    Violation("one_row_per_booking", "an entry booked twice", book_twice),
+    Violation("journal_is_append_only", "a change", lambda: booked_rows().update(tax=1)),
+    Violation("journal_is_append_only", "a deletion", lambda: booked_rows().delete()),
     Violation(
         "one_attempt_rollup_per_period_and_currency", "counted twice", attempts_counted_twice
     ),

@@ -5,8 +5,8 @@ from django.core.management import call_command
 
 from orders.accounting.refund_records import read_account
 from orders.accounting.refunds_owed import amounts_owed
+from orders.journal.booked import booked_movements
 from orders.models import Order, RefundRequest
-from orders.reports.offline_taxes import offline_taxes
 from tests.orders.ui.purchases.test_refunds_owed import fail
 from tests.orders.ui.states import is_listed, purchase
 from tests.support.buyers.order_requests import current, decide, requested
@@ -17,6 +17,11 @@ from tests.support.shops.vat_shop import buy_items
 pytestmark = pytest.mark.slow
 
 OFF_THE_BOOK = {"line_items": [{"index": BOOK, "amount": 500}]}
+
+
+def cash_refunds(order_id):
+    booked = booked_movements([order_id])[order_id]
+    return [(-each.amount, -each.tax) for each in booked if each.type == "offline_refund"]
 
 
 def refunds(order_id):
@@ -470,10 +475,7 @@ class TestCashAtTheCounter:
                 f"/orders/{order_id}/paid-another-way", note="Cash", **{f"returned_{index}": "1"}
             )
 
-        taxes = [
-            sum(each.tax for each in rates.values()) for *_, rates in offline_taxes([order_id])
-        ]
-        assert taxes == [70, 145, 398]
+        assert [tax for _, tax in cash_refunds(order_id)] == [70, 145, 398]
 
     @pytest.mark.parametrize("cash", [{"returned_1": "1"}, {"extra": "9.10"}])
     def test_may_be_repeated_by_a_dashboard_refund_until_both_name_items(self, acme, stripe, cash):
@@ -538,8 +540,7 @@ def test_the_manuals_worked_order_adds_up(acme):
     manager.do(f"{path}/paid-another-way", returned_1="1", restock="on", note="Cash")
 
     assert refunds(order_id) == [(500, 33), (570, 37)]
-    [(_, cash, rates)] = offline_taxes([order_id])
-    assert (cash, sum(taxed.tax for taxed in rates.values())) == (910, 145)
+    assert cash_refunds(order_id) == [(910, 145)]
     assert (acme.order(order_id)["amount_refundable"], sold(acme)) == (2490, {"TEE-L": 1})
 
 

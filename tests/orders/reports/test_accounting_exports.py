@@ -9,7 +9,6 @@ import pytest
 
 from orders.models import Operation
 from orders.reports.exports import operation_rows
-from orders.reports.sales_tax import tax_shares
 from tests.orders.api.payments import payment_of, stripe_client
 from tests.orders.models.rows import an_operation
 from tests.orders.ui.test_exports import csv_rows, download_export
@@ -19,23 +18,6 @@ from tests.support.shops.users import staff_of
 pytestmark = pytest.mark.slow
 
 ALL_TIME = {"since": "2000-01-01", "until": "2999-01-01"}
-
-
-@pytest.mark.parametrize(
-    ("total", "tax", "amounts", "shares"),
-    [
-        (2400, 400, [2400, -1200, -1200], [400, -200, -200]),
-        (2400, 400, [2400, -800, -800, -800], [400, -133, -134, -133]),
-        (1000, 91, [1000, -1, -998, -1], [91, 0, -91, 0]),
-        (2400, 400, [2000, -1000, -1000], [333, -166, -167]),  # a partial capture
-        (2400, 400, [2400, -700, 700, -2400], [400, -117, 117, -400]),  # a bounced refund
-        (2400, 400, [2400, -1200, -2400], [400, -200, -200]),  # refunded and disputed
-        (2400, 400, [2500, -2500], [400, -400]),  # captured beyond the total
-        (2400, 0, [2400, -1200], [0, 0]),
-    ],
-)
-def test_tax_is_proportional_to_the_net_amount(total, tax, amounts, shares):
-    assert tax_shares(amounts, total=total, tax=tax) == shares
 
 
 @pytest.mark.parametrize(("currency", "half"), [("usd", "2.00"), ("jpy", "200")])

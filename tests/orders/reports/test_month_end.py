@@ -14,7 +14,6 @@ from orders.accounting.refund_records import read_account
 from orders.handlers.balance import BalanceCoverage
 from orders.handlers.stripe import StripeHandler
 from orders.models import BalanceReading, DailyRollup, Merchant, Order, Product
-from orders.reports import ledger
 from orders.reports.month_report import month_report
 from orders.reports.period_totals import period_totals
 from orders.reports.rollups import roll_up
@@ -165,19 +164,21 @@ def test_tax_follows_partial_captures_and_bounced_refunds(merchant):
     assert (figures["tax_collected"].amount, figures["tax_refunded"].amount) == (1100, 200)
 
 
-def test_days_rolled_up_by_an_earlier_release_get_their_tax(merchant, monkeypatch):
+def test_the_rollups_of_an_earlier_release_are_ignored_and_deleted(merchant):
     refund(sold(merchant, june(2)), 700, june(3))
-    sold(merchant, june(29))
-    roll_up(merchant, now=JULY)
-    DailyRollup.objects.filter(merchant=merchant).update(tax=None, tax_by_rate=None)
-    assert june_at(merchant)["tax"] == (900, True)
-
-    monkeypatch.setattr(ledger, "MAX_UNTAXED_ROWS", 0)
-    assert june_at(merchant)["tax"] == (None, False)
-    assert june_at(merchant)["sales"] == (7000, True)
+    day = {"day": date(2025, 6, 2), "ends_at": june(3, 0), "last_at": june(2), "time_zone": "UTC"}
+    for source in ("payments", "balance"):
+        DailyRollup.objects.create(
+            merchant=merchant, source=source, count=1, amount=1, fee=1, **day
+        )
+    assert june_at(merchant)["tax"] == (400, True)
 
     roll_up(merchant, now=JULY)
-    assert june_at(merchant)["tax"] == (900, True)
+
+    assert june_at(merchant)["tax"] == (400, True)
+    assert set(DailyRollup.objects.filter(merchant=merchant).values_list("source")) == {
+        ("journal",)
+    }
 
 
 def test_a_refund_returns_the_tax_of_its_own_items(acme, stripe):

@@ -1,13 +1,10 @@
 """The month-end report deducts the tax of refunds that were paid another way."""
 
-from datetime import timedelta
-
 import pytest
-from django.utils import timezone
 
-from orders.models import OfflineRefund
 from tests.orders.reports.test_month_end import downloaded, page_text
 from tests.support.shops.german_shop import buy, open_roastery
+from tests.support.shops.months import end_month, month
 from tests.support.shops.users import member_of
 from tests.support.shops.vat_shop import units
 
@@ -56,10 +53,10 @@ def test_no_tax_is_left_after_a_full_refund(shop, stripe, refunds):
 
 
 def test_an_offline_refund_counts_in_its_own_month_even_without_a_sale(shop, stripe):
-    order, month = buy(shop), timezone.now() - timedelta(days=40)
+    order = buy(shop)
+    end_month(shop)
+
     pay_another_way(shop, stripe, order, MUGS)
 
-    OfflineRefund.objects.filter(order=order).update(created_at=month)
-
-    assert "Tax to report -2.87 EUR" in page_text(shop, f"?month={month:%Y-%m}").replace("−", "-")
-    assert "Tax to report" not in page_text(shop, f"?month={timezone.now():%Y-%m}")
+    assert "Tax to report -2.87 EUR" in page_text(shop, f"?month={month()}").replace("−", "-")
+    assert "Tax to report" not in page_text(shop, f"?month={month(1)}")

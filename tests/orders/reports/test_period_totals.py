@@ -12,7 +12,16 @@ from django.db import connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
-from orders.models import BalanceReading, DailyRollup, ExternalMovement, Merchant, Operation, Order
+from orders.journal.book import book
+from orders.models import (
+    BalanceReading,
+    DailyRollup,
+    ExternalMovement,
+    Merchant,
+    Operation,
+    Order,
+    UnbookedOrder,
+)
 from orders.reconciliation.read_balances import read_balance
 from orders.reports import reconcile_totals
 from orders.reports.money_movements import overdue_balances
@@ -48,12 +57,13 @@ def sold(merchant, at, **fields):
     return an_order(checkout=checkout, created_at=at, **{"payment_handler": "stripe", **fields})
 
 
-def refund(order, amount, at, status="succeeded"):
+def refund(order, amount, at):
     operation = an_operation(
         type="refund", checkout=order.checkout, order=order, amount=amount, created_at=at
     )
-    advance_to(operation, status)
-    Operation.objects.filter(id=operation.id).update(submitted_at=at)
+    advance_to(operation, "submitting")
+    times = {"submitted_at": at, "settled_at": at}
+    Operation.objects.filter(id=operation.id).update(status="succeeded", **times)
     return Operation.objects.filter(id=operation.id)
 
 
@@ -174,13 +184,14 @@ class TestRollups:
         merchant = a_merchant()
         for sale_day in (1, 2, 20):
             sold(merchant, june(sale_day))
+        book()
         try_lock, batches = DailyRollup.try_lock, []
 
         def interrupted(merchant_id, source):
             batches.append(source)
-            if batches == ["payments", "payments"]:
+            if batches == ["journal", "journal"]:
                 sold(merchant, june(day))
-                DailyRollup.invalidate(merchant_id, source, since=june(day))
+                book()
             return try_lock(merchant_id, source)
 
         monkeypatch.setattr(DailyRollup, "try_lock", interrupted)
@@ -192,9 +203,10 @@ class TestRollups:
     def test_yield_to_an_uncommitted_invalidation(self):
         merchant = a_merchant()
         sold(merchant, june(1))
+        book()
 
         with Threads(1) as threads, transaction.atomic():
-            DailyRollup.invalidate(merchant.id, "payments", since=june(1))
+            DailyRollup.invalidate(merchant.id, "journal", since=june(1))
             threads.submit(roll_up, merchant, now=JULY).result(TEST_TIMEOUT)
 
         assert not DailyRollup.objects.filter(merchant=merchant).exists()
@@ -218,19 +230,21 @@ class TestRollups:
             roll_up(merchant, now=now)
             assert (period_totals(merchant, **JUNE), reconciled(merchant, **JUNE)) == before
 
-        DailyRollup.objects.filter(merchant=merchant, source="refunds").update(amount=-1)
+        DailyRollup.objects.filter(merchant=merchant, kind="refund").update(amount=-1)
         assert period_totals(merchant, **JUNE)[0].total.refunds == 1, "the rollup is not used"
 
-    def test_wait_for_an_open_refund(self):
+    def test_include_a_refund_that_succeeds_later_in_its_month(self):
         merchant = a_merchant()
         order = sold(merchant, june(1))
-        pending = refund(order, 500, june(2), "submitting")
         refund(order, 700, june(5))
-        roll_up(merchant, now=JULY)
+        book()
+        roll_up(merchant, now=june(20))
 
-        pending.update(status="succeeded", settled_at=JULY)
+        refund(order, 500, june(2))
+        UnbookedOrder.objects.create(order=order, merchant=merchant, changed_at=june(20))
 
-        assert period_totals(merchant, **JUNE)[0].total.refunds == 1200
+        [usd] = period_totals(merchant, **JUNE)
+        assert (usd.total.refunds, usd.days[date(2025, 6, 2)].refunds) == (1200, 500)
 
 
 class TestTheReconciliation:
@@ -304,12 +318,12 @@ class TestTheReconciliation:
 
         totals, reconciliation = reconciled(merchant, **JUNE)
 
-        assert (totals["usd"].fees, totals["usd"].fees_complete) == (462, False)
+        assert (totals["usd"].fees, totals["usd"].fees_complete) == (331, False)
         assert reconciliation["usd"].differences == {
             "Processed by PayPal, which does not report money movements": -3500,
             "Not yet reported by Stripe": -3500,
             "Converted from EUR": 3800,
-            reconcile_totals.WITHOUT_ORDER: 900,
+            reconcile_totals.WITHOUT_ORDER: 900 - 131,
             reconcile_totals.OTHER_PERIOD: 3500,
             reconcile_totals.ADJUSTMENTS: -100,
         }

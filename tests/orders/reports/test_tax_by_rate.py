@@ -12,7 +12,6 @@ from django.utils import timezone
 
 from orders.mails.receipts import receipt
 from orders.models import DailyRollup, Merchant, Order
-from orders.reports import ledger
 from orders.reports.month_report import month_report
 from orders.reports.rollups import roll_up
 from tests.orders.printing.reading import buyer_path, text_of
@@ -114,18 +113,14 @@ def test_a_dispute_has_the_same_tax_as_in_money_movements(shop, stripe, is_won):
     assert [row[2:] for row in rates[:2]] == net
 
 
-def test_rollups_store_the_rates_and_older_rollups_are_backfilled(shop, monkeypatch):
+def test_rollups_store_the_rates(shop):
     shop.order_action(buy(shop).id, "refund", {"amount": 500})
     merchant, later = Merchant.objects.get(id=shop.id), timezone.now() + timedelta(days=20)
     expected = reported_rates(shop)
-    roll_up(merchant, now=later)
-    assert DailyRollup.objects.filter(merchant=merchant).update(tax_by_rate=None)
-    assert reported_rates(shop) == expected
-
-    monkeypatch.setattr(ledger, "MAX_UNTAXED_ROWS", 0)
-    assert reported_rates(shop) == [("", "Still being calculated", "42.99", "4.81")]
 
     roll_up(merchant, now=later)
+
+    assert DailyRollup.objects.filter(merchant=merchant, source="journal").exists()
     assert reported_rates(shop) == expected
 
 
@@ -162,7 +157,7 @@ class TestPartialCapture:
 
         if is_assigned_later:
             assert shop.order_action(order.id, "capture", {"amount": 2700}).status == 200
-            roll_up(order.merchant, now=timezone.now() + timedelta(days=3))
+            assert len(reported_rates(shop)) == 2
             uncaptured = {"line_items": units(0, 2), "shipping_amount": 480}
             assert shop.order_action(order.id, "assign", uncaptured).status == 200
         else:
@@ -173,7 +168,8 @@ class TestPartialCapture:
             assert "30.00 EUR Discount (TEN) -3.00 EUR" in text.replace("−", "-")
             assert "Total 27.00 EUR Includes tax 1.77 EUR" in text
             assert not any(phrase in text for phrase in ("18.00", "19%", "Reduction"))
-        assert reported_rates(shop) == [("DE", "7", "25.23", "1.77")]
+        corrected = [("DE", "19", "0.00", "0.00")] * is_assigned_later
+        assert reported_rates(shop) == [*corrected, ("DE", "7", "25.23", "1.77")]
 
     def test_of_an_order_with_tax_on_top_adds_up(self, shop):
         mugs = [{"sku": "MUG", "name": "Mug", "quantity": 3, "unit_amount": 1000}]

@@ -30,7 +30,7 @@ def open_roastery(shop: Shop) -> Shop:
     return shop
 
 
-def buy(shop: Shop, country="DE", **fields) -> Order:
+def buy(shop: Shop, country="DE", card="pm_card_visa", **fields) -> Order:
     """Buy two bags of beans and two mugs, for 52.80 without a code."""
     city, postal_code = CITIES[country]
     address = {"name": "Eva Roth", "line1": "Ring 1", "city": city, "postal_code": postal_code}
@@ -43,6 +43,6 @@ def buy(shop: Shop, country="DE", **fields) -> Order:
         **fields,
     )
     assert cart.status == 201, cart.content
-    response = shop.complete(cart.json()["id"], new_key(), "pm_card_visa")
+    response = shop.complete(cart.json()["id"], new_key(), card)
     assert response.status == 200, response.content
     return Order.objects.get(id=response.json()["order_id"])

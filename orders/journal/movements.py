@@ -1,0 +1,199 @@
+"""Derive an order's movements of money, each split by tax rate, from its current records."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from copy import copy
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from typing import Any
+
+from orders import currencies
+from orders.accounting.order_account import OFFLINE, Account, SplitRefund, account_of
+from orders.accounting.refund_records import orders_with_accounts
+from orders.accounting.tax_by_rate import ByRate, Taxed, less, share_of, tax_by_rate
+from orders.base.shares import prorate
+from orders.models import ExternalMovement, JournalRow, OfflineRefund, Operation, Order
+from orders.purchases.purchase_dates import dated_disputes
+from orders.search.merchant_scope import is_among
+
+Type, External = JournalRow.Type, ExternalMovement.Status
+ORDER_FIELDS = (
+    "merchant", "payment_handler", "livemode", "provider_differs", "shipping_address",
+    "checkout__shipping_address",
+)  # fmt: skip
+LAST = datetime.max.replace(tzinfo=UTC)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Movement:
+    """Amounts are positive. `rates` split the part of `amount` that is `covered` by the sale."""
+
+    type: str
+    reference: str
+    currency: str
+    amount: int
+    covered: int
+    rates: ByRate
+    occurred_at: datetime
+    learned_at: datetime
+    reversed_at: datetime | None = None
+    is_unassigned: bool = False
+
+
+@dataclass(slots=True)
+class Records:
+    """An order and the rows that moved its money. `disputes` are `dated_disputes`."""
+
+    order: Order
+    account: Account
+    refunds: list[Operation] = field(default_factory=list)
+    external_refunds: list[ExternalMovement] = field(default_factory=list)
+    offline_refunds: list[OfflineRefund] = field(default_factory=list)
+    disputes: list[Any] = field(default_factory=list)
+
+
+def read_records(order_ids: Collection[str]) -> dict[str, Records]:
+    orders = orders_with_accounts(order_ids, *ORDER_FIELDS)
+    records = {order.id: Records(order, account) for order, account in orders}
+    sources = {
+        "refunds": Operation.objects.filter(
+            type=Operation.Type.REFUND, status=Operation.Status.SUCCEEDED
+        ),
+        "external_refunds": ExternalMovement.objects.filter(
+            kind=ExternalMovement.Kind.REFUND, operation=None, amount__gt=0
+        ).exclude(status=External.PENDING),
+        "offline_refunds": OfflineRefund.objects.all(),
+        "disputes": dated_disputes(),
+    }
+    for name, rows in sources.items():
+        for row in rows.filter(is_among("order", order_ids)).order_by("created_at", "id"):
+            getattr(records[row.order_id], name).append(row)
+    return records
+
+
+def movements_of(records: Records, *, is_opening: bool = False) -> list[Movement]:
+    """Return the movements. With `is_opening`, disputes have the tax that 0.5.0 reported."""
+    order, account = records.order, records.account
+    rates = tax_by_rate(order.checkout, account)
+    paid_at = order.captured_at or order.created_at
+    capture = Movement(
+        type=Type.CAPTURE,
+        reference="",
+        currency=order.currency,
+        amount=order.amount_captured,
+        covered=sum(part.total for part in account.captured),
+        rates=rates.captured,
+        occurred_at=paid_at,
+        learned_at=paid_at,
+        reversed_at=paid_at if order.capture_failed else None,
+        is_unassigned=account.uncaptured is not None and account.amount_unassigned > 0,
+    )
+    offline = list(_offline_refunds(records))
+    returned = [(each.at, each.amount, rates.refunds[each.id]) for each in account.refunds]
+    if not is_opening:
+        returned += [(each.occurred_at, each.covered, each.rates) for each in offline]
+    return [
+        *([capture] if order.amount_captured else []),
+        *_refunds(records, rates.refunds),
+        *offline,
+        *_disputes(records, rates.captured, returned, is_opening=is_opening),
+    ]
+
+
+def _refunds(records: Records, rates: dict[str, ByRate]) -> Iterator[Movement]:
+    account = records.account
+    covered = {each.id: sum(part.amount for part in each.parts) for each in account.history}
+    unassigned = {each.id for each in account.unassigned}
+    times: list[tuple[Operation | ExternalMovement, datetime, datetime, datetime | None]] = [
+        (row, row.submitted_at or row.created_at, row.settled_at or row.created_at, row.reversed_at)
+        for row in records.refunds
+    ]
+    for row in records.external_refunds:
+        failed_at = row.updated_at if row.status == External.FAILED else None
+        learned_at = row.created_at if failed_at else row.updated_at
+        times.append((row, row.made_at or row.created_at, learned_at, failed_at))
+    for refund, occurred_at, learned_at, reversed_at in times:
+        yield Movement(
+            type=Type.REFUND,
+            # An external refund that turns out to be Sarvex's own keeps the provider's id.
+            reference=refund.reference or str(refund.id),
+            currency=refund.currency,
+            amount=refund.amount,
+            covered=covered.get(str(refund.id), 0),  # nothing in another currency
+            rates=rates.get(str(refund.id), {}),
+            occurred_at=occurred_at,
+            learned_at=learned_at,
+            reversed_at=reversed_at,
+            is_unassigned=str(refund.id) in unassigned,
+        )
+
+
+def _offline_refunds(records: Records) -> Iterator[Movement]:
+    """An `Account` has only their sum, so each gets the tax that it adds to the earlier ones.
+
+    They are split after the provider's refunds, whose tax a connected store has been told.
+    """
+    order, account, refunds = records.order, records.account, records.offline_refunds
+    total = 0
+    earlier: ByRate = {}
+    for count, refund in enumerate(refunds, start=1):
+        covered = min(refund.amount, sum(part.total for part in account.kept) - total)
+        total += covered
+        paid = SplitRefund(id=OFFLINE, reference=OFFLINE, amount=total, at=LAST)
+        before, later = copy(order), {each.items_id for each in refunds[count:]}
+        before.item_refunds = [each for each in order.item_refunds or () if each["id"] not in later]
+        rates = tax_by_rate(order.checkout, account_of(before, [*account.history, paid]))
+        yield Movement(
+            type=Type.OFFLINE_REFUND,
+            reference=str(refund.id),
+            currency=order.currency,
+            amount=refund.amount,
+            covered=covered,
+            rates=less(rates.refunds[OFFLINE], earlier),
+            occurred_at=refund.created_at,
+            learned_at=refund.created_at,
+            is_unassigned=any(each.id == OFFLINE for each in account.unassigned),
+        )
+        earlier = rates.refunds[OFFLINE]
+
+
+def _disputes(
+    records: Records,
+    captured: ByRate,
+    returned: list[tuple[datetime, int, ByRate]],
+    *,
+    is_opening: bool,
+) -> Iterator[Movement]:
+    """Each takes a share of what the `returned` money has left, so no tax is deducted twice."""
+    order = records.order
+    step = currencies.get_currency(order.currency).step
+    withdrawn: list[tuple[int, datetime]] = []  # each amount, and until when
+    for dispute in sorted(records.disputes, key=lambda dispute: dispute.at):
+        won_at = dispute.updated_at if dispute.status == External.WON else None
+        as_of = dispute.at if won_at or is_opening else LAST
+        refunds = [(amount, rates) for at, amount, rates in returned if at <= as_of]
+        left = less(captured, *(rates for _, rates in refunds))
+        total = (order.amount_captured or order.amount_total) - sum(n for n, _ in refunds)
+        amount = dispute.amount if dispute.currency == order.currency else 0
+        before = max(total - sum(n for n, until in withdrawn if until >= as_of), 0)
+        after = max(before - amount, 0)
+        withdrawn.append((amount, won_at or LAST))
+        yield Movement(
+            type=Type.DISPUTE,
+            reference=dispute.reference,
+            currency=dispute.currency,
+            amount=dispute.amount,
+            covered=before - after,
+            rates=less(_share(left, before, total, step), _share(left, after, total, step)),
+            occurred_at=dispute.at,
+            learned_at=dispute.at,
+            reversed_at=won_at,
+        )
+
+
+def _share(rates: ByRate, amount: int, total: int, step: int) -> ByRate:
+    """Return the share of `amount` in the `rates` of `total`."""
+    whole_tax = sum(each.tax for each in rates.values())
+    tax = prorate(whole_tax, amount, total)
+    return share_of(rates, Taxed(amount - tax, tax), whole_net=total - whole_tax, step=step)
