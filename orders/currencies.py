@@ -8,6 +8,7 @@ in 00, and MGA is whole. Handlers convert to their provider's units with `handle
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from decimal import Decimal
 
@@ -31,6 +32,9 @@ MINIMUMS = {
 }  # fmt: skip
 # Currencies whose unit at Stripe is not ISO's: code → decimals of the unit.
 STRIPE_EXPONENTS = {"isk": 2, "ugx": 2, "mga": 0}
+# Currencies with decimals that some provider charges only in whole units: PayPal (HUF, TWD),
+# Adyen (CVE, IDR) and Braintree (LAK). Other providers accept fractions, so `step` allows them.
+WHOLE_UNITS = frozenset({"cve", "huf", "idr", "lak", "twd"})
 
 # Currency symbols. Any other name is read as an ISO code.
 _DOLLARS = ("usd", "aud", "cad", "hkd", "mxn", "nzd", "sgd", "twd")
@@ -70,6 +74,15 @@ class Currency:
     step: int
     minimum: int
     maximum: int = DEFAULT_MAXIMUM
+
+    def pricing_step(self, prices: Iterable[int]) -> int:
+        """Return the multiple to which discounts and taxes on these prices are rounded.
+
+        A price with a fraction keeps the fine `step`, as it may be a net price with a whole total.
+        """
+        unit: int = 10**self.exponent
+        is_whole = self.code in WHOLE_UNITS and not any(price % unit for price in prices)
+        return unit if is_whole else self.step
 
     def limit_error(self, amount: int, *, charge: bool) -> str | None:
         """Return why an amount is outside these limits, or None. Only a charge has a minimum."""

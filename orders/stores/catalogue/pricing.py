@@ -1,7 +1,7 @@
 """Price a cart from catalogue entries. Pure: no database, no clock, and only integers.
 
-Results are rounded half up to the currency's step: each discount once for the cart, and tax once
-for each line and for each rate's share of the shipping.
+Results are rounded half up to the currency's pricing step: each discount once for the cart, and tax
+once for each line and for each rate's share of the shipping.
 """
 
 from __future__ import annotations
@@ -60,16 +60,16 @@ class _Region:
 
 def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
     """Return the quote. Its subtotals, discounts and shipping exclude tax, even if prices don't."""
-    step = currencies.get_currency(prices.currency).step
     products = [prices.products[item.sku] for item in cart.items]
     is_shipped = any(product.requires_shipping for product in products)
     region = _region(cart, prices, products)
-    cart_taxes = CartTaxes(products, region.rates, step)
-    taxes, includes_tax = cart_taxes.lines, cart_taxes.are_included
-
     units = [current_price(product, now) for product in products]
     listed = [price * item.quantity for price, item in zip(units, cart.items, strict=True)]
     codes, warnings = _usable_codes(cart, prices, subtotal=sum(listed), now=now)
+    step = _step(prices.currency, units, codes, region.options)
+    cart_taxes = CartTaxes(products, region.rates, step)
+    taxes, includes_tax = cart_taxes.lines, cart_taxes.are_included
+
     payable, discounts = listed, []
     for code in codes:
         before, payable = payable, _discounted(payable, code, step)
@@ -114,6 +114,13 @@ def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
         tax_lines=tuple(stated.values()),
         reference={"line_rates": _positions(taxes, list(stated))} if stated else {},
     )
+
+
+def _step(
+    currency: str, units: list[int], codes: list[DiscountCode], options: Sequence[ShippingOption]
+) -> int:
+    amounts = [*(code.amount_off or 0 for code in codes), *(option.amount for option in options)]
+    return currencies.get_currency(currency).pricing_step([*units, *amounts])
 
 
 def _positions(taxes: list[Tax], stated: list[Tax]) -> list[list[int]]:
