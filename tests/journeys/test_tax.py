@@ -6,7 +6,7 @@ from django.utils import timezone
 from tests.journeys.browser import WIDTHS
 from tests.orders.printing.reading import buyer_path
 from tests.orders.reports.test_offline_tax import MUGS, pay_another_way
-from tests.support.shops.german_shop import buy, open_roastery
+from tests.support.shops.german_shop import add, buy, open_roastery
 from tests.support.shops.users import member_of
 from tests.support.shops.vat_shop import units
 
@@ -49,3 +49,23 @@ def test_a_shop_files_two_rates_in_two_countries(visit, acme, stripe, size):
     browser.go(f"/orders/month-end?month={timezone.now():%Y-%m}")
     inspect("month", "27.28 EUR")
     browser.see("Tax to report")
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("size", WIDTHS)
+def test_a_shop_corrects_a_tax_class_without_a_rate(visit, acme, size):
+    add(open_roastery(acme), "products", sku="TEA", name="Tea", unit_amount=500, tax_class="7%")
+    browser = visit(size=size)
+    browser.act_as(member_of(acme, "manager"))
+
+    browser.go("/orders/store/products")
+    browser.show("tax-class-list")
+    browser.examine()
+    browser.follow("Show only these products")
+    browser.follow("Tea")
+    browser.show("tax-class-form")
+    browser.examine()
+    browser.choose("Tax class (optional)", "reduced")
+    browser.press("Save")
+
+    assert "without a rate" not in browser.text

@@ -17,6 +17,7 @@ from orders.models import Product
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.entries import Entry
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, current_price, has_sale
+from orders.stores.catalogue.tax_warnings import rated_classes
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import AmountField
 from orders.ui.spending.mandate_form import TIME_FORMAT, TimeField
@@ -186,10 +187,10 @@ class ProductForm(EntryForm):
         label="Needs shipping", help_text="Clear it for a download or a service."
     )
     taxable = OnByDefaultField(label="Charge tax", help_text="Clear it for a tax-exempt product.")
-    tax_class = forms.CharField(
+    tax_class = forms.ChoiceField(
         label="Tax class",
         required=False,
-        help_text="The class of a tax rate, such as reduced. Empty is the standard rate.",
+        help_text="To add a class, such as reduced, create a tax rate with it.",
     )
     group = forms.CharField(
         label="Variant group",
@@ -214,6 +215,7 @@ class ProductForm(EntryForm):
         super().__init__(*args, **kwargs)
         for name in SALE_TIMES:
             self.fields[name].help_text = f"In {self.action.row.time_zone}."
+        self._offer_tax_classes()
         if product := self.action.entry:
             del self.fields["sku"]
             if (price := current_price(product, timezone.now())) != product.unit_amount:
@@ -221,6 +223,16 @@ class ProductForm(EntryForm):
                     f"Buyers now pay {format_amount(price, self.action.row.currency)}. A new price"
                     " ends the sale, unless you change the sale too."
                 )
+
+    def _offer_tax_classes(self) -> None:
+        """Include the class that the form opened with, so that saving never drops it."""
+        field, rated = self.fields["tax_class"], rated_classes(self.action.row)
+        assert isinstance(field, forms.ChoiceField)
+        shown = self.data.get(self.add_initial_prefix("tax_class"), self.initial.get("tax_class"))
+        labels = {name: name for name in rated} | {"": "Standard"}
+        if shown and shown not in rated:
+            labels[shown] = f"{shown} (no rate)"
+        field.choices = sorted(labels.items())
 
     def full_clean(self) -> None:
         """Save a changed sale as it was shown, because the stored one may have ended since."""

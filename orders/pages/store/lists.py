@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from django.db.models import Count
 from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
@@ -12,7 +13,7 @@ from orders.pages.store.tabs import render_tab, with_pictures
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.sales import current_price, has_sale
 from orders.stores.catalogue.storefront import search_products
-from orders.stores.catalogue.tax_warnings import tax_warnings
+from orders.stores.catalogue.tax_warnings import tax_warnings, unrated_products
 from orders.ui.spending.actions import own_merchant
 from orders.ui.spending.lists import paginate
 from orders.ui.viewer import Viewer
@@ -24,7 +25,10 @@ def products(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     merchant = own_merchant(viewer)
     # `q` belongs to the search box in the header.
     query = request.GET.get("search", "").replace("\0", "").strip()
-    rows = search_products(merchant, query)
+    rows, unrated = search_products(merchant, query), unrated_products(merchant)
+    unrated_classes = dict(unrated.values_list("tax_class").annotate(Count("id")))
+    if only_unrated := request.GET.get("tax_class") == "unrated":
+        rows &= unrated
     page = paginate(request, rows, order="sku", parameter="after")
     now = timezone.now()
     # With a connected store, holds are on that store's stock.
@@ -46,6 +50,9 @@ def products(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         ],
         has_pictures=any(product.image_url for product in page.rows),
         query=query,
+        unrated_classes=unrated_classes,
+        unrated_count=sum(unrated_classes.values()),
+        only_unrated=only_unrated,
         unfinished=current_imports(merchant).filter(done__gt=0, finished_at=None),
     )
 

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from django.db.models import QuerySet
+
 from orders.base.geography.countries import countries
-from orders.models import Merchant, TaxRate
+from orders.models import Merchant, Product, TaxRate
 from orders.stores.catalogue import regions
 
 RECENT_ORDERS = 200
@@ -22,6 +24,18 @@ def tax_warnings(merchant: Merchant) -> list[str]:
         return []
     rates = list(merchant.tax_rates.order_by("country", "state"))
     return [*_country_warnings(merchant, rates), *_class_warnings(classes, rates)]
+
+
+def rated_classes(merchant: Merchant) -> set[str]:
+    """Return the tax classes that have a rate in any region. The standard class is empty."""
+    return set(merchant.tax_rates.values_list("tax_class", flat=True))
+
+
+def unrated_products(merchant: Merchant) -> QuerySet[Product]:
+    """Return the taxable products whose class has no rate; none if the catalogue charges no tax."""
+    if merchant.store_id or not (rated := rated_classes(merchant)):
+        return merchant.products.none()
+    return merchant.products.filter(taxable=True).exclude(tax_class__in=["", *rated])
 
 
 def _country_warnings(merchant: Merchant, rates: Sequence[TaxRate]) -> Iterator[str]:

@@ -34,6 +34,7 @@ from orders.stores.catalogue.product_import.stored_products import stored_produc
 from orders.stores.catalogue.product_import.unlisted import resolve_unlisted
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES
 from orders.stores.catalogue.shop_formats.woocommerce_updates import update_variations
+from orders.stores.catalogue.tax_warnings import rated_classes
 
 __all__ = ["MAX_FILE_SIZE", "ImportReport", "Sample", "preview_import"]
 
@@ -160,7 +161,7 @@ def _compare(
         sorted([*file.rows, *file.replaced]),
         RowNotes(),
     )
-    rated = set(merchant.tax_rates.values_list("tax_class", flat=True))
+    rated = rated_classes(merchant)
     empty_cells: Counter[str] = Counter()
     sales = ImportedSales(file, questions, notes, now)
     for start in range(0, len(skus), BATCH_SIZE):

@@ -71,6 +71,9 @@ def form_of(page):
     """Return what a browser would send for the page's action form."""
     form = page[page.index('aria-labelledby="step"') :].partition("</form>")[0]
     fields = dict(re.findall(r'<textarea name="([^"]+)"[^>]*>\n(.*?)</textarea>', form, re.DOTALL))
+    for name, options in re.findall(r'<select name="([^"]+)"(.*?)</select>', form, re.DOTALL):
+        selected = re.findall(r'value="([^"]*)" selected', options)
+        fields[name] = (selected or re.findall(r'<option value="([^"]*)"', options))[0]
     for tag in re.findall(r"<(?:input|button) [^>]+>", form):
         attributes = dict(re.findall(r'([\w-]+)="([^"]*)"', tag))
         if attributes.get("type") != "checkbox":

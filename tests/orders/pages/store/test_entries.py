@@ -11,6 +11,7 @@ from audit.models import MutationAttempt
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from tests.orders.pages.store.rows import BASE, connect_store, entries, form_of, submit
 from tests.orders.ui.spending.pages import ASYNC, text
+from tests.support.shops.german_shop import add, add_rate, open_roastery
 from tests.support.shops.shop import new_key, open_shop
 from tests.support.shops.stores import add_product, open_cart
 from tests.support.shops.users import member_of
@@ -78,6 +79,62 @@ def test_sets_shows_and_ends_a_sale(acme, manager):
     assert "MUG 15.00 USD" in text(submit(manager, url, sale_amount="").text)
     submit(manager, url, **sale)
     assert "MUG 8.00 USD" in text(submit(manager, url, unit_amount="8").text)
+
+
+class TestTaxClass:
+    @pytest.fixture
+    def tea(self, acme):
+        """The URL of a product that an API client has given a class without a rate."""
+        fields = {"sku": "TEA", "name": "Tea", "unit_amount": 500, "tax_class": "7%"}
+        add(open_roastery(acme), "products", **fields)
+        return f"{PRODUCTS}/{Product.objects.get(merchant_id=acme.id, sku='TEA').id}"
+
+    def class_of(self, shop, sku="TEA"):
+        return Product.objects.get(merchant_id=shop.id, sku=sku).tax_class
+
+    def test_is_chosen_from_the_shops_classes(self, acme, manager, tea):
+        add_rate(open_shop("rival"), "DE", "5", tax_class="books")
+        url, cup = f"{PRODUCTS}/new", MUG | {"sku": "CUP"}
+
+        options = re.findall(r'<option value="(.*?)".*?>(.*?)<', manager.see(url))
+        assert options == [("", "Standard"), ("reduced", "reduced")]
+        assert "not one of the available" in submit(manager, url, **cup, tax_class="7%").text
+        submit(manager, url, **cup, tax_class="reduced")
+        assert self.class_of(acme, "CUP") == "reduced"
+
+    def test_without_a_rate_stays_until_another_is_chosen(self, acme, manager, tea):
+        assert "selected>7% (no rate)<" in manager.see(tea)
+        assert "is saved" in submit(manager, tea, name="Green tea").text
+        assert self.class_of(acme) == "7%"
+
+        submit(manager, tea, tax_class="")
+
+        assert self.class_of(acme) == ""
+
+    def test_that_changed_while_the_form_was_open_is_kept(self, acme, manager, tea):
+        form = form_of(manager.see(tea))
+        Product.objects.filter(merchant_id=acme.id, sku="TEA").update(tax_class="books")
+
+        assert "is saved" in manager.send(tea, form | {"name": "Green tea"}).text
+        assert self.class_of(acme) == "books"
+
+    def test_without_a_rate_is_flagged_in_the_list(self, acme, manager, tea):
+        add(acme, "products", sku="GIFT", name="Gift", unit_amount=1, tax_class="x", taxable=False)
+        page = text(manager.see(PRODUCTS))
+        assert "1 product has a tax class without a rate" in page
+        assert re.findall(r"Tax class: (\S+) No rate", page) == ["7%"]
+        filtered = text(manager.see(f"{PRODUCTS}?tax_class=unrated"))
+        assert re.findall("BEANS|GIFT|MUG|TEA", filtered) == ["TEA"]
+        assert "No results" in manager.see(f"{PRODUCTS}?tax_class=unrated&search=mug")
+
+        add_rate(acme, "DE", "7", tax_class="7%")
+
+        assert "without a rate" not in manager.see(PRODUCTS)
+
+    def test_is_not_flagged_in_a_shop_that_charges_no_tax(self, acme, manager, tea):
+        TaxRate.objects.filter(merchant_id=acme.id).delete()
+
+        assert not re.findall("without a rate|No rate", manager.see(PRODUCTS))
 
 
 class TestCreate:
