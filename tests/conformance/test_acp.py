@@ -15,7 +15,9 @@ from orders.api.acp import schemas, shapes
 from orders.api.acp.orders import render_order
 from orders.models import AgentSettings, Order, Product
 from tests.orders.api.acp.shops import add_code, add_shipping
+from tests.orders.api.acp.test_local_prices import CART
 from tests.protocols.acp import ADDRESS, Acp
+from tests.support.shops.german_shop import open_roastery
 from tests.support.shops.stores import add_download, add_pickup, add_product
 
 FOLDER = Path(os.environ.get("SARVEX_SCHEMAS", "")) / "protocols"
@@ -221,3 +223,13 @@ def test_pickup_and_downloads(acp, acme, definitions):
         document = render_order(order, base_url="https://sarvex.example")
         validate(document, "Order", definitions)
         assert [entry["type"] for entry in document["fulfillments"]] == [kind]
+
+
+def test_a_german_session_with_prices_that_include_tax(acme, definitions, stripe):
+    acp = ValidatingAcp(open_roastery(acme), definitions=definitions)
+    add_pickup(acme)
+
+    paid = acp.complete(acp.open(**CART, locale="de-DE")).json()
+
+    order = render_order(Order.objects.get(id=paid["order"]["id"]), base_url="https://a.test")
+    validate(order, "Order", definitions)

@@ -11,6 +11,7 @@ from orders.api.acp import inputs
 from orders.api.acp.errors import AcpError, InvalidField
 from orders.api.acp.sellers import seller_of
 from orders.api.acp.sessions import NAMESPACE, kept_fields, render_session
+from orders.api.buyer.languages import browser_locale
 from orders.api.protocols import checkouts, completion
 from orders.api.protocols.calls import Call
 from orders.api.protocols.sessions import Session, Status
@@ -48,6 +49,8 @@ class Request:
 
 def create(request: Request) -> ActionResponse:
     fields, kept = inputs.create_fields(request.body)
+    if "locale" not in request.body and (locale := browser_locale(request.call.request)):
+        fields["locale"] = locale
     return checkouts.create(request.call, fields, client_data=_client_data(request, kept))
 
 

@@ -4,8 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
+from django.utils.translation import gettext as _
+
+from orders.accounting.price_rows import price_rows
 from orders.api.acp.errors import InvalidField
 from orders.api.acp.schemas import ADDRESS
+from orders.api.protocols.option_amounts import option_total
 from orders.checkouts.delivery import has_goods
 from orders.models import CheckoutSession
 from orders.stores.quotes import Quote, ShippingRate
@@ -16,17 +20,15 @@ STANDARD, DIGITAL = "standard", "digital"
 
 def render_options(checkout: CheckoutSession, quote: Quote) -> tuple[list[dict[str, Any]], str]:
     """Return the options, and the id of the selected one or an empty string."""
-    if not _has_no_choice(quote):
-        return [_option(rate) for rate in quote.shipping_options], quote.shipping_option
-    if has_goods(quote) and (checkout.shipping_address or quote.shipping_option_amount):
-        rate = ShippingRate(
-            id=STANDARD, name="Standard delivery", amount=quote.shipping_option_amount
-        )
-        return [_option(rate)], STANDARD
-    rate = ShippingRate(
-        id=DIGITAL, name="No shipping required", amount=quote.shipping_option_amount
-    )
-    return [_option(rate, kind="digital")], DIGITAL
+    rates, selected, kind = quote.shipping_options, quote.shipping_option, "shipping"
+    if _has_no_choice(quote):
+        if has_goods(quote) and (checkout.shipping_address or quote.shipping_option_amount):
+            selected, name = STANDARD, _("Standard delivery")
+        else:
+            selected, name, kind = DIGITAL, _("No shipping required"), "digital"
+        rates = (ShippingRate(id=selected, name=name, amount=quote.shipping_option_amount),)
+    prices = price_rows(checkout)
+    return [_option(rate, kind, option_total(rate, quote, prices)) for rate in rates], selected
 
 
 def native_option(selections: list[dict[str, Any]], quote: Quote) -> str | None:
@@ -46,13 +48,13 @@ def _has_no_choice(quote: Quote) -> bool:
     return not quote.shipping_options and not (needs_address and has_goods(quote))
 
 
-def _option(rate: ShippingRate, *, kind: str = "shipping") -> dict[str, Any]:
+def _option(rate: ShippingRate, kind: str, total: dict[str, Any]) -> dict[str, Any]:
     option = {
         "type": kind,
         "id": rate.id,
         "title": rate.name,
         **({"description": rate.description} if rate.description else {}),
-        "totals": [{"type": "total", "display_text": "Shipping", "amount": rate.amount}],
+        "totals": [total],
     }
     if not rate.is_pickup:
         return option

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from orders.accounting.fees import credited
 from orders.accounting.order_units import units_of
 from orders.api.acp.contacts import render_details
+from orders.api.acp.totals import render_totals
 from orders.api.protocols.orders import (
     COMPLETED,
     REFUND,
@@ -17,6 +17,7 @@ from orders.api.protocols.orders import (
     placed_order,
 )
 from orders.base.json_documents import time_text
+from orders.base.locales import use_locale
 from orders.checkouts.delivery import delivery_method
 from orders.models import Order
 from orders.stores.quotes import QuotedLine
@@ -124,26 +125,10 @@ def _adjustment(placed: PlacedOrder, adjustment: Adjustment) -> dict[str, Any]:
 
 
 def _totals(placed: PlacedOrder) -> list[dict[str, Any]]:
-    quote = placed.quote
-    items_discount = min(sum(line.discount for line in quote.lines), quote.discount_amount)
     refunded = sum(
         adjustment.amount
         for adjustment in placed.adjustments
         if (adjustment.type, adjustment.status) == (REFUND, COMPLETED)
     )
-    totals = [
-        ("items_base_amount", "Items", quote.subtotal),
-        ("items_discount", "Item discounts", items_discount),
-        ("subtotal", "Subtotal", quote.subtotal - items_discount),
-        ("discount", "Discount", quote.discount_amount - items_discount - credited(quote.fees)),
-        ("fulfillment", "Shipping", quote.shipping_option_amount),
-        *((fee.total_type, fee.name, abs(fee.amount)) for fee in quote.fees),
-        ("tax", "Tax", quote.tax_amount),
-        ("total", "Total", placed.order.amount_total),
-        ("amount_refunded", "Refunded", refunded),
-    ]
-    return [
-        {"type": name, "display_text": text, "amount": amount}
-        for name, text, amount in totals
-        if amount or name in ("items_base_amount", "subtotal", "total")
-    ]
+    with use_locale(placed.order.checkout.locale):
+        return render_totals(placed.quote, refunded=refunded)

@@ -7,16 +7,17 @@ from typing import Any
 
 import orjson
 
-from orders.accounting.fees import credited
 from orders.api.acp.contacts import Fields, render_buyer, render_details
 from orders.api.acp.discovery import DISCOUNT_EXTENSION, VERSION
 from orders.api.acp.fulfillment import render_options
 from orders.api.acp.inputs import unused_fields
 from orders.api.acp.messages import rejected_codes, render_messages
 from orders.api.acp.sellers import render_handlers, render_links, seller_of
+from orders.api.acp.totals import render_line_totals, render_totals
 from orders.api.protocols.sessions import Session, Status
 from orders.api.protocols.shops import Shop
 from orders.base.json_documents import time_text
+from orders.base.locales import use_locale
 from orders.checkouts import contact_details
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Message, Quote, QuotedLine
@@ -51,8 +52,11 @@ def render_session(
         error for error in reported if error not in contact_details.REQUIRED.values()
     ]
     errors = errors or reported
-    line_items = [_line_item(number, line) for number, line in enumerate(quote.lines, start=1)]
-    options, selected_id = render_options(checkout, quote)
+    with use_locale(checkout.locale):  # messages are for the agent, and stay English
+        line_items = [_line_item(number, line) for number, line in enumerate(quote.lines, start=1)]
+        options, selected_id = render_options(checkout, quote)
+        shown_at_zero = ("fee", "tax", "fulfillment" if selected_id else "")
+        totals = render_totals(quote, shown_at_zero=shown_at_zero)
     uses_discounts = kept.get("uses_discounts") or session.discount_codes or quote.discounts
     unused = sorted({*kept.get("unused", ()), *unused_fields(body)})
     is_active = session.status in (Status.OPEN, Status.COMPLETING)
@@ -90,7 +94,7 @@ def render_session(
         },
         "line_items": line_items,
         "fulfillment_options": options,
-        "totals": _totals(quote, has_shipping=bool(selected_id)),
+        "totals": totals,
         "messages": render_messages(session, errors=errors, unused=unused, shop=shop),
         "links": render_links(seller),
         "expires_at": time_text(checkout.expires_at),
@@ -109,42 +113,15 @@ def _status(session: Session, *, has_errors: bool) -> str:
 
 
 def _line_item(number: int, line: QuotedLine) -> Fields:
-    line_id, subtotal = f"li_{number}", line.subtotal - line.discount
+    line_id = f"li_{number}"
     return {
         "id": line_id,
         "item": {"id": line.sku or line_id},
         "quantity": line.quantity,
         "name": line.title,
         "unit_amount": line.unit_amount,
-        "totals": [
-            _total("items_base_amount", "Price", line.subtotal),
-            *([_total("items_discount", "Discount", line.discount)] if line.discount else []),
-            _total("subtotal", "Subtotal", subtotal),
-            _total("tax", "Tax", line.tax),
-            _total("total", "Total", subtotal + line.tax),
-        ],
+        "totals": render_line_totals(line),
     }
-
-
-def _totals(quote: Quote, *, has_shipping: bool) -> list[Fields]:
-    """Discounts are positive. `subtotal` is after the items' discounts and before the order's."""
-    items_off = sum(line.discount for line in quote.lines)
-    order_off = quote.discount_amount - items_off - credited(quote.fees)
-    shipping = _total("fulfillment", "Shipping", quote.shipping_option_amount)
-    return [
-        _total("items_base_amount", "Items", quote.subtotal),
-        *([_total("items_discount", "Item discounts", items_off)] if items_off else []),
-        _total("subtotal", "Subtotal", quote.subtotal - items_off),
-        *([_total("discount", "Discount", order_off)] if order_off else []),
-        *([shipping] if has_shipping or quote.shipping_option_amount else []),
-        *(_total(fee.total_type, fee.name, abs(fee.amount)) for fee in quote.fees),
-        _total("tax", "Tax", quote.tax_amount),
-        _total("total", "Total", quote.total),
-    ]
-
-
-def _total(kind: str, label: str, amount: int) -> Fields:
-    return {"type": kind, "display_text": label, "amount": amount}
 
 
 def _discounts(codes: list[str], quote: Quote) -> Fields:

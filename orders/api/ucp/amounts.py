@@ -6,6 +6,8 @@ from collections.abc import Iterable, Mapping
 from itertools import count
 from typing import Any
 
+from django.utils.translation import gettext as _
+
 from orders.accounting.fees import credited
 from orders.models import CheckoutSession
 from orders.stores.feeds.short_ids import feed_id
@@ -82,8 +84,9 @@ def totals(quote: Quote) -> list[dict[str, Any]]:
 
 def applied_discounts(quote: Quote) -> list[dict[str, Any]]:
     """Return the codes that applied, and the rest of the discount as an automatic one."""
+    title = _("Code %(code)s")
     applied: list[dict[str, Any]] = [
-        {"code": discount.code, "title": f"Code {discount.code}", "amount": discount.amount}
+        {"code": discount.code, "title": title % {"code": discount.code}, "amount": discount.amount}
         for discount in quote.discounts
     ]
     applied += [
@@ -93,7 +96,7 @@ def applied_discounts(quote: Quote) -> list[dict[str, Any]]:
     ]
     remainder = quote.discount_amount - sum(discount["amount"] for discount in applied)
     if remainder > 0:
-        applied.append({"title": "Discount", "amount": remainder, "automatic": True})
+        applied.append({"title": _("Discount"), "amount": remainder, "automatic": True})
     if _items_discount(quote):
         applied[0]["allocations"] = [
             {"path": f"$.line_items[{index}]", "amount": line.discount}

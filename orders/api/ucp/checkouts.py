@@ -14,6 +14,7 @@ from orders.api.ucp.messages import cart_messages, session_messages
 from orders.api.ucp.payments import payment_handlers
 from orders.base.json_documents import time_text
 from orders.base.legal_links import LINK_NAMES
+from orders.base.locales import use_locale
 
 STATUSES: dict[str, str] = {
     Status.COMPLETING: "complete_in_progress",
@@ -58,14 +59,15 @@ def render_checkout(
         or shipping.pickup_id
         or any(message.field.startswith("shipping_") for message in session.messages)
     )
-    if FULFILLMENT in agreement.capabilities and is_shipped:
-        ids = [item["id"] for item in line_items]
-        document["fulfillment"] = render_fulfillment(
-            session, quote, shipping, line_ids=ids, version=version
-        )
-    if DISCOUNT in agreement.capabilities:
-        applied = amounts.applied_discounts(quote)
-        document["discounts"] = {"codes": session.discount_codes, "applied": applied}
+    with use_locale(checkout.locale):
+        if FULFILLMENT in agreement.capabilities and is_shipped:
+            ids = [item["id"] for item in line_items]
+            document["fulfillment"] = render_fulfillment(
+                session, quote, shipping, line_ids=ids, version=version
+            )
+        if DISCOUNT in agreement.capabilities:
+            applied = amounts.applied_discounts(quote)
+            document["discounts"] = {"codes": session.discount_codes, "applied": applied}
     if session.status in (Status.OPEN, Status.COMPLETING):
         document["continue_url"] = session.buyer_url
     if session.order_id:

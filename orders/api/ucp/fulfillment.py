@@ -5,6 +5,10 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
+from django.utils.translation import gettext as _
+
+from orders.accounting.price_rows import price_rows
+from orders.api.protocols.option_amounts import option_total
 from orders.api.protocols.sessions import Session
 from orders.api.ucp import addresses
 from orders.api.ucp.amounts import stored_fields
@@ -153,9 +157,7 @@ def render_fulfillment(
     line_ids = [line_id for line_id, line in pairs if line.requires_shipping] or line_ids
     pickups = [rate for rate in quote.shipping_options if rate.is_pickup]
     if shipping.pickup_id:
-        rates = [
-            replace(rate, id=PICKUP_OPTION) for rate in pickups if rate.id == shipping.pickup_id
-        ]
+        rates = [rate for rate in pickups if rate.id == shipping.pickup_id]
         selected = PICKUP_OPTION if rates else ""
         choice = {
             "type": "pickup",
@@ -173,11 +175,12 @@ def render_fulfillment(
             ],
             "selected_destination_id": None if shipping.index is None else shipping.selected_id,
         }
+    prices = price_rows(session.checkout)
     group = {
         "id": shipping.group_id,
         "line_item_ids": line_ids,
         "selected_option_id": selected or None,
-        "options": [_option(rate, version) for rate in rates],
+        "options": [_option(rate, option_total(rate, quote, prices), version) for rate in rates],
     }
     method = {"id": shipping.method_id, "line_item_ids": line_ids, **choice, "groups": [group]}
     if not pickups:
@@ -197,17 +200,17 @@ def _delivery_rates(
         return [
             rate for rate in quote.shipping_options if not rate.is_pickup
         ], quote.shipping_option
-    name = "Delivery" if has_goods(quote) else "No shipping required"
+    name = _("Delivery") if has_goods(quote) else _("No shipping required")
     return [
         ShippingRate(id=DEFAULT_OPTION, name=name, amount=quote.shipping_option_amount)
     ], DEFAULT_OPTION
 
 
-def _option(rate: ShippingRate, version: str) -> dict[str, Any]:
+def _option(rate: ShippingRate, total: dict[str, Any], version: str) -> dict[str, Any]:
     option: dict[str, Any] = {
-        "id": rate.id,
+        "id": PICKUP_OPTION if rate.is_pickup else rate.id,
         "title": rate.name,
-        "totals": [{"type": "total", "amount": rate.amount}],
+        "totals": [total],
     }
     if text := rate.description:
         option["description"] = text if version == PREVIOUS else {"plain": text}
