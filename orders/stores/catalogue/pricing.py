@@ -172,7 +172,7 @@ def _region(cart: Cart, prices: PriceList, products: Sequence[Product]) -> _Regi
         problem = replace(quotes.address_required(), message=cart_text("state_required"))
         return _Region(options=pickups if is_collected else (), problem=problem)
     return _Region(
-        rates=regions.tax_rates(country, state, rates),
+        rates=regions.rates_at(cart.address, state, rates),
         options=regions.shipping_options(country, state, options),
     )
 

@@ -9,6 +9,7 @@ from orders.base.geography.addresses import region_of
 from orders.base.geography.communities import communities, community_code
 from orders.base.geography.countries import states
 from orders.base.geography.territories import TERRITORIES, territory_states
+from orders.base.geography.vat_areas import OUTSIDE_VAT_AREA, place_outside_vat_area
 from orders.models import ShippingOption, TaxRate
 
 
@@ -23,6 +24,8 @@ def locate(
 ) -> tuple[str, str | None]:
     """Return the country and state to price. The state is None if it matters and is unknown."""
     country = region_of(address).country
+    if address.get("postal_code"):  # it decides about these places, whatever the state
+        rates = [rate for rate in rates if rate.state not in OUTSIDE_VAT_AREA.get(country, ())]
     named = named_states(country, rates, options)
     if named and address.get("postal_code"):  # it shows that the address is in no territory
         named -= territory_states(country).keys()
@@ -57,9 +60,20 @@ def named_states(
     return taxed.union(*(option.states for option in options if country in option.countries))
 
 
+def rates_at(
+    address: Mapping[str, str], state: str, rates: Sequence[TaxRate]
+) -> dict[str, TaxRate]:
+    """Return the rates by class for an address, and the `state` that `locate` found for it."""
+    country = region_of(address).country
+    if state in OUTSIDE_VAT_AREA.get(country, ()):  # a typed code cannot overrule the postal code
+        state = ""
+    return tax_rates(country, place_outside_vat_area(address) or state, rates)
+
+
 def tax_rates(country: str, state: str, rates: Sequence[TaxRate]) -> dict[str, TaxRate]:
     """Return a region's rates by class. A state's standard rate replaces all of its country's."""
-    levels = [(country, code) for code in ("", *_state_codes(country, state))]
+    inherited = [] if state in OUTSIDE_VAT_AREA.get(country, ()) else [""]
+    levels = [(country, code) for code in (*inherited, *_state_codes(country, state))]
     if territory := TERRITORIES.get(country):
         codes = ["", country] if territory.shares_tax else _codes_in_parent(country)
         levels = [*((territory.parent, code) for code in codes), *levels]
