@@ -44,7 +44,7 @@ DROP FUNCTION queue_changed_order(), queue_new_order(), journal_is_append_only()
 
 
 class Migration(migrations.Migration):
-    dependencies = [("orders", "0212_offline_refund_items")]
+    dependencies = [("orders", "0213_pickup_addresses")]
 
     operations = [
         migrations.AlterField(

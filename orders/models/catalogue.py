@@ -113,6 +113,7 @@ class ShippingOption(models.Model):
     states = models.JSONField(default=list, db_default=[])
     # The buyer collects the items. It is never the default.
     pickup = models.BooleanField(default=False, db_default=False)
+    address = models.JSONField(null=True)
     # The subtotal, after discounts, from which this option costs nothing.
     free_from = models.BigIntegerField(null=True)
 
@@ -126,6 +127,11 @@ class ShippingOption(models.Model):
 
     def __str__(self) -> str:
         return self.name
+
+    @property
+    def pickup_address(self) -> dict[str, str] | None:
+        """Where the items are collected and taxed. Such an option is offered to every buyer."""
+        return self.address if self.pickup else None
 
 
 class TaxRate(models.Model):

@@ -81,7 +81,10 @@ class QuotedLine:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ShippingRate:
-    """A shipping option for a cart. `amount` excludes tax. `amount_with_tax` is optional."""
+    """A shipping option for a cart. `amount` excludes tax. `amount_with_tax` is optional.
+
+    `address` is that of a pickup, if the store says where it is collected and taxed.
+    """
 
     id: str
     name: str
@@ -89,6 +92,8 @@ class ShippingRate:
     description: str = ""
     is_pickup: bool = False
     amount_with_tax: int | None = None
+    # Stored digests hash the `repr`.
+    address: dict[str, str] | None = field(default=None, hash=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -247,6 +252,9 @@ class Quote:
             stored["reference"][_ADDED]["line_options"] = options
         if any(shop_skus := [line.pop("shop_sku") for line in stored["lines"]]):
             stored["reference"][_ADDED]["shop_skus"] = shop_skus
+        rates = stored["shipping_options"]
+        if addresses := {rate["id"]: address for rate in rates if (address := rate.pop("address"))}:
+            stored["reference"][_ADDED]["pickup_addresses"] = addresses
         return stored
 
     @classmethod
@@ -272,6 +280,10 @@ class Quote:
         if shop_skus := added.get("shop_skus"):
             pairs = zip(nested["lines"], shop_skus, strict=True)
             nested["lines"] = tuple(replace(line, shop_sku=sku) for line, sku in pairs)
+        if addresses := added.get("pickup_addresses"):
+            nested["shipping_options"] = tuple(
+                replace(rate, address=addresses.get(rate.id)) for rate in nested["shipping_options"]
+            )
         nested["messages"] = tuple(load_messages(stored | added))
         taxes = stored | added
         nested["prices_include_tax"] = taxes.get("prices_include_tax")

@@ -157,6 +157,25 @@ def test_a_pickup_is_offered_beside_the_address_and_costs_no_postage(buyer):
     assert charges(shop) == [3000]
 
 
+@pytest.mark.extended
+def test_a_pickup_with_an_address_is_taxed_there(buyer):
+    shop = new_shop(buyer.url, "stripe")
+    TaxRate.objects.create(merchant_id=shop.id, country="DE", percentage=19)
+    ShippingOption.objects.create(merchant_id=shop.id, name="Post", amount=500, countries=["DE"])
+    bonn = {"line1": "Markt 2", "city": "Bonn", "postal_code": "53111", "country": "DE"}
+    ShippingOption.objects.filter(id=add_pickup(shop)).update(address=bonn, description="9 to 5")
+
+    buyer.page.goto(create_cart(shop).json()["buyer_url"])
+    buyer.press(re.compile("^Workshop"))
+    buyer.fill("Email", EMAIL)
+    buyer.show("buyer-pickup-taxed")
+    pay(buyer, "stripe", GOOD)
+
+    buyer.see("Order confirmed")
+    buyer.see("Markt 2, 53111 Bonn")
+    assert charges(shop) == [3570]
+
+
 def test_only_a_challenge_pays_above_the_agents_mandate(buyer):
     shop = new_shop(buyer.url, "stripe")
     new_mandate(shop, max_total=100, enforce=True)

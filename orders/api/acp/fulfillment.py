@@ -7,6 +7,7 @@ from typing import Any
 from django.utils.translation import gettext as _
 
 from orders.accounting.price_rows import price_rows
+from orders.api.acp.contacts import render_details
 from orders.api.acp.errors import InvalidField
 from orders.api.acp.schemas import ADDRESS
 from orders.api.protocols.option_amounts import option_total
@@ -58,6 +59,7 @@ def _option(rate: ShippingRate, kind: str, total: dict[str, Any]) -> dict[str, A
     }
     if not rate.is_pickup:
         return option
-    # ACP requires a structured address, and stores give a location only as text.
-    location = {"name": rate.name, "address": dict.fromkeys(ADDRESS.required, "")}
+    # ACP requires a structured address, and connected stores give a location only as text.
+    address = render_details(rate.address, None).get("address", dict.fromkeys(ADDRESS.required, ""))
+    location = {"name": rate.name, "address": address}
     return option | {"type": "pickup", "location": location}

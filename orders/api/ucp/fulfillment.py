@@ -161,9 +161,7 @@ def render_fulfillment(
         selected = PICKUP_OPTION if rates else ""
         choice = {
             "type": "pickup",
-            "destinations": [
-                {"type": "business_location", "id": rate.id, "name": rate.name} for rate in pickups
-            ],
+            "destinations": [_location(rate) for rate in pickups],
             "selected_destination_id": shipping.pickup_id if rates else None,
         }
     else:
@@ -189,6 +187,11 @@ def render_fulfillment(
     kinds = ("shipping", "pickup") if can_ship else ("pickup",)
     available = [{"type": kind, "line_item_ids": line_ids} for kind in kinds]
     return {"methods": [method], "available_methods": available}
+
+
+def _location(rate: ShippingRate) -> dict[str, Any]:
+    location = {"type": "business_location", "id": rate.id, "name": rate.name}
+    return location | ({"address": addresses.postal_address(rate.address)} if rate.address else {})
 
 
 def _delivery_rates(

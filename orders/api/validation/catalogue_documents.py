@@ -10,6 +10,7 @@ from django.utils import timezone
 from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
+from orders.api.validation.checkout_inputs import Address
 from orders.api.validation.inputs import (
     LIST_MESSAGES,
     Amount,
@@ -21,10 +22,13 @@ from orders.api.validation.inputs import (
     Time,
 )
 from orders.base.json_documents import GIVEN, OPTIONAL, Document, source
+from orders.core.api_objects import documents
 from orders.models import DiscountCode
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, MAX_STOCK
 from orders.stores.catalogue.sales import current_price, has_sale
+
+PICKUP_ADDRESS = "Where a pickup is collected. It decides the tax, so the buyer needs no address."
 
 
 @extend_schema_field({"type": "string", "pattern": r"^[0-9]{1,3}(\.[0-9]{1,4})?$"})
@@ -95,6 +99,7 @@ class ShippingOptionChangeInput(StrictSerializer):
         child=Text(max_length=100), required=False, max_length=300, error_messages=LIST_MESSAGES
     )
     pickup = StrictBooleanField(required=False)
+    address = Address(required=False, allow_null=True, help_text=PICKUP_ADDRESS)
 
 
 class ShippingOptionInput(ShippingOptionChangeInput):
@@ -231,6 +236,7 @@ class ShippingOptionDocument(Document):
     free_from: Annotated[int | None, "The subtotal, after discounts, from which it is free."]
     states: Annotated[list[str], "In these states it replaces the country's delivery options."]
     pickup: Annotated[bool, "Whether the buyer collects the items. It is never the default."]
+    address: Annotated[documents.Address | None, PICKUP_ADDRESS]
 
 
 class TaxRateDocument(Document):

@@ -43,6 +43,7 @@ class ShippingRateDocument(Document):
     amount: Amount
     description: str
     pickup: Annotated[bool, "Present and true if the buyer collects the items."] = OPTIONAL
+    address: Annotated[Address, "Where a pickup is collected and taxed, if known."] = OPTIONAL
 
 
 class AppliedDiscountDocument(Document):
@@ -141,20 +142,26 @@ def checkout_document(
     if checkout.locale:
         document["locale"] = checkout.locale
     if checkout.pricing is not None:
-        quote, pickups = checkout.pricing["quote"], checkout.pricing.get("pickup_options", ())
+        quote = checkout.pricing["quote"]
         document |= {
             "version": checkout.version,
             "shipping_option": quote["shipping_option"] or None,
-            "shipping_options": [
-                rate | {"pickup": True} if rate["id"] in pickups else rate
-                for rate in quote["shipping_options"]
-            ],
+            "shipping_options": _shipping_options(checkout.pricing),
             "discount_codes": checkout.pricing["discount_codes"],
             "discounts": quote["discounts"],
             "messages": checkout.pricing["messages"],
             **fee_fields(checkout),
         }
     return document
+
+
+def _shipping_options(pricing: dict[str, Any]) -> list[dict[str, Any]]:
+    quote = pricing["quote"]
+    pickups = {name: {"pickup": True} for name in pricing.get("pickup_options", ())}
+    added = quote.get("reference", {}).get("_added", {})  # see `Quote.dump`
+    for name, address in added.get("pickup_addresses", {}).items():
+        pickups[name]["address"] = address
+    return [rate | pickups.get(rate["id"], {}) for rate in quote["shipping_options"]]
 
 
 class PurchaseDocument(Document):

@@ -16,6 +16,7 @@ from orders.currencies import decimal_text, format_amount, get_currency
 from orders.models import Product
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.entries import Entry
+from orders.stores.catalogue.fields import pickup_address_errors
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, current_price, has_sale
 from orders.stores.catalogue.tax_warnings import rated_classes
 from orders.ui.forms.action_forms import ActionForm
@@ -132,7 +133,7 @@ class EntryForm(ActionForm):
         return [
             format_amount(amount, currency)
             for name, amount in self.cleaned_data.items()
-            if isinstance(self.fields[name], AmountField)
+            if isinstance(self.fields.get(name), AmountField)
             and AMBIGUOUS.fullmatch(typed := self.data.get(name, "").strip())
             and typed != decimal_text(amount, currency)
         ]
@@ -263,6 +264,8 @@ class ProductForm(EntryForm):
 
 
 class ShippingOptionForm(EntryForm):
+    ADDRESS_FIELDS = ("line1", "city", "state", "postal_code", "country")
+
     name = forms.CharField(help_text="Buyers see it, such as Standard.")
     amount = AmountField(label="Price")
     description = forms.CharField(
@@ -286,8 +289,40 @@ class ShippingOptionForm(EntryForm):
     pickup = forms.BooleanField(
         label="Pickup",
         required=False,
-        help_text="Buyers collect the items, if they ask to. Give the address in the description.",
+        help_text="Buyers collect the items, if they ask to. Enter the address below.",
     )
+    line1 = forms.CharField(
+        label="Pickup street",
+        required=False,
+        max_length=200,
+        help_text="This address decides the tax, and buyers from every country can collect there.",
+    )
+    city = forms.CharField(label="Pickup city", required=False, max_length=100)
+    state = forms.CharField(label="Pickup state", required=False, max_length=100)
+    postal_code = forms.CharField(label="Pickup postal code", required=False, max_length=20)
+    country = forms.CharField(
+        label="Pickup country", required=False, help_text="A name, or a code such as US."
+    )
+
+    def full_clean(self) -> None:
+        """Save a changed address as a whole, with the fields that only the API can set."""
+        super().full_clean()
+        if not self.is_bound:
+            return
+        typed = {name: self.cleaned_data.pop(name, None) for name in self.ADDRESS_FIELDS}
+        changes = {name: text for name, text in typed.items() if text is not None}
+        stored = getattr(self.action.entry, "address", None) or {}
+        address = stored | changes
+        if any(map(address.get, self.ADDRESS_FIELDS)):
+            self.cleaned_data |= {"address": address} if changes else {}
+            for name, message in pickup_address_errors(address).items():
+                self.add_error(name, message)
+        elif stored:
+            self.cleaned_data["address"] = None
+
+    @classmethod
+    def values_of(cls, entry: Entry) -> dict[str, Any]:
+        return (getattr(entry, "address", None) or {}) | super().values_of(entry)
 
 
 class TaxRateForm(EntryForm):

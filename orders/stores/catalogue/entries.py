@@ -52,6 +52,7 @@ def create_entry(
         Invalid: its `errors` field maps field names to messages.
     """
     cleaned = _with_prices(kind(), _cleaned(values, merchant), now, is_edited=False)
+    _check_address(kind(), cleaned)
     given = [name for name in values if name in cleaned]
     entry: Any = kind(merchant=merchant, **cleaned | _known_states(kind(), cleaned))
     with _constraints_as_errors(), transaction.atomic():
@@ -83,6 +84,7 @@ def update_entry(
         raise _invalid({"sku": "A SKU cannot be changed. Create a new product instead."})
     with _constraints_as_errors(), transaction.atomic():
         current = _locked(entry)
+        _check_address(current, values)
         values |= _known_states(current, values)
         values = _with_prices(current, values, now, is_edited=is_edited)
         changed = [name for name, value in values.items() if getattr(current, name) != value]
@@ -146,6 +148,14 @@ def _with_prices(
         return resolve_prices(entry, changes, now=now, is_edited=is_edited)
     except InvalidPrice as error:
         raise _invalid({error.field: str(error)}) from error
+
+
+def _check_address(entry: Entry, changes: Mapping[str, Any]) -> None:
+    """A pickup that becomes a delivery keeps its address, which then has no effect."""
+    if not isinstance(entry, ShippingOption) or changes.get("pickup", entry.pickup):
+        return
+    if changes.get("address") not in (None, entry.address):
+        raise _invalid({"address": "Only a pickup has an address."})
 
 
 def _known_states(entry: Entry, changes: Mapping[str, Any]) -> dict[str, Any]:

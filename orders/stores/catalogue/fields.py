@@ -11,6 +11,12 @@ from functools import partial
 from typing import Any
 
 from orders import currencies
+from orders.base.geography.addresses import (
+    missing_fields,
+    state_conflict,
+    store_address,
+    wrong_fields,
+)
 from orders.base.geography.communities import community_code
 from orders.base.geography.countries import NEEDS_STATE, countries, state_code
 
@@ -58,6 +64,19 @@ def known_state(country: str, text: str) -> str:
     if code := _state(text):  # the data set lacks some countries' states
         return code
     raise ValueError("Must not be empty.")
+
+
+def pickup_address_errors(address: Mapping[str, str]) -> dict[str, str]:
+    """Return a message by field, unless the address has a street and a clear tax region."""
+    missing = [name for name in missing_fields(address) if name in ("line1", "state", "country")]
+    errors = state_conflict(address) | dict.fromkeys(wrong_fields(address), "Not a valid value.")
+    return errors | dict.fromkeys(missing, "This field is required.")
+
+
+def _pickup_address(address: Mapping[str, str]) -> dict[str, str]:
+    if errors := pickup_address_errors(address):
+        raise ValueError(" ".join(f"{name}: {message}" for name, message in errors.items()))
+    return {name: _line(text, max_length=200) for name, text in store_address(address).items()}
 
 
 def _amount(amount: int, currency: str) -> int:
@@ -192,6 +211,7 @@ _CLEANERS: dict[str, Callable[[Any], Any]] = {
     "stock": _stock,
     "sale_starts_at": _sale_time,
     "sale_ends_at": _sale_time,
+    "address": _pickup_address,
     "countries": _countries,
     "country": _country,
     "state": _state,

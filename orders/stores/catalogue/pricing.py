@@ -13,6 +13,7 @@ from itertools import starmap
 
 from orders import currencies
 from orders.base.cart_texts import cart_text
+from orders.base.geography.addresses import address_lines
 from orders.base.shares import prorate, spread
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.stores import quotes
@@ -162,6 +163,18 @@ def _region(cart: Cart, prices: PriceList, products: Sequence[Product]) -> _Regi
     is_shipped = any(product.requires_shipping for product in products)
     options = prices.shipping_options if is_shipped else ()
     rates = prices.tax_rates if is_shipped or any(product.taxable for product in products) else ()
+    located = [option for option in options if option.pickup_address]
+    pickup = next((option.address for option in located if option.id == cart.shipping_option), None)
+    region = _buyers_region(cart, () if pickup else rates, options)
+    offered = [*region.options, *(option for option in located if option not in region.options)]
+    if pickup:
+        return _Region(rates=regions.pickup_rates(pickup, rates), options=offered)
+    return _Region(rates=region.rates, options=offered, problem=region.problem)
+
+
+def _buyers_region(
+    cart: Cart, rates: Sequence[TaxRate], options: Sequence[ShippingOption]
+) -> _Region:
     pickups = [option for option in options if option.pickup]
     is_collected = any(option.id == cart.shipping_option for option in pickups)
     if not cart.address:
@@ -238,10 +251,20 @@ def _shipping_rates(options: Sequence[ShippingOption], *, subtotal: int) -> list
         ShippingRate(
             id=option.id,
             name=option.name,
-            description=option.description,
+            description=_description(option),
             amount=option.amount if option.free_from is None or subtotal < option.free_from else 0,
             is_pickup=option.pickup,
+            address=option.pickup_address,
         )
         for option in options
     ]
     return sorted(rates, key=lambda rate: (rate.is_pickup, rate.amount, rate.id))
+
+
+def _description(option: ShippingOption) -> str:
+    """Add a pickup's address, because pages, emails and agents show only the description."""
+    address = option.pickup_address
+    if not address or address["line1"] in option.description:
+        return option.description
+    *lines, _country = address_lines(address)  # its name depends on the request's language
+    return " · ".join(filter(None, (", ".join(lines), option.description)))

@@ -70,6 +70,12 @@ def rates_at(
     return tax_rates(country, place_outside_vat_area(address) or state, rates)
 
 
+def pickup_rates(address: Mapping[str, str], rates: Sequence[TaxRate]) -> dict[str, TaxRate]:
+    """A pickup without a known state gets its country's rates, as no buyer can correct it."""
+    _, state = locate(address, rates, ())
+    return rates_at(address, state or "", rates)
+
+
 def tax_rates(country: str, state: str, rates: Sequence[TaxRate]) -> dict[str, TaxRate]:
     """Return a region's rates by class. A state's standard rate replaces all of its country's."""
     inherited = [] if state in OUTSIDE_VAT_AREA.get(country, ()) else [""]

@@ -45,9 +45,11 @@ SNAPSHOT = """json_build_array(
                 tax_class
             FROM orders_taxrate WHERE merchant_id = m.id
             -- Without an address, it only matters whether there is any rate.
-            AND country = ANY(string_to_array(coalesce(
+            AND (country = ANY(string_to_array(coalesce(
                 $2, (SELECT min(country) FROM orders_taxrate WHERE merchant_id = m.id)
-            ), ','))
+            ), ',')) OR EXISTS (  -- a pickup can be in another country than the buyer
+                SELECT FROM orders_shippingoption WHERE merchant_id = m.id AND address IS NOT NULL
+            ))
         ) AS rate
     ),
     ARRAY(

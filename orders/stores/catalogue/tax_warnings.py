@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from django.db.models import QuerySet
 
 from orders.base.geography.countries import countries
-from orders.models import Merchant, Product, TaxRate
+from orders.models import Merchant, Product, ShippingOption, TaxRate
 from orders.stores.catalogue import regions
 
 RECENT_ORDERS = 200
@@ -23,7 +23,12 @@ def tax_warnings(merchant: Merchant) -> list[str]:
     if not classes:
         return []
     rates = list(merchant.tax_rates.order_by("country", "state"))
-    return [*_country_warnings(merchant, rates), *_class_warnings(classes, rates)]
+    options = list(merchant.shipping_options.order_by("name"))
+    return [
+        *_country_warnings(merchant, options, rates),
+        *_pickup_warnings(options, rates),
+        *_class_warnings(classes, rates),
+    ]
 
 
 def rated_classes(merchant: Merchant) -> set[str]:
@@ -38,8 +43,9 @@ def unrated_products(merchant: Merchant) -> QuerySet[Product]:
     return merchant.products.filter(taxable=True).exclude(tax_class__in=["", *rated])
 
 
-def _country_warnings(merchant: Merchant, rates: Sequence[TaxRate]) -> Iterator[str]:
-    options = list(merchant.shipping_options.all())
+def _country_warnings(
+    merchant: Merchant, options: Sequence[ShippingOption], rates: Sequence[TaxRate]
+) -> Iterator[str]:
     deliveries = [option.countries for option in options if not option.pickup]
     is_worldwide = not options or not all(deliveries)
     served = {country for option in options for country in option.countries}
@@ -60,6 +66,14 @@ def _country_warnings(merchant: Merchant, rates: Sequence[TaxRate]) -> Iterator[
             "You deliver to every country, and buyers in countries without a rate pay no tax. To"
             " limit deliveries, list the countries in your shipping options."
         )
+
+
+def _pickup_warnings(options: Sequence[ShippingOption], rates: Sequence[TaxRate]) -> Iterator[str]:
+    for option in options:
+        if option.pickup_address and not regions.pickup_rates(option.pickup_address, rates):
+            yield f"You have no tax rate for the address of “{option}”, so its buyers pay no tax."
+        elif option.pickup and rates and not option.address:
+            yield f"Add the address of “{option}”. Until then, it is taxed at the buyer's address."
 
 
 def _class_warnings(classes: list[str], rates: Sequence[TaxRate]) -> Iterator[str]:
