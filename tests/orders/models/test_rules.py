@@ -37,8 +37,8 @@ INVARIANTS = {
     },
 }
 
-# These reject nothing; see test_provider_credentials.py, tests/orders/mandates and the searches
-# of tests/orders/stores/catalogue.
+# These reject nothing; see test_provider_credentials.py, tests/orders/mandates,
+# tests/orders/journal and the searches of tests/orders/stores/catalogue.
 COPYING_TRIGGERS = {
     "create_order_sequence",
     "number_order",
@@ -51,6 +51,8 @@ COPYING_TRIGGERS = {
     "new_products_are_searchable",
     "changed_products_are_searchable",
     "new_products_add_their_words",
+    "queue_new_order",
+    "queue_changed_order",
 }
 
 

@@ -9,7 +9,7 @@ from orders.accounting.charged_prices import charged_prices, charged_rates
 from orders.accounting.refund_records import read_account
 from orders.accounting.tax_by_rate import tax_by_rate
 from orders.api.acp.orders import render_order
-from orders.api.acp.sessions import _totals as session_totals
+from orders.api.acp.totals import render_totals
 from orders.api.ucp.amounts import totals
 from orders.api.woocommerce.refund_forms import read_refund
 from orders.core.charge_details import order_details
@@ -124,7 +124,7 @@ def test_are_named_in_every_list_of_totals(woo, sell):
     ]
     for entries in (
         render_order(order, base_url="https://pay.example")["totals"],
-        session_totals(quote, has_shipping=True),
+        render_totals(quote),
     ):
         assert [tuple(entry.values()) for entry in entries[2:-2]] == [
             ("fulfillment", "Shipping", 500),
