@@ -6,6 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from datetime import date, datetime, timedelta
+from typing import Any
 from zoneinfo import ZoneInfo
 
 from django.db.models import Case, Exists, OuterRef, Q, QuerySet, Subquery, Sum, When
@@ -127,7 +128,7 @@ def _adjustments(period: Period) -> Iterator[Difference]:
             yield entry.currency, "Payout fees", entry.fee
 
 
-def _transactions(period: Period) -> QuerySet[BalanceTransaction]:
+def _transactions(period: Period) -> QuerySet[Any]:
     return BALANCE.between(period.merchant, period.begin, period.end)
 
 
