@@ -216,9 +216,7 @@ def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterat
     step, size = currencies.get_currency(order.currency).step, len(left)
     units = [item["quantity"] for item in order.line_items]
     units += [0] * (size - len(units))
-    shares = _shares(
-        order, left, step, {refund.reference for refund in refunds if not refund.counts}
-    )
+    shares = _shares(order, left, step, [refund for refund in refunds if not refund.counts])
     for refund in refunds:
         share = shares.get(refund.reference, [RefundPart(amount=0, tax=0)] * size)
         totals = [part.total for part in left]
@@ -264,23 +262,26 @@ def _with_fees_in_shipping(order: Order, refund: SplitRefund) -> SplitRefund:
 
 
 def _shares(
-    order: Order, ordered: list[Paid], step: int, uncounted: set[str]
+    order: Order, ordered: list[Paid], step: int, uncounted: list[SplitRefund]
 ) -> dict[str, list[RefundPart]]:
     """Return each refund's assigned parts. An entry's units go to the last refund that pays it."""
     shares: dict[str, list[RefundPart]] = {}
     empty, count = [RefundPart(amount=0, tax=0)] * len(ordered), len(order.line_items)
+    references = {refund.reference for refund in uncounted}
+    pending = {refund.items_id: refund.reference for refund in uncounted if refund.is_pending}
     for entry in order.item_refunds or ():
+        own = entry["refund"] or pending.get(entry["id"], "")
         prices = _prices(entry, count, [part.total for part in ordered[count:]])
         payers = dict(entry.get("covers", {}))
         if split := entry.get("split"):
             prices[: len(split)] = split
         if entry["status"] in (PENDING, BOUNCED):  # a bounced refund keeps the tax that it had
-            payers = {name: amount for name, amount in payers.items() if name in uncounted}
-        if entry["refund"]:
-            payers[entry["refund"]] = sum(prices)
-            shares.pop(entry["refund"], None)  # that of an earlier attempt
+            payers = {name: amount for name, amount in payers.items() if name in references}
+        if own:
+            payers[own] = sum(prices)
+            shares.pop(own, None)  # that of an earlier attempt
         counts = {line["index"]: line["quantity"] for line in entry["lines"]}
-        stock, last = restocked(entry), entry["refund"] or max(payers, default="")
+        stock, last = restocked(entry), own or max(payers, default="")
         for reference, amount in sorted(payers.items(), key=lambda pay: (pay[0] == last, pay[0])):
             taken = _within(min(amount, sum(prices)), prices, step)
             prices, has_units = _minus(prices, taken), reference == last

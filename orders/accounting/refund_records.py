@@ -26,23 +26,17 @@ ACCOUNT_FIELDS = (
 def read_account(order: Order) -> Account:
     """Only an order with a completed or pending refund costs queries."""
     has_refunds = order.amount_refunded or order.amount_refund_pending
-    return account_of(order, _refunds([order])[order.id] if has_refunds else ())
+    return account_of(order, read_refunds([order])[order.id] if has_refunds else ())
 
 
 def read_accounts(order_ids: Collection[str]) -> dict[str, Account]:
     """Return each order's account, in three queries."""
-    return {order.id: account for order, account in orders_with_accounts(order_ids)}
+    orders = Order.objects.filter(id__in=order_ids).select_related("checkout").only(*ACCOUNT_FIELDS)
+    refunds = read_refunds(orders)
+    return {order.id: account_of(order, refunds[order.id]) for order in orders}
 
 
-def orders_with_accounts(order_ids: Collection[str], *fields: str) -> list[tuple[Order, Account]]:
-    """The orders have only these `fields`, and those that their accounts need."""
-    orders = Order.objects.filter(id__in=order_ids).select_related("checkout")
-    orders = orders.only(*ACCOUNT_FIELDS, *fields)
-    refunds = _refunds(orders)
-    return [(order, account_of(order, refunds[order.id])) for order in orders]
-
-
-def _refunds(orders: Collection[Order]) -> dict[str, list[SplitRefund]]:
+def read_refunds(orders: Collection[Order]) -> dict[str, list[SplitRefund]]:
     """Return the refunds that have moved money or still can, by order id."""
     currencies = {order.id: order.currency for order in orders}
     refunds = defaultdict(list)

@@ -183,7 +183,7 @@ class Reversal(Storable):
     trace_reference: str = ""
     answer_due_at: datetime | None = None  # the merchant's deadline to respond to a dispute
     pending_reason: str = ""  # of a pending refund
-    created_at: datetime | None = None  # of a refund, by the provider's clock
+    created_at: datetime | None = None  # by the provider's clock
     allows_refund: bool = False  # of a dispute: the rest of the payment can still be refunded
     failure_reason: str = ""  # of a failed refund: the provider's code or text
     is_under_review: bool = (

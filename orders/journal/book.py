@@ -9,10 +9,11 @@ from collections import defaultdict
 from collections.abc import Collection
 from datetime import datetime, timedelta
 from itertools import chain
+from operator import attrgetter
 from zoneinfo import ZoneInfo
 
 import structlog
-from django.db import transaction
+from django.db import connection, transaction
 from django.db.models import Q
 
 from orders.clock import Stopwatch
@@ -27,6 +28,10 @@ log = structlog.get_logger(__name__)
 BATCH_SIZE = 200
 # How long a report books before it says that it is incomplete.
 REPORT_TIME_LIMIT = timedelta(seconds=3)
+BY_ORDER = ("order_id", "entry", "line")
+_COLUMNS = [field.attname for field in JournalRow._meta.concrete_fields if not field.primary_key]
+_values_of = attrgetter(*_COLUMNS)
+_COPY = f"COPY orders_journalrow ({', '.join(_COLUMNS)}) FROM STDIN"
 
 
 def book(where: Q | None = None, *, time_limit: timedelta = timedelta.max) -> int:
@@ -65,7 +70,7 @@ def pending_rows(changes: list[UnbookedOrder]) -> dict[str, list[JournalRow]]:
     merchants = Merchant.objects.filter(is_among("id", {each.merchant_id for each in changes}))
     zones = {pk: ZoneInfo(zone) for pk, zone in merchants.values_list("id", "time_zone")}
     records, booked, rows = read_records(ids), defaultdict(list), {}
-    for row in JournalRow.objects.filter(is_among("order", ids)).order_by("id"):
+    for row in JournalRow.objects.filter(is_among("order", ids)).order_by(*BY_ORDER):
         booked[row.order_id].append(row)
     for pk, change in zip(ids, changes, strict=True):
         try:
@@ -78,7 +83,11 @@ def pending_rows(changes: list[UnbookedOrder]) -> dict[str, list[JournalRow]]:
 def _book_batch(batch: list[UnbookedOrder]) -> int:
     """Return how many orders failed."""
     by_order = pending_rows(batch)
-    rows = JournalRow.objects.bulk_create(chain.from_iterable(by_order.values()))
+    rows = list(chain.from_iterable(by_order.values()))
+    # `bulk_create` takes a quarter of the time of booking an order.
+    with connection.cursor() as cursor, connection.wrap_database_errors, cursor.copy(_COPY) as copy:
+        for row in rows:
+            copy.write_row(_values_of(row))
     UnbookedOrder.objects.filter(is_among("order", by_order)).delete()
     earliest: dict[str, datetime] = {}
     for row in rows:

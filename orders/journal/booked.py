@@ -9,7 +9,7 @@ from datetime import date
 from itertools import chain
 
 from audit.snapshot import consistent_snapshot
-from orders.journal.book import pending_rows
+from orders.journal.book import BY_ORDER, pending_rows
 from orders.models import JournalRow, UnbookedOrder
 from orders.search.merchant_scope import is_among
 
@@ -31,7 +31,7 @@ def booked_movements(order_ids: Collection[str]) -> dict[str, list[Booked]]:
     """Return each order's movements, oldest first, with those still to be booked. Only reads."""
     of_orders = is_among("order", order_ids)
     with consistent_snapshot():
-        rows = list(JournalRow.objects.filter(of_orders).order_by("id"))
+        rows = list(JournalRow.objects.filter(of_orders).order_by(*BY_ORDER))
         if changes := list(UnbookedOrder.objects.filter(of_orders)):
             rows += chain.from_iterable(pending_rows(changes).values())
     movements: dict[str, dict[tuple[str, str, str, date], Booked]] = defaultdict(dict)

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
-from datetime import datetime
+from datetime import date, datetime
 from zoneinfo import ZoneInfo
 
-from orders.accounting.tax_by_rate import UNTAXED, Rate, Taxed, less
+from orders.accounting.tax_by_rate import UNSTATED, UNTAXED, Rate, Taxed, less
 from orders.accounting.taxed_country import taxed_country
 from orders.journal.movements import Movement, Records, movements_of
 from orders.models import JournalRow, UnbookedOrder
@@ -54,6 +54,9 @@ def _entries(
     first = booked[-1].entry + 1 if booked else 1
     for entry, (movement, sums, is_correction) in enumerate(differences, start=first):
         booked_at = _booking_time(movement, change, zone, is_correction=is_correction)
+        occurred_at = movement.occurred_at
+        if movement.began_at and _month(movement.began_at, zone) < _month(occurred_at, zone):
+            occurred_at = movement.began_at
         rates = dict.fromkeys(rate for (rate, _), amount in sums.items() if amount)
         rows += [
             JournalRow(
@@ -65,7 +68,7 @@ def _entries(
                 reference=movement.reference,
                 is_correction=is_correction,
                 is_unassigned=movement.is_unassigned,
-                occurred_at=movement.occurred_at,
+                occurred_at=occurred_at,
                 booked_at=booked_at,
                 booked_on=booked_at.astimezone(zone).date(),
                 handler=order.payment_handler,
@@ -88,9 +91,13 @@ def _booking_time(
     """Return when it happened, or when it was learned for a correction or in another month."""
     learned_at = max(movement.learned_at, change.changed_at or movement.learned_at)
     was_reported = change.is_opening and learned_at == change.changed_at
-    months = {f"{at.astimezone(zone):%Y-%m}" for at in (movement.occurred_at, learned_at)}
-    is_on_time = not is_correction and (was_reported or len(months) == 1)
+    is_same_month = _month(movement.occurred_at, zone) == _month(learned_at, zone)
+    is_on_time = not is_correction and (was_reported or is_same_month)
     return movement.occurred_at if is_on_time else learned_at
+
+
+def _month(moment: datetime, zone: ZoneInfo) -> date:
+    return moment.astimezone(zone).date().replace(day=1)
 
 
 def _differences(
@@ -113,7 +120,9 @@ def _differences(
         if at := movement.reversed_at:
             reversal = REVERSALS[movement.type]
             key = (reversal, movement.reference, movement.currency)
-            known[key] = replace(movement, type=reversal, occurred_at=at, learned_at=at)
+            known[key] = replace(
+                movement, type=reversal, occurred_at=at, learned_at=at, began_at=None
+            )
             wanted[key].subtract(sums)
     for key, movement in sorted(known.items(), key=lambda item: item[1].learned_at):
         wanted[key].subtract(before.get(key, {}))
@@ -122,13 +131,19 @@ def _differences(
 
 
 def _sums(movement: Movement) -> Sums:
-    """Money beyond the sale has no tax. The first rate takes what the others leave of `amount`."""
+    """Money beyond the sale has no tax. Of several taxes on one net, the first has its money."""
     rates = less(movement.rates, {UNTAXED: Taxed(movement.covered - movement.amount)})
-    sign = 1 if movement.type == Type.CAPTURE else -1
+    left = movement.amount - sum(each.tax for each in rates.values())
+    is_stacked = sum(each.net for each in rates.values()) > left
+    seen: set[int] = set()
     sums: Sums = Counter()
-    for rate, (net, tax) in rates.items():
-        sums.update({(rate, "amount"): net + tax, (rate, "net"): net, (rate, "tax"): tax})
-    sums[next(iter(rates), UNTAXED), "amount"] += movement.amount - sum(map(sum, rates.values()))
+    for rate, (net, tax) in sorted(rates.items(), key=lambda item: item[1].tax > 0):
+        money = min(net, left) if not (is_stacked and tax and net in seen) else 0
+        sums.update({(rate, "amount"): money + tax, (rate, "net"): net, (rate, "tax"): tax})
+        left -= money
+        seen.add(net if tax else 0)
+    sums[UNSTATED, "amount"] += left  # the store did not say what it taxed
+    sign = 1 if movement.type == Type.CAPTURE else -1
     return Counter({key: sign * amount for key, amount in sums.items()})
 
 

@@ -2,19 +2,24 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterator
 from copy import copy
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
+from django.db.models import F, Min, Q, QuerySet
+from django.db.models.functions import Coalesce
+from django.utils.functional import cached_property
+
 from orders import currencies
 from orders.accounting.order_account import OFFLINE, Account, SplitRefund, account_of
-from orders.accounting.refund_records import orders_with_accounts
+from orders.accounting.refund_records import ACCOUNT_FIELDS, read_refunds
 from orders.accounting.tax_by_rate import ByRate, Taxed, less, share_of, tax_by_rate
 from orders.base.shares import prorate
+from orders.journal.disputes import dated_disputes
 from orders.models import ExternalMovement, JournalRow, OfflineRefund, Operation, Order
-from orders.purchases.purchase_dates import dated_disputes
 from orders.search.merchant_scope import is_among
 
 Type, External = JournalRow.Type, ExternalMovement.Status
@@ -38,38 +43,51 @@ class Movement:
     occurred_at: datetime
     learned_at: datetime
     reversed_at: datetime | None = None
+    # The provider's earlier time for what Sarvex dates by its own records.
+    began_at: datetime | None = None
     is_unassigned: bool = False
 
 
-@dataclass(slots=True)
+@dataclass
 class Records:
     """An order and the rows that moved its money. `disputes` are `dated_disputes`."""
 
     order: Order
-    account: Account
+    history: list[SplitRefund]
     refunds: list[Operation] = field(default_factory=list)
     external_refunds: list[ExternalMovement] = field(default_factory=list)
     offline_refunds: list[OfflineRefund] = field(default_factory=list)
     disputes: list[Any] = field(default_factory=list)
+    # The charge or capture, with `made_at`, if its outcome came late or a restore had lost it.
+    late_payments: list[Any] = field(default_factory=list)
+
+    @cached_property
+    def account(self) -> Account:
+        return account_of(self.order, self.history)
 
 
 def read_records(order_ids: Collection[str]) -> dict[str, Records]:
-    orders = orders_with_accounts(order_ids, *ORDER_FIELDS)
-    records = {order.id: Records(order, account) for order, account in orders}
-    sources = {
-        "refunds": Operation.objects.filter(
-            type=Operation.Type.REFUND, status=Operation.Status.SUCCEEDED
-        ),
+    succeeded = Operation.objects.filter(status=Operation.Status.SUCCEEDED)
+    late = succeeded.filter(Q(looks__gt=0) | ~Q(root_id=F("id"))).only("order", "type", "status")
+    sources: dict[str, QuerySet[Any]] = {
+        "refunds": succeeded.filter(type=Operation.Type.REFUND),
         "external_refunds": ExternalMovement.objects.filter(
             kind=ExternalMovement.Kind.REFUND, operation=None, amount__gt=0
         ).exclude(status=External.PENDING),
         "offline_refunds": OfflineRefund.objects.all(),
         "disputes": dated_disputes(),
+        "late_payments": late.annotate(
+            made_at=Coalesce(Min("orphan_charges__made_at"), "submitted_at")
+        ),
     }
+    related: dict[str, dict[str, list[Any]]] = defaultdict(lambda: defaultdict(list))
     for name, rows in sources.items():
         for row in rows.filter(is_among("order", order_ids)).order_by("created_at", "id"):
-            getattr(records[row.order_id], name).append(row)
-    return records
+            related[row.order_id][name].append(row)
+    listed = Order.objects.filter(is_among("id", order_ids)).select_related("checkout")
+    orders = list(listed.only(*ACCOUNT_FIELDS, *ORDER_FIELDS))
+    history = read_refunds([order for order in orders if order.id in related])  # few are
+    return {order.id: Records(order, history[order.id], **related[order.id]) for order in orders}
 
 
 def movements_of(records: Records, *, is_opening: bool = False) -> list[Movement]:
@@ -77,6 +95,7 @@ def movements_of(records: Records, *, is_opening: bool = False) -> list[Movement
     order, account = records.order, records.account
     rates = tax_by_rate(order.checkout, account)
     paid_at = order.captured_at or order.created_at
+    paid_by = Operation.Type.CAPTURE if order.captured_at else Operation.Type.CHARGE
     capture = Movement(
         type=Type.CAPTURE,
         reference="",
@@ -86,6 +105,7 @@ def movements_of(records: Records, *, is_opening: bool = False) -> list[Movement
         rates=rates.captured,
         occurred_at=paid_at,
         learned_at=paid_at,
+        began_at=next((op.made_at for op in records.late_payments if op.type == paid_by), None),
         reversed_at=paid_at if order.capture_failed else None,
         is_unassigned=account.uncaptured is not None and account.amount_unassigned > 0,
     )
@@ -188,6 +208,8 @@ def _disputes(
             rates=less(_share(left, before, total, step), _share(left, after, total, step)),
             occurred_at=dispute.at,
             learned_at=dispute.at,
+            # One that began as an inquiry withdrew the money later.
+            began_at=dispute.made_at if dispute.at == dispute.created_at else None,
             reversed_at=won_at,
         )
 

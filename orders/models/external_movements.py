@@ -69,7 +69,7 @@ class ExternalMovement(models.Model):
     trace_reference = models.CharField(max_length=100, blank=True, default="", db_default="")
     pending_reason = models.CharField(max_length=64, blank=True, default="", db_default="")
     answer_due_at = models.DateTimeField(null=True)
-    # When a refund was made, by the provider's clock; `created_at` is when Sarvex learnt of it.
+    # When it was made or opened, by the provider's clock; `created_at` is when Sarvex learnt of it.
     made_at = models.DateTimeField(null=True)
     # When Sarvex first saw that a dispute had withdrawn the funds.
     withdrawn_at = models.DateTimeField(null=True)

@@ -13,13 +13,12 @@ from operator import or_
 from typing import Any
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import F, OuterRef, Q, QuerySet, Subquery
-from django.db.models.fields.json import KT
+from django.db.models import F, OuterRef, Q, QuerySet
 from django.db.models.functions import Coalesce
 
-from audit.models import MutationAttempt
 from idempotency.models import Arrival
 from orders.base.inline import Inline, exists_per_row
+from orders.journal.disputes import dated_disputes
 from orders.models import ExternalMovement, JournalRow, Operation, Order
 from orders.models.journal import IS_BOOKED_LATER
 from orders.purchases.payment_attempts import IS_CHARGE, IS_DECLINED, IS_RETRY
@@ -97,23 +96,6 @@ class DateFilter:
 def _union(queries: list[QuerySet[Any]]) -> QuerySet[Any]:
     first, *others = queries
     return first.union(*others, all=True) if others else first
-
-
-def dated_disputes() -> QuerySet[ExternalMovement]:
-    """Return the disputes that withdrew funds, with the time as `at`. Inquiries are excluded."""
-    # The audit log is pruned. It dates only rows that the previous release wrote after migrating.
-    withdrawals = MutationAttempt.objects.filter(
-        order_id=OuterRef("order_id"),
-        mutation_type="external_dispute",
-        to_status__in=[External.OPEN, External.LOST],
-    ).exclude(order_id=Inline(""))
-    own = withdrawals.annotate(dispute=KT("handler_response__reference"))
-    first = own.filter(dispute=OuterRef("reference")).order_by("attempted_at")
-    disputes = ExternalMovement.objects.filter(
-        kind=ExternalMovement.Kind.DISPUTE, amount__gt=0
-    ).annotate(opened_at=Coalesce("withdrawn_at", Subquery(first.values("attempted_at")[:1])))
-    was_withdrawn = Q(status__in=[External.OPEN, External.LOST]) | Q(opened_at__isnull=False)
-    return disputes.filter(was_withdrawn).annotate(at=Coalesce("opened_at", "created_at"))
 
 
 def _captures() -> list[Events]:

@@ -129,5 +129,6 @@ class Journal:
         entries = []
         for key, parts in days.items():
             counts, amounts, times, rates = zip(*parts, strict=True)
-            entries.append(Entry(*key, sum(counts), sum(amounts), 0, max(times), 0, list(rates)))
+            taxed = [rate for rate in rates if rate.net or rate.tax]
+            entries.append(Entry(*key, sum(counts), sum(amounts), 0, max(times), 0, taxed))
         return entries

@@ -31,7 +31,9 @@ from orders.reports.totals import start_of_day
 
 Status, External, Kind = Operation.Status, ExternalMovement.Status, BalanceTransaction.Kind
 OF_ORDERS = (Kind.CHARGE, Kind.REFUND, Kind.DISPUTE)
-OFFLINE_REFUND, UNRELATED = "offline", "unrelated"
+OFFLINE_REFUND = "offline"
+# The kinds of transaction that belong to a payment without an order in Sarvex.
+UNRELATED = OTHER_PAYMENT, OTHER_FEE = "unrelated", "other_fee"
 
 
 def external_refunds(merchant_id: str) -> QuerySet[Any]:
@@ -43,14 +45,15 @@ def external_refunds(merchant_id: str) -> QuerySet[Any]:
 
 
 def _balance_transactions(merchant_id: str) -> QuerySet[Any]:
-    """`figure` is the row's kind, or `UNRELATED` for a payment that has no order in Sarvex."""
+    """`figure` is the row's kind, or one of `UNRELATED`."""
     orders = Order.objects.filter(payment_reference=OuterRef("payment"), merchant=merchant_id)
     naming = [name for name in settings.PAYMENT_HANDLERS if coverage_of(name).names_own_payments]
     is_unnamed = Q(payment="", kind__in=OF_ORDERS, handler__in=naming) & ~Q(source="")
     # PostgreSQL may run `Exists` by hashing all of the merchant's orders.
     is_unmatched = Q(IsNull(Subquery(orders.values("merchant")[:1]), True))
     has_no_order = ~Q(payment="") & ~Q(kind=Kind.PAYOUT) & is_unmatched
-    figure = Case(When(is_unnamed | has_no_order, then=Value(UNRELATED)), default=F("kind"))
+    unrelated = Case(When(kind=Kind.FEE, then=Value(OTHER_FEE)), default=Value(OTHER_PAYMENT))
+    figure = Case(When(is_unnamed | has_no_order, then=unrelated), default=F("kind"))
     return BalanceTransaction.objects.filter(merchant=merchant_id).alias(figure=figure)
 
 

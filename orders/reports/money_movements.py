@@ -24,10 +24,12 @@ from orders.handlers.registry import (
     label_of,
     merchants_using,
 )
+from orders.journal.booked import Booked
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, Order, Payout
 from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
 from orders.reports.exports import LIVEMODE_CELLS, CsvFormat, iter_batches
 from orders.reports.supplier_payouts import BANK_PAYOUT, SUPPLIER_PAYOUT, payouts_by_transaction
+from orders.reports.totals import start_of_day
 from orders.reports.transaction_taxes import tax_by_transaction
 from orders.search.merchant_scope import Merchants, owned_by
 
@@ -171,8 +173,9 @@ def movement_rows(
     csv_format: CsvFormat,
     complete_until: datetime | None,
     unreported: Iterable[str] = (),
+    corrections: Iterable[tuple[Order, Booked]] = (),
 ) -> Iterator[list[str]]:
-    """Yield the header and a line for each movement, oldest first.
+    """Yield the header and a line for each movement, oldest first, and then the `corrections`.
 
     Where `complete_until` is given, a last line says that later movements are missing. A line
     before it names each `unreported` provider, and each that estimates.
@@ -193,6 +196,8 @@ def movement_rows(
                     *_sale_cells(order, sale_tax, csv_format),
                     *_payout_cells(row, payouts.get(row.id)),
                 ]
+    for order, booked in corrections:
+        yield _correction_line(order, booked, csv_format)
     for handler in sorted(handlers):
         if not (coverage := coverage_of(handler)).is_exact:
             yield [f"Not complete: {label_of(handler)}: {coverage.limits or 'Fees are estimated.'}"]
@@ -216,6 +221,26 @@ def _orders_of(batch: list[BalanceTransaction]) -> dict[tuple[str, str], Order]:
         (order.merchant_id, order.payment_reference): order
         for order in orders.select_related("checkout")
     }
+
+
+def _correction_line(order: Order, booked: Booked, csv_format: CsvFormat) -> list[str]:
+    row = BalanceTransaction(
+        **dict.fromkeys(("gross", "fee", "fee_tax", "net"), 0),
+        merchant_id=order.merchant_id,
+        handler=order.payment_handler,
+        kind=BalanceTransaction.Kind.OTHER,
+        category="tax_correction",
+        currency=booked.currency,
+        source=booked.reference,
+        payment=order.payment_reference,
+        livemode=order.livemode,
+        made_at=start_of_day(booked.booked_on, csv_format.zone),
+    )
+    return [
+        *_line(row, order, booked.tax, csv_format),
+        *_sale_cells(order, booked.tax, csv_format),
+        *_payout_cells(row, None),
+    ]
 
 
 def _sale_cells(order: Order | None, tax: int | None, csv_format: CsvFormat) -> list[str]:

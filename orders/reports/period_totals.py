@@ -15,7 +15,15 @@ from orders.handlers.registry import coverage_of
 from orders.journal.book import book_for_report
 from orders.models import BalanceTransaction, Merchant
 from orders.reports.daily_sums import Entry
-from orders.reports.ledger import BALANCE, JOURNAL, OFFLINE_REFUND, PENDING, UNRELATED, entries
+from orders.reports.ledger import (
+    BALANCE,
+    JOURNAL,
+    OFFLINE_REFUND,
+    OTHER_FEE,
+    PENDING,
+    UNRELATED,
+    entries,
+)
 from orders.reports.money_movements import overdue_balances, read_until_by_handler
 from orders.reports.totals import start_of_day
 
@@ -106,8 +114,8 @@ def read_period(merchant: Merchant, *, first: date, last: date) -> Period:
             end=end,
             recorded=list(entries(merchant, JOURNAL, begin=begin, end=end)),
             unbooked=unbooked,
-            reported=[entry for entry in balance if entry.kind != UNRELATED],
-            unrelated=[entry for entry in balance if entry.kind == UNRELATED],
+            reported=[entry for entry in balance if entry.kind not in UNRELATED],
+            unrelated=[entry for entry in balance if entry.kind in UNRELATED],
             pending=list(entries(merchant, *PENDING, begin=begin, end=end)),
             read_until=read_until_by_handler(merchant.id),
             overdue=overdue_balances(merchant.id, begin=begin, end=end, now=timezone.now()),
@@ -127,7 +135,10 @@ def other_activity_of(period: Period) -> dict[str, tuple[int, int | None]]:
     """Sum by currency the gross and fees of payments without an order. None is an unknown fee."""
     sums: dict[str, Counter[str]] = defaultdict(Counter)
     for entry in period.unrelated:
-        sums[entry.currency].update(gross=entry.amount, fees=entry.fee, unknown=entry.unknown_fees)
+        fee = -entry.amount if entry.kind == OTHER_FEE else 0
+        sums[entry.currency].update(
+            gross=entry.amount + fee, fees=entry.fee + fee, unknown=entry.unknown_fees
+        )
     return {
         currency: (each["gross"], None if each["unknown"] else each["fees"])
         for currency, each in sorted(sums.items())

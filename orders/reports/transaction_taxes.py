@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Iterator, Mapping
+from datetime import date
 from typing import NamedTuple
 
 from django.db.models import Max, Sum
@@ -10,11 +11,13 @@ from django.db.models import Max, Sum
 from orders.accounting.refund_records import read_account
 from orders.base.inline import Inline
 from orders.base.shares import prorate
+from orders.core.mode_filters import IS_COUNTED
 from orders.journal.booked import Booked, booked_movements
-from orders.models import BalanceTransaction, Order
+from orders.models import BalanceTransaction, JournalRow, Order
 from orders.models.journal import JOURNAL_KINDS
+from orders.reports.exports import iter_batches
 
-Kind = BalanceTransaction.Kind
+Kind, OFFLINE = BalanceTransaction.Kind, JournalRow.Type.OFFLINE_REFUND
 # A merchant and the provider's id of a payment.
 Payment = tuple[str, str]
 
@@ -52,8 +55,29 @@ def tax_by_transaction(
         if row.currency != order.currency and row.source and known.reference == row.source:
             amount = known.amount  # the exchange rate has moved since the charge
         tax = sign * min(prorate(known.tax, amount, known.amount), known.tax)
+        # Some providers report the whole authorisation, and then take back what was not captured.
+        is_uncaptured = 0 < order.amount_captured < order.amount_total and not order.capture_failed
+        if row.kind == Kind.CHARGE and sign < 0 and is_uncaptured:
+            tax = 0
         taxes[row.id] = Taxes(sign * prorate(abs(tax), gross, amount), tax)
     return taxes
+
+
+def later_corrections(
+    merchant_ids: Collection[str], *, first: date, before: date
+) -> Iterator[tuple[Order, Booked]]:
+    """Yield the period's tax corrections of earlier months, which no transaction includes."""
+    rows = JournalRow.objects.filter(
+        IS_COUNTED, merchant__in=merchant_ids, booked_on__gte=first, booked_on__lt=before
+    )
+    orders = Order.objects.filter(id__in=rows.filter(is_correction=True).values("order"))
+    for batch in iter_batches(orders, ("id",)):
+        booked = booked_movements([order.id for order in batch])
+        for order in batch:
+            for each in booked[order.id]:
+                is_tax_only = each.is_correction and each.tax and not each.amount
+                if is_tax_only and first <= each.booked_on < before and each.type != OFFLINE:
+                    yield order, each
 
 
 def _match(row: BalanceTransaction, amount: int, order: Order, booked: list[Booked]) -> _Known:

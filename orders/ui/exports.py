@@ -43,6 +43,7 @@ from orders.reports.money_movements import (
 )
 from orders.reports.provider_operations import provider_operations
 from orders.reports.totals import start_of_day
+from orders.reports.transaction_taxes import later_corrections
 from orders.ui.merchant_choice import MerchantField, suggested_merchants
 from orders.ui.viewer import NO_STORE, Viewer
 
@@ -92,6 +93,7 @@ def _movements(scope: ExportScope) -> Iterator[list[str]]:
     if scope.merchant is not None and not _is_synced(scope, until):
         read_balance(scope.merchant, time_limit=SYNC_TIMEOUT)
     synced_until = known_until(scope.merchant_ids) or scope.begin
+    book_for_report(scope.merchant_ids)
     return movement_rows(
         movements(scope.merchant_ids, begin=scope.begin, end=scope.end),
         csv_format=scope.csv_format,
@@ -99,6 +101,9 @@ def _movements(scope: ExportScope) -> Iterator[list[str]]:
         if synced_until < until and is_reported(scope.merchant_ids)
         else None,
         unreported=unreported_providers(scope.merchant_ids),
+        corrections=later_corrections(
+            scope.merchant_ids, first=scope.begin.date(), before=scope.end.date()
+        ),
     )
 
 

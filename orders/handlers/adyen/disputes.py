@@ -56,6 +56,7 @@ def disputes_of(history: list[Record]) -> Iterator[Reversal]:
             currency=latest.currency,
             status=status,
             reason=next(fraud_reasons, group[0].reason),
+            created_at=group[0].at,
             answer_due_at=max(filter(None, deadlines), default=None),
             is_under_review=status in ("inquiry", "open") and _is_defended(latest, group, history),
         )

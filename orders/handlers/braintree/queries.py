@@ -24,7 +24,8 @@ _TRANSACTION = f"""
 """
 _DISPUTES = f"""
   disputes {{
-    legacyId type status responseDeadline amountDisputed {_MONEY} processorResponse {{ reason }}
+    legacyId type status createdAt responseDeadline amountDisputed {_MONEY}
+    processorResponse {{ reason }}
   }}
 """
 _CHANGES = "createdAt statusHistory { status timestamp }"

@@ -157,6 +157,7 @@ def _dispute(node: dict[str, Any]) -> Reversal:
         currency=currency,
         status=status,
         reason=((node["processorResponse"] or {}).get("reason") or "").lower(),
+        created_at=timestamp(node.get("createdAt")),
         answer_due_at=timestamp(node["responseDeadline"]),
         is_under_review=node["status"] in ("DISPUTED", "UNDER_REVIEW"),
     )

@@ -71,7 +71,7 @@ query Orders($query: String!, $after: String) {{
 DISPUTE = """
 query Dispute($id: ID!) {
   dispute(id: $id) {
-    id type status evidenceDueBy amount { amount currencyCode } reasonDetails { reason }
+    id type status initiatedAt evidenceDueBy amount { amount currencyCode } reasonDetails { reason }
   }
 }"""
 DISPUTES = f"""

@@ -131,6 +131,7 @@ def _dispute(client: Client, dispute_id: str) -> Reversal:
             currency=currency,
             status=status,
             reason=node["reasonDetails"]["reason"].lower(),
+            created_at=timestamp(node["initiatedAt"]),
             answer_due_at=timestamp(due_at) if due_at else None,
             is_under_review=node["status"] == "UNDER_REVIEW",
             allows_refund=status in ("inquiry", "won"),

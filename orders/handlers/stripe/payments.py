@@ -197,6 +197,7 @@ def _refund(refund: dict[str, Any]) -> Reversal:
 
 
 def _dispute(dispute: dict[str, Any]) -> Reversal:
+    created = optional_timestamp(dispute.get("created"))
     return Reversal(
         kind="dispute",
         reference=str(dispute["id"]),
@@ -207,6 +208,7 @@ def _dispute(dispute: dict[str, Any]) -> Reversal:
         answer_due_at=_evidence_due_at(dispute),
         is_under_review=str(dispute.get("status")).endswith("under_review"),
         allows_refund=dispute.get("is_charge_refundable") is True,
+        created_at=datetime.fromtimestamp(created, UTC) if created else None,
     )
 
 

@@ -6,8 +6,6 @@ import re
 from collections import Counter, defaultdict
 from decimal import Decimal
 
-from django.utils import timezone
-
 from orders.accounting.refunds_owed import amounts_owed
 from tests.adversarial.goods.model import (
     COLOURS,
@@ -23,6 +21,9 @@ from tests.orders.printing.reading import text_of
 from tests.orders.ui.test_exports import csv_rows
 from tests.support.providers.journal import assert_journal_matches, journal_of
 from tests.support.shops.months import filed, month_file
+
+ALL_TIME = {"since": "2020-01-01", "until": "2100-01-01"}
+DISPUTES = ("dp_", "du_")
 
 
 def cents(text):
@@ -167,17 +168,14 @@ def check_journal(history, sale):
 
 def check_money_movements(history, receipts):
     """These rows come from the provider's balance, so no refund may be pending."""
-    form = {"file": "money-movements", "period": f"{timezone.now():%Y-%m}", "numbers": "point"}
+    form = {"file": "money-movements", **ALL_TIME, "numbers": "point"}
     rows = [
         row
         for row in csv_rows(history.manager.client.post("/orders/exports", form))
-        if row["order_id"] and row["type"] != "dispute"
+        if row["order_id"]
+        and row["type"] != "dispute"
+        and not row["provider_id"].startswith(DISPUTES)
     ]
     gross, tax = (sum(cents(row[name]) for row in rows) for name in ("gross", "sales_tax"))
     assert gross == receipts["sales"] - receipts["refunds"]
-    months, corrected_later = {}, 0  # the provider has no transaction for these
-    for row in journal_of(history.shop):
-        first = months.setdefault((row["order_id"], row["type"], row["reference"]), row["date"][:7])
-        if row["date"][:7] != first and row["type"] in ("capture", "refund", "bounced_refund"):
-            corrected_later += row["tax_amount"]
-    assert tax + corrected_later == receipts["tax_collected"] - receipts["tax_refunded"]
+    assert tax == receipts["tax_collected"] - receipts["tax_refunded"]

@@ -16,6 +16,7 @@ from tests.orders.journal.test_finished_months import COFFEE, figures, journal
 from tests.orders.printing.reading import text_of
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.orders.reconciliation.test_spending import kinds, run_nightly
+from tests.orders.reconciliation.test_stores import connect
 from tests.orders.reports.test_month_end import ALL_TIME
 from tests.orders.reports.test_offline_tax import MUGS, pay_another_way
 from tests.orders.ui.test_exports import csv_rows, download_export
@@ -63,6 +64,35 @@ class TestTheBookkeepersJournal:
             (order.number, "", "19", "16.64", "3.16", "19.80"),
             (order.number, refund, "19", "-15.13", "-2.87", "-18.00"),
         ]
+
+    def test_has_the_money_of_a_sale_with_three_taxes_once(self, acme, stripe, woo):
+        for priority, (name, rate) in enumerate([("State", "6"), ("County", "1"), ("City", "2.5")]):
+            woo.add_tax_rate(rate, name=name, priority=priority + 1)
+        self.sell(acme, woo, beans="25.00", mug="25.00", postage="0.00")
+
+        assert journal(acme, "tax_name", "amount_net", "amount_tax", "amount") == [
+            ("State", "100.00", "6.00", "106.00"),
+            ("County", "100.00", "1.00", "1.00"),
+            ("City", "100.00", "2.50", "2.50"),
+        ]
+
+    def test_gives_no_rate_an_amount_that_the_store_did_not_state(self, acme, stripe, woo):
+        woo.add_tax_rate("19")
+        woo.add_tax_rate("7", tax_class="reduced-rate")
+        self.sell(acme, woo, beans="50.00", mug="0.04", postage="5.00")
+
+        assert sorted(journal(acme, "tax_rate", "amount_tax", "amount")) == [
+            ("", "0.00", "105.08"),
+            ("19", "0.97", "0.97"),
+            ("7", "7.00", "7.00"),
+        ]
+
+    def sell(self, shop, woo, *, beans, mug, postage):
+        woo.add_product("BEANS", beans, **({"tax_class": "reduced-rate"} if beans != mug else {}))
+        woo.add_product("MUG", mug)
+        woo.add_shipping("Post", postage)
+        connect(shop, woo)
+        buy(shop)
 
     def test_is_filtered_by_date_and_order_and_paged(self, shop, rival):
         earlier = buy(shop)
@@ -180,7 +210,7 @@ class TestAnIncompleteJournal:
         without_triggers(
             "orders_checkoutsession",
             "UPDATE {} SET pricing = jsonb_set(pricing, %s, '[{{}}]') WHERE id = %s",
-            ["quote", "reference", "_added", "tax_lines"],
+            ["quote", "lines"],
             damaged.checkout_id,
         )
 
@@ -247,6 +277,17 @@ class TestAnUpgrade:
 
         assert figures(shop, "tax_to_report", ago=1)["total"] == ["-2.87"]
         assert figures(shop, "disputes", "tax_to_report")["total"] == ["0.00", "2.87"]
+
+    def test_books_an_orders_past_before_its_refund_is_assigned(self, shop):
+        order = buy(shop)
+        shop.order_action(order.id, "refund", {"amount": 1800})
+        end_month(shop)
+        self.upgrade(shop)
+
+        assert shop.order_action(order.id, "assign", MUGS).status == 200
+
+        taxes = [figures(shop, "tax_refunded", ago=ago)["total"] for ago in (1, 0)]
+        assert taxes == [["1.82"], ["1.05"]]
 
     def test_keeps_the_tax_of_an_earlier_partial_capture(self, shop):
         order = buy(shop, capture="manual")

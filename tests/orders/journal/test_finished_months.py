@@ -6,14 +6,16 @@ import pytest
 from django.utils import timezone
 
 from orders.models import Merchant, Order
+from orders.payments.look_up import look_up
 from tests.orders.api.payments import stripe_client
+from tests.orders.models.balances import a_balance_transaction
 from tests.orders.printing.reading import text_of
 from tests.orders.reports.test_month_end import ALL_TIME, page_text
 from tests.orders.reports.test_offline_tax import MUGS, pay_another_way
 from tests.orders.reports.test_tax_by_rate import receipts
 from tests.orders.ui.test_exports import csv_rows, download_export
 from tests.support.shops.german_shop import add, buy, open_roastery
-from tests.support.shops.months import end_month, filed, month, month_file
+from tests.support.shops.months import end_month, filed, month, month_file, without_triggers
 from tests.support.shops.shop import new_key
 from tests.support.shops.stores import create_cart, items
 from tests.support.shops.users import member_of
@@ -41,6 +43,11 @@ def journal(shop, *names):
     return [tuple(row[name] for name in names) for row in rows]
 
 
+def movement_taxes(shop):
+    rows = csv_rows(download_export("viewer", shop, file="money-movements", **ALL_TIME))
+    return [(row["gross"], row["sales_tax"]) for row in rows if row["order_id"]]
+
+
 def file_month(shop):
     """End the month, and return a check that its figures are still those of its last day."""
     before = filed(month_file(shop))
@@ -57,6 +64,7 @@ def test_a_refund_that_waits_over_the_months_end_counts_when_it_succeeds(shop, s
     order = buy(shop, card="pm_card_pendingRefund")
     refund = shop.order_action(order.id, "refund", MUGS).json()["reference"]
     stripe.end_refund(refund, "pending")  # stops the simulator's timer
+    assert movement_taxes(shop) == [("52.80", "5.32"), ("-18.00", "-2.87")]
     is_unchanged = file_month(shop)
 
     stripe.end_refund(refund, "succeeded")
@@ -91,6 +99,7 @@ def test_a_later_assignment_is_a_correction_in_its_own_month(shop):
     assert "Not itemised 1.82 EUR 18.00 EUR" in refund_row
     assert "Not itemised 1.82 EUR 18.00 EUR" in receipt
     assert "Tax correction 2 × Mug (18.00 EUR) 1.05 EUR 0.00 EUR" in receipt
+    assert movement_taxes(shop) == [("52.80", "5.32"), ("-18.00", "-1.82"), ("0.00", "-1.05")]
     assert "names no items" not in page_text(shop, f"?month={month(1)}")
 
 
@@ -106,18 +115,34 @@ def test_an_assignment_within_the_month_leaves_a_plain_receipt(shop):
     assert "correction" not in receipt_text(shop, order)
 
 
-def test_a_dashboard_refund_that_is_learned_late_shows_when_it_happened(shop, stripe):
+@pytest.mark.parametrize("kind", ["refund", "dispute"])
+def test_what_is_learned_late_shows_when_it_happened(shop, stripe, kind):
     order = buy(shop)
     is_unchanged = file_month(shop)
     stripe.shift_clock(-timezone.now().day * 86_400)
-    stripe.dashboard_refund(order.payment_reference, 500, account=shop.account)
+    if kind == "refund":
+        stripe.dashboard_refund(order.payment_reference, 500, account=shop.account)
+    else:
+        stripe.dispute(order.payment_reference, account=shop.account)
     stripe.reset_clock()
 
     shop.catch_up()
 
     assert is_unchanged()
     *_, (type_, booked, occurred) = journal(shop, "type", "date", "occurred_at")
-    assert (type_, booked[:7], occurred[:7]) == ("refund", month(), month(1))
+    assert (type_, booked[:7], occurred[:7]) == (kind, month(), month(1))
+
+
+def test_a_payment_whose_outcome_comes_next_month_shows_when_it_was_sent(acme, stripe):
+    response = acme.complete(acme.checkout(), new_key(), "pm_sandbox_drop_after")
+    assert response.status == 202
+    sent = "UPDATE {} SET submitted_at = submitted_at - interval '1 month' WHERE merchant_id = %s"
+    look_up(acme.operations()[0]["id"], actor="system:test", now=timezone.now())
+
+    without_triggers("orders_operation", sent, acme.id)
+
+    [(booked, occurred)] = journal(acme, "date", "occurred_at")
+    assert (booked[:7], occurred[:7]) == (month(), month(1))
 
 
 def test_a_bounce_and_a_win_reverse_exactly_what_was_filed(shop, stripe):
@@ -226,6 +251,15 @@ class TestCapturingOnlyTheCoffee:
         for text in receipts(order):
             assert "10.45 USD Tax 3.05 USD Total 33.50 USD" in text
 
+    def test_with_stripes_older_api_has_no_tax_in_the_released_rest(self, shop, stripe):
+        order, older = buy(shop, capture="manual"), {"stripe_version": "2024-06-20"}
+        intents = stripe_client(shop, stripe).v1.payment_intents
+
+        intents.capture(order.payment_reference, {"amount_to_capture": 2640}, older)
+        shop.catch_up()
+
+        assert movement_taxes(shop) == [("52.80", "2.65"), ("-26.40", "0.00")]
+
     def test_by_amount_and_assigned_next_month_is_corrected_then(self, shop):
         order = buy(shop, capture="manual")
         shop.order_action(order.id, "capture", {"amount": 3480})
@@ -259,3 +293,13 @@ def test_the_shops_other_sales_at_its_provider_are_shown_apart(acme, stripe):
         assert "Net 19.12 USD" in text
         assert "Their fees, USD 47.00 USD" in text
     assert "without an order 1,470.30 USD Net in Money movements 1,489.42 USD" in totals
+
+
+def test_a_fee_for_another_systems_payment_counts_among_its_fees(acme):
+    fields = {"merchant": Merchant.objects.get(id=acme.id), "payment": "pi_of_the_site"}
+    a_balance_transaction(**fields, made_at=timezone.now())
+    a_balance_transaction(**fields, reference="2", kind="fee", gross=-1500, fee=0)
+
+    [other] = (row for row in month_file(acme) if row["type"] == "other_activity")
+
+    assert (other["amount"], other["other_fees"]) == ("35.00", "16.31")

@@ -168,8 +168,7 @@ class TestPartialCapture:
             assert "30.00 EUR Discount (TEN) -3.00 EUR" in text.replace("−", "-")
             assert "Total 27.00 EUR Includes tax 1.77 EUR" in text
             assert not any(phrase in text for phrase in ("18.00", "19%", "Reduction"))
-        corrected = [("DE", "19", "0.00", "0.00")] * is_assigned_later
-        assert reported_rates(shop) == [*corrected, ("DE", "7", "25.23", "1.77")]
+        assert reported_rates(shop) == [("DE", "7", "25.23", "1.77")]
 
     def test_of_an_order_with_tax_on_top_adds_up(self, shop):
         mugs = [{"sku": "MUG", "name": "Mug", "quantity": 3, "unit_amount": 1000}]
