@@ -27,13 +27,13 @@ MAKE_DUE = """
 UPDATE idempotency_outboxevent SET due_at = now()
 WHERE delivered_at IS NULL AND attempts = 0 AND due_at > now()
 """
+UNBOOKED = "orders_unbookedorder"
 # Each query returns a row until its backlog is empty.
 BACKLOGS = {
     "the outbox": "SELECT FROM idempotency_outboxevent"
     " WHERE delivered_at IS NULL AND parked_at IS NULL ORDER BY due_at LIMIT 1",
     "search indexing": "SELECT FROM orders_order WHERE search IS NULL"
     " ORDER BY created_at DESC LIMIT 1",
-    "the journal": "SELECT FROM orders_unbookedorder LIMIT 1",
     "audit sealing": "SELECT WHERE (SELECT max(id) FROM audit_mutationattempt)"
     " > (SELECT coalesce(max(last_id), 0) FROM audit_link)",
 }
@@ -66,14 +66,25 @@ class Installation:
 
     def drain(self) -> None:
         """Wait for the purchases' background work, including their emails."""
-        database, deadline = self.goods.database, time.monotonic() + TIMEOUT
-        database.execute(MAKE_DUE)
+        self.goods.database.execute(MAKE_DUE)
+        self._run("audit.seal_trail", until_empty=BACKLOGS)
+
+    def book(self) -> int:
+        """Write the journal, and return for how many orders. The release has none."""
+        database = self.goods.database
+        if not database.execute("SELECT FROM pg_class WHERE relname = %s", [UNBOOKED]).rowcount:
+            return 0
+        count = database.execute(query := f"SELECT FROM {UNBOOKED}").rowcount  # noqa: S608
+        self._run("orders.book_orders", until_empty={"the journal": query})
+        return count
+
+    def _run(self, task: str, *, until_empty: dict[str, str]) -> None:
+        deadline = time.monotonic() + TIMEOUT
         with Celery(broker=self.stack.redis_url) as queue:  # beat would wait up to a minute
-            queue.send_task("audit.seal_trail", ignore_result=True)
-            queue.send_task("orders.book_orders", ignore_result=True)
+            queue.send_task(task, ignore_result=True)
         pools.reset()
-        for name, query in BACKLOGS.items():
-            while database.execute(query).rowcount:
+        for name, query in until_empty.items():
+            while self.goods.database.execute(query).rowcount:
                 if time.monotonic() > deadline:
                     raise DevError(f"the background did not finish {name}: see {self.stack.logs}")
                 time.sleep(POLL_INTERVAL)

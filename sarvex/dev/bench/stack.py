@@ -116,7 +116,10 @@ class Stack:
 
     def _drop(self, name: str) -> None:
         with psycopg.connect(self.server_url, autocommit=True) as connection:
-            connection.execute(f"DROP DATABASE IF EXISTS {name} WITH (FORCE)")
+            try:
+                connection.execute(f"DROP DATABASE IF EXISTS {name} WITH (FORCE)")
+            except psycopg.errors.InsufficientPrivilege:  # autovacuum, which a plain DROP stops
+                connection.execute(f"DROP DATABASE IF EXISTS {name}")
 
     def _with_database(self, name: str) -> Stack:
         url = _url_of(self.server_url, name)

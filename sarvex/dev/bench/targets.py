@@ -27,6 +27,7 @@ from sarvex.dev.bench.whole_stack import (
 
 MAX_CPU_RATIO = {RELEASE: 0.5, MERCHANT: 1.25}  # of an agent's purchase to each of these
 MAX_BACKGROUND_SHARE = 0.15
+MAX_JOURNAL_SHARE = 0.03
 MAX_ADDED_SHARE = {0.5: 0.05, 0.99: 0.2}  # of the provider's time, by quantile
 MAX_LIST_RATIO = 0.4
 MAX_IDLE_MIB = 450
@@ -148,6 +149,15 @@ def _cpu(costs: dict[str, Cost]) -> Iterator[Target]:
         share <= MAX_BACKGROUND_SHARE,
         merchant.errors,
     )
+    if agent.booked:
+        journal_ms = 1000 * agent.booking_cpu / agent.booked
+        yield Target(
+            f"journal's share of an {AGENT}",
+            f"{journal_ms / agent.cpu_ms():.1%} ({journal_ms:.2f} ms of {agent.cpu_ms():.1f} ms)",
+            f"<= {MAX_JOURNAL_SHARE:.0%}",
+            journal_ms / agent.cpu_ms() <= MAX_JOURNAL_SHARE,
+            agent.errors,
+        )
 
 
 def _ratio(name: str, ms: float, baseline_ms: float, maximum: float, errors: int = 0) -> Target:

@@ -26,6 +26,9 @@ class Cost:
     result: Result = field(default_factory=Result)
     cpu: dict[str, float] = field(default_factory=lambda: defaultdict(float))
     errors: int = 0
+    # The part of `cpu` that wrote the journal after the rounds, and for how many orders.
+    booking_cpu: float = 0
+    booked: int = 0
 
     def cpu_ms(self, part: str = "") -> float:
         """Return the milliseconds per purchase of one part, or of all."""
@@ -76,6 +79,7 @@ def _costs(loads: dict[str, Purchases], size: Size) -> dict[str, Cost]:
         load.goods.vacuum()
     for load in loads.values():
         load.warm_up(size.first_purchases)
+        load.installation.book()
     costs = {name: Cost() for name in loads}
     for number in range(size.target_rounds):
         for name in reversed(loads) if number % 2 else loads:
@@ -83,6 +87,9 @@ def _costs(loads: dict[str, Purchases], size: Size) -> dict[str, Cost]:
             before = load.installation.cpu()
             result = load.buy(size.cpu_purchases)
             load.installation.drain()
+            unbooked = sum(load.installation.cpu().values())
+            cost.booked += load.installation.book()
+            cost.booking_cpu += sum(load.installation.cpu().values()) - unbooked
             used = {part: cpu - before[part] for part, cpu in load.installation.cpu().items()}
             for part, seconds in used.items():
                 cost.cpu[part] += seconds
