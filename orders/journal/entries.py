@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
+from copy import copy
 from dataclasses import replace
 from datetime import date, datetime
 from zoneinfo import ZoneInfo
@@ -33,8 +34,12 @@ def new_rows(
     """Return the rows to append to an order's `booked` ones, which are in the order of booking."""
     rows = list(booked)
     if change.is_opening:
-        rows += _entries(records, rows, change, zone, is_opening=True)
-    if records.disputes or not change.is_opening:
+        before = records
+        if change.opening_items is not None:
+            before = replace(records, order=copy(records.order))
+            before.order.item_refunds = change.opening_items
+        rows += _entries(before, rows, change, zone, is_opening=True)
+    if not change.is_opening or records.disputes or change.opening_items is not None:
         rows += _entries(records, rows, change, zone, is_opening=False)
     return rows[len(booked) :]
 
@@ -137,11 +142,11 @@ def _sums(movement: Movement) -> Sums:
     is_stacked = sum(each.net for each in rates.values()) > left
     seen: set[int] = set()
     sums: Sums = Counter()
-    for rate, (net, tax) in sorted(rates.items(), key=lambda item: item[1].tax > 0):
-        money = min(net, left) if not (is_stacked and tax and net in seen) else 0
+    for rate, (net, tax) in sorted(rates.items(), key=lambda item: item[0] != UNTAXED):
+        money = 0 if is_stacked and net in seen else min(net, left)
         sums.update({(rate, "amount"): money + tax, (rate, "net"): net, (rate, "tax"): tax})
         left -= money
-        seen.add(net if tax else 0)
+        seen.add(0 if rate == UNTAXED else net)
     sums[UNSTATED, "amount"] += left  # the store did not say what it taxed
     sign = 1 if movement.type == Type.CAPTURE else -1
     return Counter({key: sign * amount for key, amount in sums.items()})

@@ -26,6 +26,10 @@ BEGIN
     INSERT INTO orders_unbookedorder (order_id, merchant_id, changed_at)
     VALUES (NEW.order_id, NEW.merchant_id, clock_timestamp())
     ON CONFLICT (order_id) DO UPDATE SET changed_at = NULL WHERE false;
+    IF TG_TABLE_NAME = 'orders_order' THEN
+        UPDATE orders_unbookedorder SET opening_items = coalesce(OLD.item_refunds, '[]')
+        WHERE order_id = NEW.order_id AND is_opening AND opening_items IS NULL;
+    END IF;
     RETURN NULL;
 END $$;
 CREATE TRIGGER queue_changed_order AFTER UPDATE OF
@@ -70,6 +74,7 @@ class Migration(migrations.Migration):
                 ),
                 ("changed_at", models.DateTimeField(null=True)),
                 ("is_opening", models.BooleanField(db_default=False, default=False)),
+                ("opening_items", models.JSONField(null=True)),
                 (
                     "merchant",
                     models.ForeignKey(

@@ -112,6 +112,8 @@ class UnbookedOrder(models.Model):
     changed_at = models.DateTimeField(null=True)
     # The order is older than the journal, and was reported up to `changed_at` by release 0.5.0.
     is_opening = models.BooleanField(default=False, db_default=False)
+    # The `item_refunds` of such an order at that time, if it has changed since.
+    opening_items = models.JSONField(null=True)
 
     def __str__(self) -> str:
         return self.order_id

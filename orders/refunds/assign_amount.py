@@ -6,8 +6,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime
 
-from django.db.models import Q
-
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.order_account import SplitRefund
@@ -21,7 +19,6 @@ from orders.core.rules.item_rules import ItemChoice, are_free, plan_item_refund,
 from orders.core.rules.order_rules import InvalidTransition, require_allowed
 from orders.currencies import format_amount
 from orders.errors import Invalid, ServiceError
-from orders.journal.book import book
 from orders.models import Order
 from orders.models.orders import is_captured
 from orders.payments.effects import balance, refunded_items
@@ -52,8 +49,6 @@ def assign_amount(
         may_replace = planned.quantities and not planned.skips_bounced
         return refunded_items.as_replacement(planned, order) if may_replace else planned
 
-    # After an upgrade, the order's past must reach the journal before its tax changes.
-    book(Q(order=claim.subject, merchant=claim.merchant, is_opening=True))
     return _remove_units(claim, "assign_amount", choose, now=now)
 
 

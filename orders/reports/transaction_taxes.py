@@ -84,9 +84,11 @@ def _match(row: BalanceTransaction, amount: int, order: Order, booked: list[Book
     """Find a row's movement by its id, or else its amount. Other rows get a share of the sale."""
 
     def of_kind(kind: str) -> list[_Known]:
+        # A reversal returns the tax with all of its corrections.
+        same_sign_first = sorted(booked, key=lambda each: (each.amount < 0) != (row.gross < 0))
         return [
             _Known(each.reference, abs(each.amount), abs(each.tax))
-            for each in booked
+            for each in same_sign_first
             if JOURNAL_KINDS[each.type] == kind and each.amount and not each.is_correction
         ]
 

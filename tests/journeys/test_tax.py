@@ -4,9 +4,11 @@ import pytest
 from django.utils import timezone
 
 from tests.journeys.browser import WIDTHS
+from tests.orders.models.balances import a_balance_transaction
 from tests.orders.printing.reading import buyer_path
 from tests.orders.reports.test_offline_tax import MUGS, pay_another_way
 from tests.support.shops.german_shop import add, buy, open_roastery
+from tests.support.shops.months import end_month, month
 from tests.support.shops.users import member_of
 from tests.support.shops.vat_shop import units
 
@@ -43,11 +45,11 @@ def test_a_shop_files_two_rates_in_two_countries(visit, acme, stripe, size):
     assert acme.order_action(order.id, "capture", charged).status == 200
 
     browser.go(buyer_path(order.id))
-    inspect("order", "10% on 27.28 EUR")
+    inspect("order", "10% on 27.90 EUR")
     browser.go(f"{buyer_path(order.id)}/receipt")
-    inspect("receipt", "27.28 EUR")
+    inspect("receipt", "27.90 EUR")
     browser.go(f"/orders/month-end?month={timezone.now():%Y-%m}")
-    inspect("month", "27.28 EUR")
+    inspect("month", "27.90 EUR")
     browser.see("Tax to report")
 
 
@@ -69,3 +71,31 @@ def test_a_shop_corrects_a_tax_class_without_a_rate(visit, acme, size):
     browser.press("Save")
 
     assert "without a rate" not in browser.text
+
+
+@pytest.mark.extended
+@pytest.mark.parametrize("size", WIDTHS)
+def test_a_shop_assigns_a_refund_after_its_month_has_ended(visit, acme, stripe, size):
+    order = buy(open_roastery(acme))
+    acme.order_action(order.id, "refund", {"amount": 1800})
+    end_month(acme)
+    elsewhere = {"payment": "pi_of_the_site", "currency": "eur", "made_at": timezone.now()}
+    a_balance_transaction(merchant=order.merchant, **elsewhere)
+    browser = visit(size=size)
+    browser.act_as(member_of(acme, "manager"))
+
+    def inspect(name, text):
+        browser.see(text)
+        browser.show(f"journal-{name}")
+        browser.examine()
+
+    browser.go("/orders/month-end")
+    inspect("unassigned", "names no items")
+    browser.follow(order.name)
+    browser.see("is not assigned to any item")
+    assert acme.order_action(order.id, "assign", MUGS).status == 200
+
+    browser.go(f"/orders/month-end?month={month()}")
+    inspect("correction", "Other activity")
+    browser.go(f"{buyer_path(order.id)}/receipt")
+    inspect("receipt", "Tax correction")

@@ -66,7 +66,7 @@ def exercise_orders(shop: Shop, stripe: SandboxControl) -> None:
     for path in (f"orders/{order}", f"orders/{order}/evidence", f"operations/{refund}"):
         shop.get(f"{{m}}/{path}")
     shop.post_events(stripe)
-    for path in ("orders", "operations", "mutations", "anomalies"):
+    for path in ("orders", "operations", "mutations", "journal", "anomalies"):
         assert shop.get(f"{{m}}/{path}").json()["data"], path
 
 

@@ -76,6 +76,15 @@ class TestTheBookkeepersJournal:
             ("City", "100.00", "2.50", "2.50"),
         ]
 
+    def test_returns_a_small_refunds_money_from_the_tax_that_has_it(self, acme, stripe, woo):
+        woo.add_tax_rate("6", name="State", priority=1)
+        woo.add_tax_rate("0.25", name="County", priority=2)
+        order = self.sell(acme, woo, beans="25.00", mug="25.00", postage="0.00")
+
+        assert acme.order_action(order.id, "refund", {"amount": 150}).status == 200
+
+        assert journal(acme, "tax_name", "amount")[2:] == [("State", "-1.50"), ("County", "0.00")]
+
     def test_gives_no_rate_an_amount_that_the_store_did_not_state(self, acme, stripe, woo):
         woo.add_tax_rate("19")
         woo.add_tax_rate("7", tax_class="reduced-rate")
@@ -92,7 +101,7 @@ class TestTheBookkeepersJournal:
         woo.add_product("MUG", mug)
         woo.add_shipping("Post", postage)
         connect(shop, woo)
-        buy(shop)
+        return buy(shop)
 
     def test_is_filtered_by_date_and_order_and_paged(self, shop, rival):
         earlier = buy(shop)
@@ -278,13 +287,14 @@ class TestAnUpgrade:
         assert figures(shop, "tax_to_report", ago=1)["total"] == ["-2.87"]
         assert figures(shop, "disputes", "tax_to_report")["total"] == ["0.00", "2.87"]
 
-    def test_books_an_orders_past_before_its_refund_is_assigned(self, shop):
+    @pytest.mark.parametrize("action", ["assign", "restock"])
+    def test_keeps_the_past_of_an_order_that_changes_before_it_is_booked(self, shop, action):
         order = buy(shop)
         shop.order_action(order.id, "refund", {"amount": 1800})
         end_month(shop)
         self.upgrade(shop)
 
-        assert shop.order_action(order.id, "assign", MUGS).status == 200
+        assert shop.order_action(order.id, action, MUGS).status == 200
 
         taxes = [figures(shop, "tax_refunded", ago=ago)["total"] for ago in (1, 0)]
         assert taxes == [["1.82"], ["1.05"]]

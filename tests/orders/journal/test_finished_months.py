@@ -103,6 +103,19 @@ def test_a_later_assignment_is_a_correction_in_its_own_month(shop):
     assert "names no items" not in page_text(shop, f"?month={month(1)}")
 
 
+def test_money_movements_return_the_corrected_tax_of_a_refund_that_bounces(shop, stripe):
+    order = buy(shop)
+    refund = shop.order_action(order.id, "refund", {"amount": 1800}).json()["reference"]
+    file_month(shop)
+    shop.order_action(order.id, "assign", MUGS)
+    assert figures(shop, "tax_refunded")["total"] == ["1.05"]
+
+    stripe.end_refund(refund, "failed")
+    shop.catch_up()
+
+    assert [tax for _, tax in movement_taxes(shop)] == ["5.32", "-1.82", "2.87", "-1.05"]
+
+
 def test_an_assignment_within_the_month_leaves_a_plain_receipt(shop):
     order = buy(shop)
     shop.order_action(order.id, "refund", {"amount": 1800})

@@ -89,6 +89,9 @@ ROUTES = {
     "merchants/<merchant:merchant_id>/anomalies": Route(
         "GET", f"{M}/anomalies", {MERCHANT, OPERATOR}, 200, 404, 404
     ),
+    "merchants/<merchant:merchant_id>/journal": Route(
+        "GET", f"{M}/journal", {MERCHANT, OPERATOR}, 200, 404, 404
+    ),
     "merchants/<merchant:merchant_id>/mutations": Route(
         "GET", f"{M}/mutations", {MERCHANT, OPERATOR}, 200, 404, 404
     ),
