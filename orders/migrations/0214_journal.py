@@ -35,11 +35,8 @@ END $$;
 CREATE TRIGGER queue_changed_order AFTER UPDATE OF
     amount_captured, amount_refunded, amount_refunded_offline, item_refunds, provider_differs
     ON orders_order FOR EACH ROW EXECUTE FUNCTION queue_changed_order();
-CREATE TRIGGER queue_changed_order AFTER INSERT OR UPDATE OF status, amount, currency, operation_id
-    ON orders_externalmovement FOR EACH ROW EXECUTE FUNCTION queue_changed_order();
 """
 WITHOUT_TRIGGERS = """
-DROP TRIGGER queue_changed_order ON orders_externalmovement;
 DROP TRIGGER queue_changed_order ON orders_order;
 DROP TRIGGER queue_new_order ON orders_order;
 DROP TRIGGER journal_is_append_only ON orders_journalrow;

@@ -74,7 +74,7 @@ class Installation:
         database = self.goods.database
         if not database.execute("SELECT FROM pg_class WHERE relname = %s", [UNBOOKED]).rowcount:
             return 0
-        count = database.execute(query := f"SELECT FROM {UNBOOKED}").rowcount  # noqa: S608
+        count = database.execute(query := f"SELECT FROM {UNBOOKED}").rowcount
         self._run("orders.book_orders", until_empty={"the journal": query})
         return count
 

@@ -260,7 +260,7 @@ class TestAnUpgrade:
     def upgrade(self, shop):
         forget_journal(shop)
         with connection.schema_editor(atomic=False) as editor:
-            import_module("orders.migrations.0215_queue_earlier_orders").queue(None, editor)
+            import_module("orders.migrations.0216_queue_earlier_orders").queue(None, editor)
 
     def test_leaves_a_late_refund_in_the_month_that_reported_it(self, shop, stripe):
         order = buy(shop, card="pm_card_pendingRefund")

@@ -29,7 +29,7 @@ def queue(apps: Any, schema_editor: Any) -> None:
 
 class Migration(migrations.Migration):
     atomic = False
-    dependencies = [("orders", "0214_journal")]
+    dependencies = [("orders", "0215_queue_external_movements")]
     operations = [
         migrations.RunSQL(
             "DROP INDEX CONCURRENTLY IF EXISTS orders_unbookedorder_order_id_511175ee_like",
