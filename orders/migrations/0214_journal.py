@@ -24,7 +24,7 @@ CREATE TRIGGER queue_new_order AFTER INSERT ON orders_order
 CREATE FUNCTION queue_changed_order() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     INSERT INTO orders_unbookedorder (order_id, merchant_id, changed_at)
-    VALUES (NEW.order_id, NEW.merchant_id, clock_timestamp())
+    VALUES (NEW.order_id, NEW.merchant_id, greatest(clock_timestamp(), NEW.updated_at))
     ON CONFLICT (order_id) DO UPDATE SET changed_at = NULL WHERE false;
     IF TG_TABLE_NAME = 'orders_order' THEN
         UPDATE orders_unbookedorder SET opening_items = coalesce(OLD.item_refunds, '[]')
@@ -52,7 +52,14 @@ class Migration(migrations.Migration):
             model_name="dailyrollup",
             name="source",
             field=models.CharField(
-                choices=[("journal", "Journal"), ("provider", "Balance")], max_length=10
+                choices=[
+                    ("journal", "Journal"),
+                    ("provider", "Balance"),
+                    ("payments", "Payments"),
+                    ("captures", "Captures"),
+                    ("refunds", "Refunds"),
+                ],
+                max_length=10,
             ),
         ),
         migrations.CreateModel(

@@ -21,10 +21,14 @@ class DailyRollup(models.Model):
     """
 
     class Source(models.TextChoices):
-        """The rows that are summed. Release 0.5.0 uses other names, for other sums."""
+        """The rows that are summed."""
 
         JOURNAL = "journal"
-        BALANCE = "provider"
+        BALANCE = "provider"  # the sums that 0.5.0 calls `balance` include other systems' fees
+        # Only earlier releases write these.
+        PAYMENTS = "payments"
+        CAPTURES = "captures"
+        REFUNDS = "refunds"
 
     id = models.BigAutoField(primary_key=True)
     merchant = merchant_foreign_key("+")

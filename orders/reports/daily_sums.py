@@ -58,6 +58,7 @@ class Source:
     handler: str = "handler"
     fee: Any = None
     rollup: str = ""
+    bounds: tuple[str, str] | None = None  # a released hint, which no source needs now
 
     def between(self, merchant: Merchant, begin: datetime | None, end: datetime) -> QuerySet[Any]:
         rows = self.rows(merchant.id)
@@ -87,7 +88,7 @@ class Source:
 class Journal:
     """The journal as a source. Its rows have their own date, so a period is of whole days."""
 
-    rollup = DailyRollup.Source.JOURNAL
+    rollup: str = DailyRollup.Source.JOURNAL
 
     def between(
         self, merchant: Merchant, begin: datetime | None, end: datetime

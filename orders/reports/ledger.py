@@ -111,13 +111,17 @@ PENDING = (
 def entries(
     merchant: Merchant, *sources: Source | Journal, begin: datetime, end: datetime
 ) -> Iterator[Entry]:
-    """Yield the sources' sums from `begin` to before `end`, which must be local midnights."""
+    """Yield the sources' sums from `begin` to before `end`, which must be a local midnight."""
     zone = ZoneInfo(merchant.time_zone)
+    is_midnight = begin == start_of_day(begin.astimezone(zone).date(), zone)
     for source in sources:
         since = begin
-        if source.rollup and (rolled_up := _rolled_up(merchant, source.rollup, begin, end)):
+        if source.rollup and is_midnight:
+            rolled_up = _rolled_up(merchant, source.rollup, begin, end)
             yield from rolled_up
-            since = start_of_day(rolled_up[-1].day + timedelta(days=1), zone)
+            since = (
+                start_of_day(rolled_up[-1].day + timedelta(days=1), zone) if rolled_up else begin
+            )
         if since < end:
             yield from source.read(merchant, since, end)
 

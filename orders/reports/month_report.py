@@ -21,7 +21,7 @@ from orders.reports.period_totals import (
     Amounts,
     Period,
     offline_refunds_of,
-    read_period,
+    reading_period,
     totals_of,
 )
 from orders.reports.supplier_payouts import supplier_payouts
@@ -103,8 +103,8 @@ def month_report(merchant: Merchant, month: date, *, now: datetime) -> MonthRepo
     """Return the report for a day's month in the merchant's time zone, its own currency first."""
     first = month.replace(day=1)
     last = (first + timedelta(days=31)).replace(day=1) - timedelta(days=1)
-    period = read_period(merchant, first=first, last=last)
-    gaps = balance_gaps(period, now=now)
+    with reading_period(merchant, first=first, last=last) as period:
+        gaps = balance_gaps(period, now=now)
     lines = [line for handler in gaps for line in _lines(period, handler, gaps[handler])]
     is_balance_complete = all(each.is_complete for each in gaps.values())
     totals = totals_of(period)

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from zoneinfo import ZoneInfo
@@ -103,10 +105,22 @@ def period_totals(merchant: Merchant, *, first: date, last: date) -> list[Curren
 
 def read_period(merchant: Merchant, *, first: date, last: date) -> Period:
     """Read the days from `first` to `last` inclusive, in the merchant's time zone."""
+    with reading_period(merchant, first=first, last=last) as period:
+        return period
+
+
+@contextmanager
+def reading_period(merchant: Merchant, *, first: date, last: date) -> Iterator[Period]:
+    """Bring the journal up to date, then read the days and run the block in one snapshot."""
+    unbooked = book_for_report([merchant.id])
+    with consistent_snapshot():
+        yield _read_period(merchant, first, last, unbooked)
+
+
+def _read_period(merchant: Merchant, first: date, last: date, unbooked: int) -> Period:
     zone = ZoneInfo(merchant.time_zone)
     begin, end = start_of_day(first, zone), start_of_day(last + timedelta(days=1), zone)
-    unbooked = book_for_report([merchant.id])
-    with consistent_snapshot(), page_query_plan():
+    with page_query_plan():
         balance = list(entries(merchant, BALANCE, begin=begin, end=end))
         return Period(
             merchant=merchant,

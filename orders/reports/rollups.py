@@ -26,7 +26,7 @@ MAX_ATTEMPTS = 3
 
 def roll_up(merchant: Merchant, *, now: datetime) -> None:
     """Sum the merchant's closed days that have no rollup yet."""
-    is_current = Q(time_zone=merchant.time_zone, source__in=DailyRollup.Source.values)
+    is_current = Q(time_zone=merchant.time_zone, source__in=[JOURNAL.rollup, BALANCE.rollup])
     DailyRollup.objects.filter(~is_current, merchant=merchant).delete()
     # A late or failing provider must not hold up the others: its rows invalidate their days.
     read_until = max(read_until_by_handler(merchant.id).values(), default=None)
@@ -43,7 +43,7 @@ def roll_up(merchant: Merchant, *, now: datetime) -> None:
 def rebuild(merchant_id: str, *, now: datetime) -> None:
     """Sum all of a merchant's days again, after rows were written with dates in the past."""
     book(Q(merchant=merchant_id))
-    for source in DailyRollup.Source.values:
+    for source in (JOURNAL.rollup, BALANCE.rollup):
         DailyRollup.invalidate(merchant_id, source, since=datetime.fromtimestamp(0, UTC))
     roll_up(Merchant.objects.get(id=merchant_id), now=now)
 

@@ -104,12 +104,14 @@ def totals(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     values = {**only, **request.GET.dict()}
     form = (DateRange if viewer.merchant else ChooseMerchant)(values)
     context: dict[str, Any] = {"form": form, "merchants": suggestions}
-    if form.is_valid() and (merchant := viewer.merchant or form.cleaned_data["merchant"]):
-        first, last = form.days(merchant)
-        values |= {"since": f"{first}", "until": f"{last}"}  # the form shows the defaults
+    if not (form.is_valid() and (merchant := viewer.merchant or form.cleaned_data["merchant"])):
+        return viewer.page(request, "people/totals.html", context, section="totals")
+    first, last = form.days(merchant)
+    values |= {"since": f"{first}", "until": f"{last}"}  # the form shows the defaults
+    with period_totals.reading_period(merchant, first=first, last=last) as period:
         context |= {
             "shop": merchant,
-            **_figures(merchant, first, last),
+            **_figures(period, first, last),
             "first": _date(first),
             "last": _date(last),
             "list_query": urlencode({name: values[name] for name in form.fields}),
@@ -119,7 +121,7 @@ def totals(request: HttpRequest, viewer: Viewer) -> HttpResponse:
             "width": WIDTH,
             "height": HEIGHT,
         }
-    return viewer.page(request, "people/totals.html", context, section="totals")
+        return viewer.page(request, "people/totals.html", context, section="totals")
 
 
 def fees_text(amounts: Amounts, currency: str) -> str:
@@ -143,8 +145,7 @@ def period_notes(period: period_totals.Period) -> dict[str, Any]:
     return {"unbooked": unbooked_notice(period.unbooked), "other_activity": other_activity}
 
 
-def _figures(merchant: Merchant, first: date, last: date) -> dict[str, Any]:
-    period = period_totals.read_period(merchant, first=first, last=last)
+def _figures(period: period_totals.Period, first: date, last: date) -> dict[str, Any]:
     currencies = period_totals.totals_of(period)
     reconciliations = reconcile(period, currencies)
     offline = period_totals.offline_refunds_of(period)

@@ -12,7 +12,7 @@ from orders.journal.book import unbooked_notice
 from orders.models import Merchant
 from orders.reports.attempt_counts import Attempts, attempt_counts
 from orders.reports.balance_gaps import late_syncs
-from orders.reports.period_totals import Amounts, read_period, totals_of
+from orders.reports.period_totals import Amounts, reading_period, totals_of
 from orders.ui.dashboard.charts import Chart, Point, bar_chart
 from orders.ui.dashboard.metrics import METRICS, Figures, Metric, MetricValue, sum_amounts
 from orders.ui.dashboard.periods import Period
@@ -38,9 +38,9 @@ class Report:
     ) -> None:
         self.merchant, self.period, self.is_staff = merchant, period, viewer.is_staff
         self._orders_url, self._totals_url = viewer.url("purchases"), viewer.url("totals")
-        self._ledger = read_period(merchant, first=period.first, last=period.last)
-        self._late_syncs = late_syncs(self._ledger, now=now)
-        counts = attempt_counts(merchant, first=period.first, last=period.last, now=now)
+        with reading_period(merchant, first=period.first, last=period.last) as self._ledger:
+            self._late_syncs = late_syncs(self._ledger, now=now)
+            counts = attempt_counts(merchant, first=period.first, last=period.last, now=now)
         self._money = {each.currency: each for each in totals_of(self._ledger)}
         self._attempts, self.retries_since = counts.days, counts.retries_since
 

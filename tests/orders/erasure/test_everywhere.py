@@ -149,6 +149,7 @@ def write_notes(shop, order, other_checkout_id):
     finance.do(decision_path(request, "refuse"), note=f"Told {EMAIL} no")
     now, note = timezone.now(), "Zephyrine confirmed it"
     OfflineRefund.objects.create(order=order, amount=1, note=note, recorded_by="a", created_at=now)
+    Order.objects.filter(id=order.id).update(amount_refunded_offline=1)
     first, second = sorted([order.checkout_id, other_checkout_id])
     IntendedRepeat.objects.create(
         merchant_id=shop.id, first_id=first, second_id=second, confirmed_by="a", reason=note

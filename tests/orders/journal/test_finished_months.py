@@ -1,8 +1,10 @@
 """A month that has ended keeps its figures. What is learned later counts in the later month."""
 
+from datetime import timedelta
 from decimal import Decimal
 
 import pytest
+import time_machine
 from django.utils import timezone
 
 from orders.models import Merchant, Order
@@ -114,6 +116,17 @@ def test_money_movements_return_the_corrected_tax_of_a_refund_that_bounces(shop,
     shop.catch_up()
 
     assert [tax for _, tax in movement_taxes(shop)] == ["5.32", "-1.82", "2.87", "-1.05"]
+
+
+def test_a_month_has_ended_once_the_servers_clock_says_so_even_before_the_databases(shop):
+    order = buy(shop)
+    shop.order_action(order.id, "refund", {"amount": 1800})
+    before = filed(month_file(shop))
+
+    with time_machine.travel(timezone.now() + timedelta(days=31)):
+        assert shop.order_action(order.id, "assign", MUGS).status == 200
+
+    assert filed(month_file(shop)) == before
 
 
 def test_an_assignment_within_the_month_leaves_a_plain_receipt(shop):

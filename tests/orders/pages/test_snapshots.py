@@ -7,6 +7,7 @@ from django.test.utils import CaptureQueriesContext
 
 from audit.snapshot import consistent_snapshot
 from orders.base.inline import page_query_plan
+from orders.journal.book import book
 from tests.support.shops.users import member_of, staff_of
 
 DISPLAYED_TABLES = (
@@ -19,6 +20,7 @@ DISPLAYED_TABLES = (
 
 def test_a_page_reads_everything_in_one_repeatable_read_transaction(acme):
     order_id, staff, manager = acme.bought(), staff_of("finance"), member_of(acme, "manager")
+    book()  # or Totals would do so before it reads
     for path in [
         "/orders/",
         "/orders/{order}",
