@@ -192,6 +192,7 @@ def test_changing_the_time_zone_moves_nothing_between_months(shop):
     first = timezone.now().replace(day=1, hour=0, minute=30)
     Order.objects.filter(id=order.id).update(captured_at=first)
     before = filed(month_file(shop))
+    assert before["total", "", ""]["sales"] == "52.80"
 
     Merchant.objects.filter(id=shop.id).update(time_zone="America/New_York")
 
