@@ -232,9 +232,9 @@ def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterat
             for amount, paid, count, named in zip(amounts, left, units, share, strict=True)
         )
         split = replace(refund, parts=parts)
-        yield (
-            split := _with_shipping_tax(order, left, split) if refund.id == UNCAPTURED else split
-        )
+        if refund.id == UNCAPTURED:
+            split = _with_shipping_tax(order, left, split)
+        yield split
         if refund.counts:
             left, units = _less(left, [split]), _minus(units, [part.quantity for part in parts])
 

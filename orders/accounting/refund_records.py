@@ -29,13 +29,6 @@ def read_account(order: Order) -> Account:
     return account_of(order, read_refunds([order])[order.id] if has_refunds else ())
 
 
-def read_accounts(order_ids: Collection[str]) -> dict[str, Account]:
-    """Return each order's account, in three queries."""
-    orders = Order.objects.filter(id__in=order_ids).select_related("checkout").only(*ACCOUNT_FIELDS)
-    refunds = read_refunds(orders)
-    return {order.id: account_of(order, refunds[order.id]) for order in orders}
-
-
 def read_refunds(orders: Collection[Order]) -> dict[str, list[SplitRefund]]:
     """Return the refunds that have moved money or still can, by order id."""
     currencies = {order.id: order.currency for order in orders}

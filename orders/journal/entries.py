@@ -112,7 +112,8 @@ def _differences(
     before: dict[Key, Sums] = defaultdict(Counter)
     known: dict[Key, Movement] = {}
     for row in booked:
-        key, rate = (row.type, row.reference, row.currency), rate_of(row)
+        key = (row.type, row.reference, row.currency)
+        rate = Rate(row.tax_name, row.tax_rate, row.has_net)
         before[key].update({(rate, name): getattr(row, name) for name in AMOUNTS})
         known.setdefault(key, _cancelled(row))
     wanted: dict[Key, Sums] = defaultdict(Counter)
@@ -164,7 +165,3 @@ def _cancelled(row: JournalRow) -> Movement:
         occurred_at=row.occurred_at,
         learned_at=row.booked_at,
     )
-
-
-def rate_of(row: JournalRow) -> Rate:
-    return Rate(row.tax_name, row.tax_rate, row.has_net)

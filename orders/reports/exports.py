@@ -146,11 +146,8 @@ def purchase_cells(
         row = purchase.order or _without_order(purchase)
         state = states[row.id or row.checkout_id]
         holds = "; ".join(hold.code for hold in state.holds)
-        tax = (
-            account_of(order).tax_captured
-            if (order := purchase.order) and row.amount_captured
-            else 0
-        )
+        paid = purchase.order if row.amount_captured else None
+        tax = account_of(paid).tax_captured if paid else 0
         values = {
             "amount_tax_captured": csv_format.money(tax, row.currency),
             "state.word": state.export_label,

@@ -22,16 +22,18 @@ from orders.models import (
     BalanceTransaction,
     DailyRollup,
     ExternalMovement,
+    JournalRow,
     Merchant,
     Operation,
     Order,
 )
+from orders.models.journal import JOURNAL_KINDS
 from orders.reports.daily_sums import Entry, Journal, Source
 from orders.reports.totals import start_of_day
 
 Status, External, Kind = Operation.Status, ExternalMovement.Status, BalanceTransaction.Kind
 OF_ORDERS = (Kind.CHARGE, Kind.REFUND, Kind.DISPUTE)
-OFFLINE_REFUND = "offline"
+OFFLINE_REFUND = JOURNAL_KINDS[JournalRow.Type.OFFLINE_REFUND]
 # The kinds of transaction that belong to a payment without an order in Sarvex.
 UNRELATED = OTHER_PAYMENT, OTHER_FEE = "unrelated", "other_fee"
 

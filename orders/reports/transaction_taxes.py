@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from datetime import date
 from typing import NamedTuple
 
-from django.db.models import Max, Sum
+from django.db.models import Max, QuerySet, Sum
 
 from orders.accounting.refund_records import read_account
 from orders.base.inline import Inline
 from orders.base.shares import prorate
-from orders.core.mode_filters import IS_COUNTED
 from orders.journal.booked import Booked, booked_movements
 from orders.models import BalanceTransaction, JournalRow, Order
 from orders.models.journal import JOURNAL_KINDS
@@ -64,12 +63,9 @@ def tax_by_transaction(
 
 
 def later_corrections(
-    merchant_ids: Collection[str], *, first: date, before: date
+    rows: QuerySet[JournalRow], *, first: date, before: date
 ) -> Iterator[tuple[Order, Booked]]:
-    """Yield the period's tax corrections of earlier months, which no transaction includes."""
-    rows = JournalRow.objects.filter(
-        IS_COUNTED, merchant__in=merchant_ids, booked_on__gte=first, booked_on__lt=before
-    )
+    """Yield the tax corrections of earlier months in a period's `rows`. No transaction has them."""
     orders = Order.objects.filter(id__in=rows.filter(is_correction=True).values("order"))
     for batch in iter_batches(orders, ("id",)):
         booked = booked_movements([order.id for order in batch])

@@ -13,6 +13,7 @@ from zoneinfo import ZoneInfo
 
 from django import forms
 from django.core.validators import MaxValueValidator, MinValueValidator
+from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponseBase, StreamingHttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
@@ -79,6 +80,15 @@ class ExportScope:
             f"{name}__lt": self.end,
         }
 
+    @property
+    def journal(self) -> QuerySet[JournalRow]:
+        return JournalRow.objects.filter(
+            IS_COUNTED,
+            merchant__in=self.merchant_ids,
+            booked_on__gte=self.begin.date(),
+            booked_on__lt=self.end.date(),
+        )
+
 
 class File(NamedTuple):
     """An export type. Staff need `permission` to download it."""
@@ -102,7 +112,7 @@ def _movements(scope: ExportScope) -> Iterator[list[str]]:
         else None,
         unreported=unreported_providers(scope.merchant_ids),
         corrections=later_corrections(
-            scope.merchant_ids, first=scope.begin.date(), before=scope.end.date()
+            scope.journal, first=scope.begin.date(), before=scope.end.date()
         ),
     )
 
@@ -125,13 +135,7 @@ def _operations(scope: ExportScope) -> Iterator[list[str]]:
 
 def _journal(scope: ExportScope) -> Iterator[list[str]]:
     notice = unbooked_notice(book_for_report(scope.merchant_ids))
-    rows = JournalRow.objects.filter(
-        IS_COUNTED,
-        merchant__in=scope.merchant_ids,
-        booked_on__gte=scope.begin.date(),
-        booked_on__lt=scope.end.date(),
-    )
-    yield from journal_rows(rows, csv_format=scope.csv_format)
+    yield from journal_rows(scope.journal, csv_format=scope.csv_format)
     if notice:
         yield [f"Not complete: {notice}"]
 
