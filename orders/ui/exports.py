@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
+from itertools import chain
 from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
@@ -103,8 +104,8 @@ def _movements(scope: ExportScope) -> Iterator[list[str]]:
     if scope.merchant is not None and not _is_synced(scope, until):
         read_balance(scope.merchant, time_limit=SYNC_TIMEOUT)
     synced_until = known_until(scope.merchant_ids) or scope.begin
-    book_for_report(scope.merchant_ids)
-    return movement_rows(
+    note = _catch_up(scope)
+    rows = movement_rows(
         movements(scope.merchant_ids, begin=scope.begin, end=scope.end),
         csv_format=scope.csv_format,
         complete_until=synced_until
@@ -115,6 +116,13 @@ def _movements(scope: ExportScope) -> Iterator[list[str]]:
             scope.journal, first=scope.begin.date(), before=scope.end.date()
         ),
     )
+    return chain(rows, note)
+
+
+def _catch_up(scope: ExportScope) -> list[list[str]]:
+    """Write the journal, and return the file's last row if that left orders out."""
+    notice = unbooked_notice(book_for_report(scope.merchant_ids))
+    return [[f"Not complete: {notice}"]] if notice else []
 
 
 def _is_synced(scope: ExportScope, until: datetime) -> bool:
@@ -134,10 +142,8 @@ def _operations(scope: ExportScope) -> Iterator[list[str]]:
 
 
 def _journal(scope: ExportScope) -> Iterator[list[str]]:
-    notice = unbooked_notice(book_for_report(scope.merchant_ids))
-    yield from journal_rows(scope.journal, csv_format=scope.csv_format)
-    if notice:
-        yield [f"Not complete: {notice}"]
+    note = _catch_up(scope)
+    return chain(journal_rows(scope.journal, csv_format=scope.csv_format), note)
 
 
 def _audit_log(scope: ExportScope) -> Iterator[list[str]]:

@@ -207,6 +207,8 @@ class TestAnIncompleteJournal:
         assert "4 orders are" in rows["note"]["notes"]
         *_, note = csv_rows(download_export("viewer", shop, file="journal", **ALL_TIME))
         assert note["date"].startswith("Not complete: 3 orders")
+        *_, note = csv_rows(download_export("viewer", shop, file="money-movements", **ALL_TIME))
+        assert note["date"].startswith("Not complete: 2 orders")
         assert shop.get("{m}/journal").headers["Journal-Incomplete"] == "true"
 
         book()
