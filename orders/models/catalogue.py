@@ -63,6 +63,8 @@ class Product(models.Model):
     group = models.CharField(max_length=100, blank=True, default="", db_default="")
     options = models.JSONField(blank=True, default=dict, db_default={})
     category = models.CharField(max_length=500, blank=True, default="", db_default="")
+    # Further words that buyers search for: ["funeral", "white flowers"].
+    tags = models.JSONField(blank=True, default=list, db_default=[])
     url = models.CharField(max_length=2000, blank=True, default="", db_default="")
     brand = models.CharField(max_length=200, blank=True, default="", db_default="")
     gtin = models.CharField(max_length=14, blank=True, default="", db_default="")

@@ -67,6 +67,14 @@ class TestVector:
             assert found(merchant, "matt" if field == "options" else value) == ["A"]
         assert found(merchant, "mug") == []
 
+    def test_has_the_tags(self, merchant, add):
+        add(Product, sku="A", name="Wreath", tags=["funeral", "Weiße Blüten"], unit_amount=1)
+        for query in ("funeral wreaths", "funreal", "blüten"):
+            assert found(merchant, query) == ["A"]
+
+        merchant.products.update(tags=["wedding"])
+        assert (found(merchant, "weddnig"), found(merchant, "funeral")) == (["A"], [])
+
     def test_replaces_the_vector_that_the_previous_release_writes(self, merchant, add):
         add(Product, sku="A", name="Mug", unit_amount=1)
 
