@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from django.db import models
 from django.db.models.fields.json import KT
-from django.db.models.functions import Now
+from django.db.models.functions import Cast, Now
 from django.db.models.lookups import Exact
 
 MANDATE_ID = KT("handler_response__mandate_id")
 # A mandate's changes and denials, without the entries of its operations.
 IS_MANDATE_ENTRY = models.Q(operation_id="", handler_response__has_key="mandate_id")
+STORE_NUMBER = Cast(KT("handler_response__number"), models.TextField())
 
 
 class MutationAttempt(models.Model):
@@ -88,6 +89,11 @@ class MutationAttempt(models.Model):
                 "mutation_id",
                 name="trail_of_a_mandate",
                 condition=IS_MANDATE_ENTRY,
+            ),
+            models.Index(
+                STORE_NUMBER,
+                name="entries_by_store_number",
+                condition=models.Q(mutation_type="store_order"),
             ),
         ]
 

@@ -117,7 +117,7 @@ class RequestResult:
 
     @property
     def subject(self) -> str:
-        return _(SUBJECTS[self.request.type]) % {"order": self.request.order.name}
+        return _(SUBJECTS[self.request.type]) % {"order": self.request.order.public_name}
 
     @property
     def stage(self) -> str:
@@ -183,7 +183,7 @@ class RequestResult:
     @property
     def stage_message(self) -> str:
         if self.request.withdrawal:
-            values = {"order": self.request.order.name, "time": self.received_at}
+            values = {"order": self.request.order.public_name, "time": self.received_at}
             return _(WITHDRAWAL_MESSAGES[self.stage]) % values
         if self.waiting_for == "buyer":
             return _("The %(request)s needs your confirmation.") % {"request": self.subject}

@@ -212,7 +212,7 @@ def _refunded_items(order: Order, amount: int, items: ItemRefund) -> list[str]:
 
 
 def _fill(message: str, order: Order, amount: str = "") -> str:
-    return message % {"number": order.name, "shop": order.merchant.name, "amount": amount}
+    return message % {"number": order.public_name, "shop": order.merchant.name, "amount": amount}
 
 
 def _content(kind: Mail.Kind, order: Order, subject: str, **context: Any) -> MailContent:

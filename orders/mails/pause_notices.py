@@ -34,7 +34,7 @@ def declined(consent: Consent, budget: Mandate) -> Rows:
 
 
 def disputed(consent: Consent, order: Order, budgets: Sequence[Mandate]) -> Rows:
-    names = {"number": order.name, "shop": order.merchant.name}
+    names = {"number": order.public_name, "shop": order.merchant.name}
     with _language(consent):
         effect = _(
             "Your assistants cannot use your saved payment methods until both you and %(shop)s"

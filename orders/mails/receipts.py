@@ -41,11 +41,11 @@ def receipt(order: Order) -> MailContent:
     return MailContent(
         kind=Mail.Kind.RECEIPT,
         subject=_("Your receipt from %(shop)s, order %(number)s")
-        % {"shop": order.merchant.name, "number": order.name},
+        % {"shop": order.merchant.name, "number": order.public_name},
         template="receipt",
         is_test=order.livemode is False,
         context={
-            "number": order.name,
+            "number": order.public_name,
             "bought_on": local_date(bought_at),
             "destinations": destinations(order.checkout.pricing, order.shipping_address),
             "buyer": order.buyer.get("name") or "",

@@ -31,7 +31,7 @@ def address_to_confirm(request: OrderRequest) -> MailContent | None:
     order, result = request.order, RequestResult(request)
     if result.waiting_for != "buyer" or not can_email_link(order):
         return None
-    names = {"shop": order.merchant.name, "order": order.name}
+    names = {"shop": order.merchant.name, "order": order.public_name}
     return _content(
         request,
         _("Confirm the new address for your order %(order)s") % names,
@@ -47,7 +47,7 @@ def address_to_confirm(request: OrderRequest) -> MailContent | None:
 def decided(request: OrderRequest, *, payment_message: str = "") -> MailContent:
     """Return the notice of a decision, of a closure, or of a return's approval."""
     order, result = request.order, RequestResult(request)
-    names = {"shop": order.merchant.name, "order": order.name, "request": result.subject}
+    names = {"shop": order.merchant.name, "order": order.public_name, "request": result.subject}
     if request.withdrawal:
         subject, summary = _("Your withdrawal from order %(order)s"), result.stage_message
     else:

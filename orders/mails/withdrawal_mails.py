@@ -25,7 +25,7 @@ def statement_lines(request: OrderRequest) -> list[str]:
         if request.statement["is_whole_order"]
         else _("I withdraw from my contract with %(shop)s for these items of order %(order)s.")
     )
-    lines = [declaration % {"shop": order.merchant.name, "order": order.name}, *result.items]
+    lines = [declaration % {"shop": order.merchant.name, "order": order.public_name}, *result.items]
     if buyer := request.statement.get("buyer"):  # unless erased
         lines += [_("Name: %(name)s") % buyer, _("Email: %(email)s") % buyer]
     return [*lines, _("Sent and received: %(time)s") % {"time": result.received_at}]
@@ -58,7 +58,7 @@ def acknowledge(request: OrderRequest, email: str, *, origin: Origin) -> Rows:
 def _content(request: OrderRequest, *, has_link: bool) -> MailContent:
     """The link opens the order, so an address that may be mistyped does not get it."""
     order = request.order
-    names = {"shop": order.merchant.name, "order": order.name}
+    names = {"shop": order.merchant.name, "order": order.public_name}
     path = BuyerLink.of(order.checkout_id, order.actor).path
     return MailContent(
         kind=Mail.Kind.WITHDRAWAL,

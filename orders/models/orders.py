@@ -416,6 +416,18 @@ class Order(QuickTransitions, QuickInit):
         """The number as it is written in a sentence, such as #1001."""
         return self.format_number(self.number)
 
+    @property
+    def public_number(self) -> str:
+        """The number for buyers and assistants. It is empty until the order's store assigns one."""
+        if not self.merchant_order_id and self.merchant.store_id and hasattr(self, "store_order"):
+            return ""
+        return self.number
+
+    @property
+    def public_name(self) -> str:
+        """The `name` for buyers. Without a number it is the id, which no other order can have."""
+        return self.format_number(self.public_number) or self.id
+
     format_number = staticmethod(format_number)
 
     @property

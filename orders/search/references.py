@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
+from typing import Any
 
-from django.db.models import Q
+from django.db.models import F, Q, QuerySet
 
+from audit.models import STORE_NUMBER, MutationAttempt
 from orders.base.inline import Inline
 from orders.base.order_numbers import serial_in, toggle_hash_prefix
 from orders.models import ExternalMovement, Operation, Order
@@ -34,20 +37,28 @@ def find_by_reference(text: str, *, merchants: Merchants) -> tuple[IdMatches, bo
     return named, is_labelled
 
 
+def numbered_by_store(names: Collection[str], merchants: Merchants) -> QuerySet[Any, str]:
+    """Return the ids of the orders that have ever had one of these numbers in a store."""
+    entries = MutationAttempt.objects.alias(number=STORE_NUMBER, merchant=F("merchant_id")).filter(
+        owned_by(merchants), mutation_type=Inline("store_order"), number__in=names
+    )
+    return entries.values_list("order_id", flat=True)[:MAX_MATCHES]
+
+
 def _numbered(number: str, merchants: Merchants) -> list[tuple[str, str, bool]]:
     """Return the id and checkout of each order with a number, and whether it shows that number.
 
-    A store's own number comes first. A serial that a store's number has replaced comes last,
-    because the buyer has seen it. An order that its merchant numbered never showed its serial.
+    A store's own number comes first. A number that the store has replaced comes last, because
+    the buyer has seen it. An order that its merchant numbered never showed its serial.
     """
-    serial = serial_in(number)
-    if serial is None:
+    if not re.fullmatch(r"\S*[0-9]\S*", number):
         return []
     own = (number, toggle_hash_prefix(number))
     orders = Order.objects.filter(probing(merchants)).order_by()
     rows = orders.values_list("created_at", "id", "checkout_id", "merchant_order_id")
-    by_serial = rows.filter(SERIAL_WAS_SHOWN, serial=serial)
-    matches = rows.filter(merchant_order_id__in=own)[:MAX_MATCHES].union(by_serial[:MAX_MATCHES])
+    by_serial = rows.filter(SERIAL_WAS_SHOWN, serial=serial_in(number) or 0)[:MAX_MATCHES]
+    by_store = rows.filter(id__in=numbered_by_store(own, merchants))
+    matches = rows.filter(merchant_order_id__in=own)[:MAX_MATCHES].union(by_serial, by_store)
     newest_first = sorted(matches, reverse=True)
     ranked = sorted(newest_first, key=lambda row: (row[3] not in own, bool(row[3])))
     return [(pk, checkout, not shown or shown in own) for _, pk, checkout, shown in ranked]

@@ -28,7 +28,7 @@ def render_order(order: Order, *, base_url: str) -> dict[str, Any]:
     return {
         "type": "order",
         "id": order.id,
-        "order_number": placed.order.number,
+        **({"order_number": number} if (number := placed.order.public_number) else {}),
         "checkout_session_id": order.checkout_id,
         "permalink_url": placed.permalink_url,
         "status": _status(placed),

@@ -27,7 +27,7 @@ from orders.api.protocols.buyer_advice import (
 )
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.pay import PaymentRequest
-from orders.api.protocols.shops import shop_of
+from orders.api.protocols.shops import Shop, shop_of
 from orders.api.validation.checkout_inputs import CompleteInput
 from orders.api.validation.inputs import validated
 from orders.base.actor_names import connection_id_of
@@ -67,6 +67,7 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     claim = caller.claim("complete_checkout", key=key, checkout_id=checkout_id, body=arguments)
     call, checkout = caller.call(), None
     try:
+        shop = shop_of(claim.merchant)  # before the charge, as it can need the database
         with unless_lost(call, checkout_id):
             checkout, attempts = read_checkout_and_attempts(claim)
             request = PaymentRequest(
@@ -81,7 +82,7 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     except Exception as error:  # noqa: BLE001 (`response_for` logs it)
         result = _after_error(caller, checkout_id, _problem(caller, error))
     else:
-        result = _result(caller, checkout_id, response)
+        result = _result(caller, shop, checkout_id, response)
     if checkout and "order" in result:
         result = with_paid_prices(result, checkout)
     return _with_budget_advice(caller, result) if uses_budget else result
@@ -105,13 +106,15 @@ def _with_budget_advice(caller: Caller, result: dict[str, Any]) -> dict[str, Any
     return result
 
 
-def _result(caller: Caller, checkout_id: str, response: ActionResponse) -> dict[str, Any]:
+def _result(
+    caller: Caller, shop: Shop, checkout_id: str, response: ActionResponse
+) -> dict[str, Any]:
     document = orjson.loads(response.body)
     if document.get("object") == "order":
         if response.replayed:
             result = _earlier_order(caller, checkout_id, document["order_id"])
             return _as_first_returned(result, document)
-        return _completed(caller, document)
+        return _completed(caller, document | {"number": shop.public_number(document)})
     if response.status == ACCEPTED:
         return pending(checkout_id, next_action=document.get("next_action"))
     if "detail" not in document:
@@ -134,6 +137,7 @@ def _earlier_order(caller: Caller, checkout_id: str, order_id: str) -> dict[str,
     try:
         order = access.order(caller.principal, order_id)
         document, requests = order_document(order), results_by_order([order])[order.id]
+        document["number"] = order.public_number
         result = _completed(caller, with_requests(document, requests) if requests else document)
         status = status_fields(caller, order)
     except (NotFound, OperationalError, InterfaceError):  # a cached order can outlive a restore
@@ -162,7 +166,7 @@ def _completed(caller: Caller, order: dict[str, Any]) -> dict[str, Any]:
         "order_id": order["order_id"],
         "order": with_indexes(order),
         "order_url": caller.call().buyer_url(checkout_id),
-        "next_step": f"{advice.PAID} {number_step(order.get('number', order['order_id']))}",
+        "next_step": f"{advice.PAID} {number_step(order['number'])}",
     }
 
 

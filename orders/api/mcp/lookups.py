@@ -18,7 +18,7 @@ from orders.api.mcp.budgets import budgets_step
 from orders.api.mcp.cards.order_texts import order_meta
 from orders.api.mcp.checkout_results import can_complete, current_checkout
 from orders.api.mcp.order_details import DETAILS, request_step, with_requests
-from orders.api.mcp.order_numbers import with_order_id
+from orders.api.mcp.order_numbers import resolve_number
 from orders.api.mcp.order_status import status_fields, with_withdrawal
 from orders.api.mcp.prices import order_prices
 from orders.api.mcp.shared_orders import account_url, as_shown_to, visible_order
@@ -49,7 +49,7 @@ TOO_LATE = ("refused:checkout_already_completed", "refused:checkout_in_progress"
 
 
 def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
-    arguments = with_order_id(caller, arguments, read_only=True)
+    arguments, warning = resolve_number(caller, arguments, read_only=True)
     order_id = validated(OrderQuery, arguments)["order_id"]
     with unless_lost(caller.call(), order_id):
         order = visible_order(caller, order_id)
@@ -58,9 +58,10 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     )
     facts = facts_of_orders([order])[order.id]
     document |= order_prices(order) | {"_meta": order_meta(order, facts)}
+    document["number"] = order.public_number
     requests, status = results_by_order([order])[order.id], status_fields(caller, order, facts)
     current = [*requests[:1], *(result for result in requests[1:] if result.waiting_for)]
-    steps = [status["next_step"], *map(request_step, current), DETAILS]
+    steps = filter(None, [warning, status["next_step"], *map(request_step, current), DETAILS])
     result = with_requests(document, requests) | status | {"next_step": " ".join(steps)}
     return with_withdrawal(caller, order, as_shown_to(caller, order, result))
 

@@ -24,7 +24,8 @@ DETAILS = (
 
 
 def number_step(number: str) -> str:
-    name = format_number(number)
+    if not (name := format_number(number)):
+        return "The shop has not numbered this order yet. get_order shows its `number` later."
     return f"To the buyer this is order {name}; `order_id` is only for tools."
 
 
@@ -35,7 +36,11 @@ def with_indexes(order: dict[str, Any]) -> dict[str, Any]:
 
 
 def with_requests(order: dict[str, Any], results: Sequence[RequestResult]) -> dict[str, Any]:
-    return with_indexes(order) | {"requests": list(map(request_document, results))}
+    return with_indexes(order) | {"requests": list(map(public_request, results))}
+
+
+def public_request(result: RequestResult) -> dict[str, Any]:
+    return request_document(result) | {"order_number": result.request.order.public_number}
 
 
 def request_step(result: RequestResult) -> str:

@@ -80,7 +80,7 @@ def list_orders(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         document, status = order_document(order), status_of(principal, order, facts[order.id])
         summary = {name: document[name] for name in FIELDS} | {"checkout_id": order.checkout_id}
         summary = with_requests(summary, requests[order.id]) | order_prices(order)
-        summary |= status.fields | order_link(caller, order)
+        summary |= {"number": order.public_number} | status.fields | order_link(caller, order)
         summaries.append(as_shown_to(caller, order, summary))
     has_others = _has_other_orders(principal.actor, shared)
     steps = [

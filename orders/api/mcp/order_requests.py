@@ -17,13 +17,12 @@ from orders.api.mcp.arguments import (
     ReturnArguments,
     pop_key,
 )
-from orders.api.mcp.order_details import request_step
+from orders.api.mcp.order_details import public_request, request_step
 from orders.api.mcp.order_numbers import with_order_id
 from orders.api.mcp.order_status import with_withdrawal
 from orders.api.mcp.shared_orders import as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.validation.inputs import StrictSerializer, validated
-from orders.core.api_objects.request_documents import request_document
 from orders.core.request_results import results_of
 from orders.core.rules.item_rules import quantities_of
 from orders.errors import Invalid
@@ -97,7 +96,7 @@ def _request(
     document = {
         "order_id": order.id,
         "checkout_id": order.checkout_id,
-        "request": request_document(result),
+        "request": public_request(result),
         "next_step": f"{request_step(result)} {'' if is_new else REPEATED}".strip(),
     }
     document = as_shown_to(caller, order, document)

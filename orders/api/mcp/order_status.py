@@ -59,7 +59,7 @@ def status_fields(
     status = status_of(caller.principal, order, facts or facts_of_orders([order])[order.id])
     is_complete = status.code in COMPLETE and not store_notice(order)
     next_step = advice.PAID if is_complete else f"{status.title}. {_advice(status.code, order)}"
-    next_step += f" {number_step(order.number)}"
+    next_step += f" {number_step(order.public_number)}"
     return status.fields | order_link(caller, order) | {"next_step": next_step}
 
 

@@ -115,12 +115,13 @@ def _current_session(call: Call, checkout_id: str) -> Session:
         orders = access.orders(call.principal).filter(checkout=checkout)
         if checkout.amount_total:  # not an earlier order whose authorisation has lapsed
             orders = orders.filter(id__in=charges.values("order_id")[:1])
-        if order := orders.only("status", "buyer", "merchant_order_id", "serial").first():
+        fields = "status", "buyer", "merchant_order_id", "serial", "merchant__store"
+        if order := orders.select_related("merchant").only(*fields).first():
             return replace(
                 session,
                 order_id=order.id,
                 order_status=order.status,
-                order_number=order.number,
+                order_number=order.public_number,
                 buyer=order.buyer,
             )
         return session

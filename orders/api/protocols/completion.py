@@ -17,6 +17,7 @@ from orders.api.protocols.calls import Call
 from orders.api.protocols.checkouts import read, translate_late_replay, unless_lost
 from orders.api.protocols.pay import PaymentRequest
 from orders.api.protocols.sessions import Session, Status
+from orders.api.protocols.shops import shop_of
 from orders.api.validation.checkout_inputs import CompleteInput
 from orders.api.validation.inputs import validated
 from orders.base.rendering_keys import Rendering
@@ -163,7 +164,7 @@ def _order(
             buyer=order["buyer"],
             order_id=order["order_id"],
             order_status=order["status"],
-            order_number=order.get("number", ""),  # an earlier release stored none
+            order_number=shop_of(claim.merchant).public_number(order),
         )
         return call.respond(session)
 

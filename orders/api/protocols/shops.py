@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Any
 from urllib.parse import urlsplit
 
 from django.conf import settings
@@ -41,6 +42,11 @@ class Shop:
     card_handler: str = ""
     sells_to_eu: bool | None = None
     openai_challenge: str = ""
+    has_store: bool = False
+
+    def public_number(self, order: Mapping[str, Any]) -> str:
+        """Return `Order.public_number` from a completion's response, without a query."""
+        return order.get("merchant_order_id" if self.has_store else "number") or ""
 
 
 _shops: ExpiringCache[str, Shop] = ExpiringCache()
@@ -113,6 +119,7 @@ def _read_shop(merchant_id: str) -> Shop:
         card_handler=stored.card_handler,
         sells_to_eu=stored.sells_to_eu,
         openai_challenge=stored.openai_challenge,
+        has_store=merchant.store_id is not None,
     )
 
 

@@ -32,7 +32,7 @@ def render_order(order: Order, *, version: str, base_url: str, reader: str = "")
             "capabilities": {ORDER: [{"version": version}]},
         },
         "id": order.id,
-        "label": placed.order.number,
+        **({"label": number} if (number := placed.order.public_number) else {}),
         "checkout_id": order.checkout_id,
         "permalink_url": placed.permalink_url,
         "currency": order.currency.upper(),

@@ -113,7 +113,7 @@ class OrderDocument(Document):
     livemode: Livemode = OPTIONAL
     # Always rendered, but absent from responses that earlier releases stored.
     number: Annotated[
-        str, "The number to tell the buyer: merchant_order_id if there is one, or else Sarvex's."
+        str, "merchant_order_id if there is one, or else Sarvex's number, which no store knows."
     ] = OPTIONAL
     shipments: Annotated[list[ShipmentDocument], "Oldest first."] = OPTIONAL
     shipping_option: Annotated[

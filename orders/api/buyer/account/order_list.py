@@ -51,7 +51,7 @@ def order_page(buyer: Buyer, merchant: Merchant, cursor: str) -> tuple[list[Orde
     own_ids = set(own.filter(id__in=list(facts)).values_list("id", flat=True))
     rows = [
         OrderRow(
-            name=order.name,
+            name=order.public_name,
             items=", ".join(f"{item['quantity']} × {line_name(item)}" for item in order.line_items),
             total=local_amount(order.amount_total, order.currency),
             placed_on=local_date(order.created_at.astimezone(zone)),
