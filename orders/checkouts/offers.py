@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
+from django.conf import settings
 from django.db import transaction
 
 from idempotency.guarded import NeedsLocks
@@ -28,7 +29,7 @@ from orders.payments.effects import stock
 from orders.stores.base import UnknownProducts
 from orders.stores.quotes import Cart, Message, Quote
 
-# The buyer is waiting, and there is a fallback.
+# For a cart without tracked stock, which can fall back to its last quote.
 QUOTE_TIMEOUT = 5.0  # seconds
 # How long the last quote stays usable while the store is unreachable.
 QUOTE_LIFETIME = timedelta(minutes=15)
@@ -80,6 +81,9 @@ def read_offer(
     cart, email = pricing.cart_of(checkout), _other_email(checkout, buyer)
     if email is not None:
         cart = _for_email(checkout, cart, email)
+    is_tracked = any(line["stock"] is not None for line in checkout.pricing["quote"]["lines"])
+    if is_tracked:  # only the store knows whether it has sold these items since
+        quoter.timeout = settings.SARVEX_PROVIDER_TIMEOUT.total_seconds()
     try:
         dated = quote_cart(quoter, checkout.merchant, cart, lock=lock)
     except UnknownProducts as error:
@@ -91,13 +95,12 @@ def read_offer(
         quoted_at = datetime.fromisoformat(checkout.pricing["quoted_at"])
         is_same_store = checkout.pricing_store_id == checkout.merchant.store_id
         is_recent = database_now() - quoted_at <= QUOTE_LIFETIME
-        if checkout.pricing["is_withdrawn"] or not (is_same_store and is_recent):
+        if is_tracked or checkout.pricing["is_withdrawn"] or not (is_same_store and is_recent):
             raise
         last = check_delivery(cart, Quote.load(checkout.pricing["quote"]))
         dated = DatedQuote(quote=last, quoted_at=quoted_at)
-        if email is not None and dated.quote.discounts:  # a code can be for certain buyers only
-            raise
-        if used_up_codes(checkout.merchant, dated, email=cart.email, lock=True):
+        needs_check = email is not None and last.discounts  # a code can be for certain buyers only
+        if needs_check or used_up_codes(checkout.merchant, dated, email=cart.email, lock=True):
             raise
     # The store's copy of the order has the details of both buyers.
     contact = {**checkout.buyer, **(buyer or {})}

@@ -59,7 +59,7 @@ class Quoter:
     """
 
     def __init__(self, *, timeout: float, snapshot: Snapshot | None = None) -> None:
-        self._timeout, self._snapshot = timeout, snapshot
+        self.timeout, self._snapshot = timeout, snapshot
         self._results: list[tuple[int, Cart, DatedQuote | Exception]] = []
 
     @property
@@ -97,7 +97,7 @@ class Quoter:
         count_store_call()
         result: DatedQuote | Exception
         try:
-            with time_limit(self._timeout):
+            with time_limit(self.timeout):
                 quote = check_delivery(cart, connector_for(store).quote(store_cart(cart)))
             result = DatedQuote(quoted_at=now, quote=quote)
         except UnknownProducts as error:

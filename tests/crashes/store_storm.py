@@ -70,6 +70,12 @@ class Purchase:
         return amounts.get(self.final_action, [])
 
 
+def until_quoted(send):
+    while (response := send()).status == 503:
+        assert response.json()["code"] == "store_unavailable"
+    return response
+
+
 class StoreStorm:
     def __init__(self, stack, shop, woo, sender):
         self.stack, self.shop, self.woo, self.sender = stack, shop, woo, sender
@@ -148,15 +154,14 @@ class StoreStorm:
                 {"capture": "manual", "role": "merchant"} if purchase.final_action == "void" else {}
             ),
         )
-        while (response := create()).status == 503:
-            assert response.json()["code"] == "store_unavailable"
+        response = until_quoted(create)
         assert response.status == 201, response.content
         purchase.checkout_id = response.json()["id"]
         purchase.total = response.json()["amount_total"]
 
     def _buy(self, purchase):
         self._open_checkout(purchase)
-        response = self.shop.complete(purchase.checkout_id, new_key())
+        response = until_quoted(partial(self.shop.complete, purchase.checkout_id, new_key()))
         assert response.status == 200, response.content
         purchase.order_id = response.json()["order_id"]
 
@@ -181,7 +186,7 @@ class StoreStorm:
             self._open_checkout(purchase)
             send = partial(self.shop.complete, purchase.checkout_id, new_key())
         self.stack.arm(point, self.shop.id)
-        assert send(headers=ASYNC).status == 202
+        assert until_quoted(partial(send, headers=ASYNC)).status == 202
         wait_until_dead(self.stack, point)
 
     def _kill_sender_during(self, calls, write, when):

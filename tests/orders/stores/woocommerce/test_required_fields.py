@@ -80,6 +80,7 @@ def test_an_api_key_buys_a_download_without_a_name(shop, woo, is_enforced):
 
 @pytest.mark.parametrize("is_down", [pytest.param(False, marks=pytest.mark.fast), True])
 def test_a_parcel_is_paid_and_held_until_the_merchant_adds_the_details(shop, woo, is_down):
+    woo.edit_product("MUG", backorders="yes")  # limited stock is not sold during an outage
     checkout_id = open_cart(shop, shipping_address=ADDRESS, buyer={"email": buyer.EMAIL})
     if is_down:
         woo.down()
@@ -156,6 +157,7 @@ def test_a_brief_block_neither_is_cached_nor_replaces_the_rules(woo, proxy, prox
 @pytest.mark.sample("True")
 @pytest.mark.parametrize("is_down", [False, True])
 def test_a_completion_supplies_the_details(shop, woo, is_down):
+    woo.edit_product("MUG", backorders="yes")  # limited stock is not sold during an outage
     enforce_all_holds(shop)
     checkout_id, key = open_cart(shop, shipping_address=ADDRESS), new_key()
     if is_down:
