@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import cache
 
 import orjson
 
@@ -23,15 +24,17 @@ _WORDS = "SELECT search_vocabulary(%s::text[])"
 _DESCRIPTIONS = """
 SELECT t, array_to_tsvector(search_description_terms(t))::text FROM unnest(%s::text[]) t
 """
+_NAMES = """
+SELECT place, array_to_tsvector(search_name_terms(codes, title, labels))::text
+FROM json_to_recordset(%s::json) AS document(place int, codes text[], title text, labels text)
+"""
+_ANY_MATCH = "SELECT 1 WHERE %s::tsquery @@ ANY(%s::tsvector[])"
 _RANKS = """
-WITH documents AS MATERIALIZED (
-    SELECT place, array_to_tsvector(search_name_terms(codes, title, labels)) || description AS terms
-    FROM json_to_recordset(%s::json)
-        AS document(place int, codes text[], title text, labels text, description tsvector)
-), ranks AS MATERIALIZED (
+WITH ranks AS MATERIALIZED (
     SELECT rank, query::tsquery FROM unnest(%s::int[], %s::text[]) AS ranks(rank, query)
 )
-SELECT place, (SELECT min(rank) FROM ranks WHERE terms @@ query) FROM documents
+SELECT (SELECT min(rank) FROM ranks WHERE terms @@ query)
+FROM unnest(%s::tsvector[]) WITH ORDINALITY AS documents(terms, place) ORDER BY place
 """
 
 
@@ -69,11 +72,7 @@ class Query:
     def nouns(self) -> list[Term]:
         """The terms to ask a store for, the likeliest first: English puts the noun last."""
         terms = [term for term in reversed(self.terms) if not term.is_option]
-        return sorted(terms, key=lambda term: term.is_number or len(term.text) < 3)[:3]
-
-    @property
-    def has_numbers(self) -> bool:
-        return any(map(str.isdecimal, self.text))
+        return sorted(terms, key=lambda term: (not term.is_keyword, term.is_context))[:3]
 
 
 class Matcher:
@@ -92,33 +91,43 @@ class Matcher:
             words = [word for (word,) in fetch_all(_WORDS, [texts])]
             queries = RankQueries(query, languages_of(_joined(sample)), lambda _patterns: words)
             self._queries = queries.exact() | queries.near()
-            self._rank_all(batch)
+            names = _name_vectors(batch)
+            self._rank_all(batch, names)
+            if len(query.terms) > 1 and set(self._ranks.values()) == {None}:
+                has_match = cache(lambda part: bool(fetch_all(_ANY_MATCH, [part, names])))
+                self._queries = queries.partial(has_match)
+                self._rank_all(batch, names)
 
     def rank(self, document: Document) -> Rank | None:
-        """Return None for no match. A document from outside the batch costs a statement."""
+        """Return None for no match. A document from outside the batch costs two statements."""
         if self._queries and document not in self._ranks:
             with borrowed_connection():
-                self._rank_all([document])
+                self._rank_all([document], _name_vectors([document]))
         return self._ranks.get(document)
 
-    def _rank_all(self, documents: list[Document]) -> None:
+    def _rank_all(self, documents: list[Document], names: list[str]) -> None:
         # All variants of a product share its description.
         descriptions = [_joined([document.description]) for document in documents]
         if new := set(descriptions) - self._descriptions.keys():
             self._descriptions.update(fetch_all(_DESCRIPTIONS, [list(new)]))
-        records = [
-            {
-                "place": place,
-                "codes": [_joined([code]) for code in document.identifiers],
-                "title": _joined(document.names),
-                "labels": _joined(document.labels),
-                "description": self._descriptions[descriptions[place]],
-            }
-            for place, document in enumerate(documents)
-        ]
+        vectors = [f"{n} {self._descriptions[d]}" for n, d in zip(names, descriptions, strict=True)]
         ranks, queries = list(map(int, self._queries)), list(self._queries.values())
-        for place, rank in fetch_all(_RANKS, [orjson.dumps(records).decode(), ranks, queries]):
-            self._ranks[documents[place]] = None if rank is None else Rank(rank)
+        rows = fetch_all(_RANKS, [ranks, queries, vectors])
+        for document, (rank,) in zip(documents, rows, strict=True):
+            self._ranks[document] = None if rank is None else Rank(rank)
+
+
+def _name_vectors(documents: list[Document]) -> list[str]:
+    records = [
+        {
+            "place": place,
+            "codes": [_joined([code]) for code in document.identifiers],
+            "title": _joined(document.names),
+            "labels": _joined(document.labels),
+        }
+        for place, document in enumerate(documents)
+    ]
+    return [vector for _, vector in sorted(fetch_all(_NAMES, [orjson.dumps(records).decode()]))]
 
 
 def _joined(texts: Iterable[str]) -> str:

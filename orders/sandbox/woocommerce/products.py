@@ -28,6 +28,7 @@ DEFAULTS: Record = {
     "image": "",
     "categories": [],  # paths, such as "Clothing > Hats"
     "brands": [],
+    "tags": [],
     "global_unique_id": "",
     "parent_id": 0,
     "attributes": {},

@@ -24,9 +24,10 @@ PARENT_ONLY = (
     "post_password",
     "categories",
     "brands",
+    "tags",
 )
 # Each taxonomy, and the parameter that filters products by it.
-TAXONOMIES = {"categories": "category", "brands": "brand"}
+TAXONOMIES = {"categories": "category", "brands": "brand", "tags": "tag"}
 
 
 def list_products(shop: Shop, params: Params) -> Reply:
@@ -67,7 +68,7 @@ def update_stock(shop: Shop, params: Params, product_id: int) -> Reply:
 
 
 def list_taxonomy(shop: Shop, params: Params, taxonomy: str) -> Reply:
-    """List the categories or brands that products have, by name."""
+    """List the categories, brands or tags that products have, by name."""
     paths = {path for product in shop.all("products") for path in _lineage(product, taxonomy)}
     terms = [
         _term(path) | {"parent": _term(path.rpartition(" > ")[0])["id"]} for path in sorted(paths)

@@ -169,7 +169,7 @@ class _Selection:
 def _best_matches(
     merchant: Merchant, query: Query, wanted: Q, start: Position, count: int
 ) -> dict[int, Position]:
-    """Return exact matches by product id. Return near ones only if no product matches exactly."""
+    """Return matches by product id: the exact ones, or else the near, or else the partial."""
     if not query.terms:
         return {}
     products = _Selection(merchant, wanted)
@@ -182,7 +182,11 @@ def _best_matches(
             # A shirt that costs too much is no reason to offer a skirt.
             if wanted and products.has_unfiltered_match(exact[max(exact)]):
                 return {}
-        return _ranked(products, queries.near(), start, count)
+        if start[0] <= Rank.DISTANT:
+            found = _ranked(products, queries.near(), start, count)
+            if found or start != START or len(query.terms) == 1:
+                return found
+        return _ranked(products, queries.partial(products.has_unfiltered_match), start, count)
 
 
 def _ranked(

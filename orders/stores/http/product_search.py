@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache
+from itertools import product
 
 from orders.core import paging
 from orders.stores.base import StoreUnavailable
@@ -20,6 +21,7 @@ ReadBatch = Callable[[str, str], ProductPage]
 CURSOR_PREFIX = "sarvex-search."
 # A page of results ends early rather than keep its caller waiting.
 MAX_BATCHES = 3
+WORST_RANKS = {"exact": Rank.DESCRIPTION, "near": Rank.DISTANT, "partial": max(Rank)}
 
 
 def search(read_batch: ReadBatch, query: Query, *, cursor: str, limit: int) -> ProductPage:
@@ -28,9 +30,11 @@ def search(read_batch: ReadBatch, query: Query, *, cursor: str, limit: int) -> P
     if cursor:
         with paging.translate_cursor_errors():
             cursor_parts = paging.decode_cursor("matches", cursor.removeprefix(CURSOR_PREFIX))
-            word, position, skip, *near = cursor_parts
+            word, position, skip, kind = [*cursor_parts, "exact"][:4]
             first = abs(int(skip))
-        return matches.page(word, position, first, near=bool(near))
+            if kind not in WORST_RANKS:
+                raise ValueError("Not a kind of match.")
+        return matches.page(word, position, first, kind=kind)
     if not query.terms:
         return ProductPage(products=())
     nouns = query.nouns if matches.read("", "").next_cursor else []
@@ -40,9 +44,9 @@ def search(read_batch: ReadBatch, query: Query, *, cursor: str, limit: int) -> P
             return page
     parts = [fragment for noun in nouns for fragment in noun.near_fragments]
     with suppress(StoreUnavailable):  # the time may run out, and near results are optional
-        for word in (*words, *parts, ""):
-            for is_near in (False, True):
-                if (page := matches.page(word, near=is_near)).products:
+        for kinds in (("exact", "near"), ("partial",)):
+            for word, kind in product((*words, *parts, ""), kinds):
+                if (page := matches.page(word, kind=kind)).products:
                     return page
     # The store's own search found nothing either, so do not send the agent through all its list.
     return ProductPage(products=())
@@ -56,11 +60,12 @@ class _Matches:
         self._query, self._limit = query, limit
 
     def page(
-        self, word: str, position: str = "", first: int = 0, *, near: bool = False
+        self, word: str, position: str = "", first: int = 0, *, kind: str = "exact"
     ) -> ProductPage:
         products: list[ListedProduct] = []
+        near = WORST_RANKS[kind].is_near
         for _ in range(MAX_BATCHES):
-            matches = [p for rank, p in self._ranked(word, position) if near or not rank.is_near]
+            matches = [p for rank, p in self._ranked(word, position) if rank <= WORST_RANKS[kind]]
             end = first + self._limit - len(products)
             products += matches[first:end]
             if end < len(matches):
@@ -71,7 +76,7 @@ class _Matches:
                 return ProductPage(products=tuple(products), near=near)
             if len(products) == self._limit:
                 break
-        cursor_parts = [word, position, str(first), *(["near"] if near else [])]
+        cursor_parts = [word, position, str(first), *([kind] if near else [])]
         cursor = CURSOR_PREFIX + paging.encode_cursor("matches", cursor_parts)
         return ProductPage(products=tuple(products), next_cursor=cursor, near=near)
 

@@ -19,6 +19,7 @@ COMMON_LANGUAGES = frozenset({"dutch", "french", "german", "italian", "portugues
 COMPOUNDING_LANGUAGES = frozenset(
     {"danish", "dutch", "finnish", "german", "hungarian", "norwegian", "swedish"}
 )
+NOUN_FIRST_LANGUAGES = frozenset({"french", "italian", "portuguese", "spanish"})
 # Articles that PostgreSQL's stop words lack.
 MORE_STOP_WORDS = {"bir": "turkish", "unas": "spanish", "umas": "portuguese", "uns": "portuguese"}
 MIN_STOP_WORDS = 3

@@ -3,7 +3,7 @@
     s:mug-1    the SKU, the shop's own SKU and the GTIN
     n:mug      the English stem of a word in the name or in an option's value
     n:#25mg    a number there with the next word; also n:#25, and n:# for any number
-    l:kitchen  the same for the labels: SKUs, GTIN, brand, category and the names of options
+    l:kitchen  the same for the labels: SKUs, GTIN, brand, category, tags and the names of options
     d:dishwash the same for the description
     mugs       a word of the name, options or labels in each spelling, for prefixes
 
@@ -13,36 +13,37 @@ No term depends on the shop's language. A query lists the shop's own forms of ea
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from enum import IntEnum
+from functools import cache
+from itertools import pairwise
 from typing import Protocol
 
-from django.db import connection
-
+from idempotency.statements import fetch_all
 from orders import search_words
 from orders.stores.matching.dictionaries import (
     COMMON_LANGUAGES,
     COMPOUNDING_LANGUAGES,
+    NOUN_FIRST_LANGUAGES,
     look_up,
     unaccented,
 )
+from orders.stores.matching.partial import best_parts
 from orders.stores.matching.related_words import (
     ENGLISH,
     MIN_PART,
     Vocabulary,
+    is_slip,
     relatives,
     respellings,
+    with_articles,
 )
 from orders.stores.matching.terms import SIZE_WORDS, Reading, Term
+from orders.stores.matching.word_lists import EVERYDAY, EVERYDAY_ENGLISH, NEGATIONS, PREPOSITIONS
 
 MAX_EXPANDED_WORDS = 8
+MAX_PARTIAL_WORDS = 12
 MAX_READINGS = 200
-# Stop words and short words that reverse a query's meaning.
-NEGATIONS = frozenset(
-    """bez ei ej geen ikke inte kein keine nao nelkul nem nicht nie niet no non not nu ohne pas sem
-    sin uten utan zonder без не""".split()  # noqa: SIM905
-)
-_SHORT_WORD = re.compile(r"[a-\u04ff]{1,3}")  # Latin, Greek or Cyrillic
 _STEMS = """
 SELECT left(search_folded(%s), 200), ARRAY(SELECT search_stem(word) FROM unnest(%s::text[]) word)
 """
@@ -51,17 +52,22 @@ _UNSTEMMED = re.compile(r"\{([^{}]+)\}")
 
 
 class Rank(IntEnum):
-    """The fields in which a product matches all of a query's terms, best rank first."""
+    """The fields in which a product matches a query's terms, best rank first."""
 
     IDENTIFIER = 0  # The query is its SKU or GTIN.
     WHOLE_QUERY = 1  # In the name and options, even the fillers.
     NAME = 2  # In the name and options, in any inflection.
-    LABELS = 3  # Also in compounds, and in the SKU, brand, categories and the names of options.
+    LABELS = 3  # Also in compounds, and in the SKU, brand, categories, tags and option names.
     PREFIX = 4  # Also as prefixes of those words.
     NAME_AND_DESCRIPTION = 5  # Also in the description, with at least one in the name.
     DESCRIPTION = 6
-    NEAR = 7  # With typos, or by the rules of another language than the shop's.
-    DISTANT = 8  # Also in the description, with part of a word or number, or lacking a short one.
+    NEAR = 7  # In the name with typos, or by the rules of another language than the shop's.
+    NEAR_LABELS = 8
+    DISTANT = 9  # Also in the description, or with part of a word or number.
+    PART_AND_DESCRIPTION = 10  # The query's best part in the name, and another word anywhere.
+    PART_IN_NAME = 11
+    PART = 12  # Also in the labels.
+    OTHER_PART = 13
 
     @property
     def is_near(self) -> bool:
@@ -81,7 +87,7 @@ class RankQueries:
     """For a query with at least one term. `languages` is empty if the shop's are unknown.
 
     In each result the best rank comes first. Every rank but `NAME_AND_DESCRIPTION` includes those
-    between `IDENTIFIER` and itself.
+    before it, except `IDENTIFIER`.
     """
 
     def __init__(
@@ -95,7 +101,7 @@ class RankQueries:
         self._required = [
             term
             for term in query.terms
-            if not self._stop_word_in(term) & self._languages
+            if not self._is_stop_word(term, self._languages)
             or (self._is_guess and len(term.word) > 2)
         ]
         expanded = [term for term in self._required if len(term.word) >= MIN_PART]
@@ -103,7 +109,10 @@ class RankQueries:
         self._inflected = {term: set(term.readings) for term in self._required}
         self._compounded = {term: set(term.readings) for term in self._required}
         for term in self._expanded if self._languages else ():
-            self._add_relatives(term)
+            if not (self._is_guess and term.word in EVERYDAY_ENGLISH):  # a printer is no print
+                self._add_relatives(term)
+        self._near_readings = cache(self._close_and_loose_readings)
+        self._stems: dict[str, str] = {}
 
     def exact(self) -> dict[Rank, str]:
         terms, everything = self._required, (*self._query.terms, *self._query.fillers)
@@ -119,44 +128,66 @@ class RankQueries:
             Rank.NAME_AND_DESCRIPTION: partly_named if len(terms) > 1 else prefixes,
             Rank.DESCRIPTION: anywhere,
         }
-        identifier, stemmed = self._stemmed(ranks)
-        return {Rank.IDENTIFIER: quoted(f"s:{identifier}"), **stemmed}
+        identifier = self._fetch_stems(ranks.values())
+        return {Rank.IDENTIFIER: quoted(f"s:{identifier}"), **self._distinct(ranks)}
 
     def near(self) -> dict[Rank, str]:
-        near, distant = [], []
-        terms = [term for term in self._required if not self._stop_word_in(term) - ENGLISH]
-        for term in terms:
+        """Match every term. A loose reading counts only if another keyword confirms the product."""
+        distant, confirming = [], []
+        for term in self._required:
             close, loose = self._near_readings(term)
             # A prefix reads all the entries of its words, so use the shop's words where possible.
-            is_listed = term in self._expanded or term.is_size
-            prefixes = ["" if is_listed else search_words.query(term.text), *self._described(term)]
-            near.append(_has(close, "nl"))
-            if not self._may_be_missing(term, terms):
-                distant.append(any_of([_has(close | loose, "nld"), *prefixes]))
-        return self._stemmed({Rank.NEAR: all_of(near), Rank.DISTANT: all_of(distant)})[1]
+            prefix = "" if term in self._expanded or term.is_size else _prefix(term)
+            # Most long descriptions have both halves of some word: week-day.
+            whole = {words for words in close if len(words) == 1} | self._compounded[term]
+            anywhere = any_of([_has(close, "nl"), _has(whole, "d"), prefix, *self._described(term)])
+            distant.append(any_of([anywhere, _has(loose, "nld" if term.is_number else "nl")]))
+            if term.is_keyword:
+                confirming.append(anywhere)
+        if confirming and not set(confirming) & set(distant):
+            distant.append(any_of(confirming))
+        ranks = {}
+        if any(self._near_readings(term)[0] != self._compounded[term] for term in self._required):
+            ranks[Rank.NEAR] = self._nearly(self._required, "n")
+            ranks[Rank.NEAR_LABELS] = self._nearly(self._required)
+        return self._distinct(ranks | {Rank.DISTANT: all_of(distant)})
 
-    def _stop_word_in(self, term: Term) -> set[str]:
-        return self._words[term.word].stop_word_in if self._may_be_stop_word(term) else set()
+    def partial(self, has_match: Callable[[str], bool]) -> dict[Rank, str]:
+        """Match some of the terms. `has_match` says whether any product matches a query."""
+        pairs = pairwise(self._required)
+        unwanted = {t for pair in pairs if pair[0].readings[0][0] in NEGATIONS for t in pair}
+        terms = [term for term in self._required if term not in unwanted][:MAX_PARTIAL_WORDS]
+        keywords = [t for t in terms if t.is_keyword and not self._is_stop_word(t, ENGLISH)]
+        is_noun_first = not self._is_guess and self._languages & NOUN_FIRST_LANGUAGES
+        if not (is_noun_first or with_articles(self._query.text)):
+            keywords.reverse()
+        keywords.sort(key=lambda term: term.is_context)
+        details = [term for term in terms if term not in keywords and term.word not in PREPOSITIONS]
+        parts = best_parts(
+            keywords, details, lambda part: has_match(self._stemmed(self._nearly(part)))
+        )
+        if not parts:
+            return {}
+        named = self._nearly(parts[0], "n")
+        others = any_of(self._nearly((term,), "d") for term in keywords if term not in parts[0])
+        ranks = {
+            Rank.PART_AND_DESCRIPTION: all_of([named, others]) if others else named,
+            Rank.PART_IN_NAME: named,
+            Rank.PART: self._nearly(parts[0]),
+            Rank.OTHER_PART: any_of(map(self._nearly, parts)),
+        }
+        return self._distinct(ranks)
 
-    def _may_be_stop_word(self, term: Term) -> bool:
+    def _nearly(self, terms: Iterable[Term], marks: str = "nl") -> str:
+        return all_of(_has(self._near_readings(term)[0], marks) for term in terms)
+
+    def _is_stop_word(self, term: Term, languages: frozenset[str]) -> bool:
         """An article or preposition never ends a query. The D of "vitamine D bio" is neither."""
         if not term.word or term is self._query.terms[-1]:
             return False
-        plain = self._words[term.word].plain
-        return not (plain in NEGATIONS or re.fullmatch("[b-df-hj-np-tv-xz]", plain))
-
-    def _may_be_missing(self, term: Term, terms: list[Term]) -> bool:
-        """Guess by its length, as PostgreSQL has no stop words for Romanian, Polish and others."""
-        if not (_SHORT_WORD.fullmatch(term.word) and self._may_be_stop_word(term)):
-            return False
-        nouns = sum(len(other.word) > MIN_PART and not other.is_option for other in terms)
-        if len(term.word) < MIN_PART:
-            return nouns > 0
-        # Three letters may name the product itself: "sac noir".
-        plain = self._words[term.word].plain
-        if nouns < 2 or term.is_option:
-            return False
-        return plain not in map(unaccented, self._vocabulary({f"__{plain}__"}))
+        word = self._words[term.word]
+        has_meaning = word.plain in NEGATIONS or re.fullmatch("[b-df-hj-np-tv-xz]", word.plain)
+        return bool(word.stop_word_in & languages) and not has_meaning
 
     def _add_relatives(self, term: Term) -> None:
         word = self._words[term.word]
@@ -174,7 +205,7 @@ class RankQueries:
                 self._compounded[term] |= _readings(found.compounds)
             self._compounded[term] |= {parts for parts in found.splits if min(map(len, parts)) > 3}
 
-    def _near_readings(self, term: Term) -> tuple[set[Reading], set[Reading]]:
+    def _close_and_loose_readings(self, term: Term) -> tuple[set[Reading], set[Reading]]:
         close = set(self._compounded[term])
         if term.is_number:
             return close, {tuple(re.findall(r"[0-9]+|[^0-9#.]+", "".join(term.readings[0])))}
@@ -182,21 +213,29 @@ class RankQueries:
             return close, set()
         word = self._words[term.word]
         found = relatives(word, self._vocabulary, None)
-        close |= _readings(found.inflections | found.completions) | found.splits
-        if len(word.plain) > MIN_PART:
-            close |= _readings(found.compounds)
-        loose = _readings(found.containing)
-        if self._languages & COMPOUNDING_LANGUAGES:
-            loose |= _readings(found.compounds)
-            loose |= {(last,) for first, last in found.splits if min(len(first), len(last)) > 3}
-        # A word that the shop uses, or once used, is less likely to be a typo.
-        is_known = word.plain in found.inflections
-        (loose if is_known else close).update(_readings(respellings(word, self._vocabulary)))
-        return close, loose
+        close |= found.splits | _readings(with_articles(word.plain))
+        is_english = word.plain in EVERYDAY_ENGLISH or (
+            word.plain.isascii() and not self._languages
+        )
+        # Rain-coat is an English compound, and vege-table is not.
+        likely = {c for c in found.compounds if c.rpartition(word.plain[:MIN_PART])[0] in EVERYDAY}
+        if not is_english:
+            likely |= found.inflections
+        if not is_english and self._languages & COMPOUNDING_LANGUAGES:
+            likely |= found.compounds | found.containing
+            likely |= {last for first, last in found.splits if min(len(first), len(last)) > 3}
+        loose = found.inflections | found.compounds | found.containing
+        if word.plain not in EVERYDAY:
+            typos = respellings(word, self._vocabulary)
+            loose |= typos | found.completions
+            # A word that the shop uses, or once used, is less likely to be a typo.
+            if word.plain not in found.inflections:
+                likely |= {other for other in typos if is_slip(word.plain, other)}
+        return close | _readings(likely), _readings(loose - likely - {word.plain})
 
     def _described(self, term: Term) -> list[str]:
         """Return queries for a description's words that start with the term's stem."""
-        if not (term.word and self._languages):
+        if not (term.word and self._languages) or term.word in EVERYDAY_ENGLISH:
             return []
         stems = self._words[term.word].stems_in(self._languages)
         return [f"{quoted(f'd:{stem}')}:*" for stem in sorted(stems) if len(stem) > 4]
@@ -213,21 +252,24 @@ class RankQueries:
             return any_of([_has(readings, "nl"), other])
         # B1 is not the start of B12.
         prefix = prefix and not term.readings[0][-1][-1].isdecimal()
-        return any_of(
-            [_has(readings, f"n{marks}"), search_words.query(term.text) if prefix else ""]
-        )
+        return any_of([_has(readings, f"n{marks}"), _prefix(term) if prefix else ""])
 
-    def _stemmed(self, ranks: dict[Rank, str]) -> tuple[str, dict[Rank, str]]:
-        """Return the folded query, and the ranks that add matches with their stems filled in."""
-        words = list({word for query in ranks.values() for word in _UNSTEMMED.findall(query)})
-        with connection.cursor() as cursor:
-            cursor.execute(_STEMS, [self._query.text, words])
-            folded, found = cursor.fetchone()
-        stems = dict(zip(words, found, strict=True))
-        distinct: dict[str, Rank] = {}
-        for rank, query in ranks.items():
-            distinct.setdefault(_UNSTEMMED.sub(lambda match: stems[match[1]], query), rank)
-        return folded, {rank: query for query, rank in distinct.items()}
+    def _distinct(self, ranks: dict[Rank, str]) -> dict[Rank, str]:
+        """Return the ranks that add matches, with their stems filled in."""
+        distinct = {self._stemmed(query): rank for rank, query in reversed(ranks.items())}
+        return dict(sorted((rank, query) for query, rank in distinct.items()))
+
+    def _stemmed(self, query: str) -> str:
+        if set(_UNSTEMMED.findall(query)) - self._stems.keys():
+            self._fetch_stems([query])
+        return _UNSTEMMED.sub(lambda match: self._stems[match[1]], query)
+
+    def _fetch_stems(self, queries: Iterable[str]) -> str:
+        """Return the query's folded text, which the same statement reads."""
+        words = list({word for query in queries for word in _UNSTEMMED.findall(query)})
+        [(folded, stems)] = fetch_all(_STEMS, [self._query.text, words])
+        self._stems.update(zip(words, stems, strict=True))
+        return str(folded)
 
 
 def all_of(queries: Iterable[str]) -> str:
@@ -236,13 +278,17 @@ def all_of(queries: Iterable[str]) -> str:
 
 def any_of(queries: Iterable[str]) -> str:
     """Empty queries are left out."""
-    alternatives = " | ".join(filter(None, queries))
-    return alternatives and f"({alternatives})"
+    alternatives = list(filter(None, queries))
+    return f"({' | '.join(alternatives)})" if len(alternatives) > 1 else "".join(alternatives)
 
 
 def quoted(term: str) -> str:
     escaped = term.replace("\\", "\\\\").replace("'", "''")
     return f"'{escaped}'"
+
+
+def _prefix(term: Term) -> str:
+    return search_words.query(term.text, whole=unaccented(term.word) in EVERYDAY)
 
 
 def _readings(words: Iterable[str]) -> set[Reading]:

@@ -22,6 +22,10 @@ MAX_ENDING = 5  # letters that an inflection adds to a root
 MIN_SIMILARITY = 0.35
 MIN_SIMILAR_LENGTH = 7  # a shorter word with two mistakes resembles too many others
 ENGLISH = frozenset({"english"})
+# Neighbours here are adjacent keys, or sound alike.
+CONFUSED_LETTERS = "qwertyuiop asdfghjkl zxcvbnm aeiy aou eo kcsz gj"
+# Arabic and Hebrew join the article, and a preposition before it, to the word.
+ARTICLES = {"[\u0621-\u064a]": ("ال", "بال", "وال", "لل"), "[\u05d0-\u05ea]": ("ה",)}
 
 # Returns at least the shop's words that contain one of the patterns. In a pattern, "__" is the
 # start or end of the word, and a space stands for any letters.
@@ -112,6 +116,38 @@ def respellings(word: Word, vocabulary: Vocabulary) -> set[str]:
         other for other in others if other.startswith(start) and abs(len(other) - len(typed)) <= 1
     ]
     return set(similar_words(typed, candidates, at_least=MIN_SIMILARITY))
+
+
+def is_slip(typed: str, other: str) -> bool:
+    """Whether a respelling is likelier a slip than another word, as "cable" is for "table"."""
+    pairs = [left + right for left, right in zip(typed, other, strict=False) if left != right]
+    other = other if typed.endswith("s") or len(other) <= len(typed) else other.removesuffix("s")
+    if sorted(typed) == sorted(other) or _undoubled(typed) == _undoubled(other):
+        return True
+    if typed[0] != other[0]:
+        return len(typed) > MIN_SIMILAR_LENGTH and is_one_letter_off(typed, other)
+    if len(typed) >= MIN_SIMILAR_LENGTH:
+        return is_one_letter_off(typed, other) or _sounds(typed) == _sounds(other)
+    if len(typed) == len(other):
+        return all(pair in CONFUSED_LETTERS or pair[::-1] in CONFUSED_LETTERS for pair in pairs)
+    return len(typed) < len(other) or len(other) > 4
+
+
+def _undoubled(word: str) -> str:
+    return re.sub(r"(.)\1+", r"\1", word)
+
+
+def _sounds(word: str) -> str:
+    return _undoubled(re.sub("[aeiouy]", "", re.sub("c(?=[ei])|z", "s", word))).removesuffix("s")
+
+
+def with_articles(word: str) -> set[str]:
+    """Return the word with each article of its script, and without one."""
+    for script, articles in ARTICLES.items():
+        if re.match(script, word):
+            bare = re.sub(f"^(?:{'|'.join(articles)})(?=..)", "", word)
+            return {article + bare for article in ("", *articles)}
+    return set()
 
 
 def _roots(word: str, stems: set[str]) -> set[str]:

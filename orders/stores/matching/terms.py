@@ -15,6 +15,7 @@ from orders.stores.matching.dictionaries import (
     look_up,
     unaccented,
 )
+from orders.stores.matching.word_lists import COLOURS, EVERYDAY, PREPOSITIONS
 
 # A product need not have these words, unless the query has no others. PostgreSQL's English stop
 # words would include "can", "down" and "no".
@@ -32,10 +33,7 @@ SIZES = (
 )
 SYNONYMS = (*SIZES, ("grey", "gray"), ("tee", "t shirt", "tshirt"))
 # Words that usually name an option, which a store's own search does not cover.
-OPTION_WORDS = frozenset(
-    """beige black blue brown gold gray green grey navy olive orange pink purple red silver teal
-    white yellow""".split()  # noqa: SIM905
-).union(*SIZES)
+OPTION_WORDS = COLOURS.union(*SIZES)
 _PHRASE = re.compile(
     r"\b(t|extra) +(?=(?<=t )shirts?\b|(?<=extra )(?:small|large)\b)", re.IGNORECASE
 )
@@ -68,6 +66,14 @@ class Term:
     text: str
     readings: tuple[Reading, ...]
     word: str = ""
+    is_context: bool = False  # from a preposition on: "a clock for the kitchen"
+
+    @property
+    def is_keyword(self) -> bool:
+        """Whether it may say what the product is."""
+        plain = unaccented(self.text)
+        is_short = plain not in EVERYDAY and re.fullmatch("[a-\u06ff]{1,2}", plain)
+        return not (self.is_option or self.is_number or is_short or self.word in PREPOSITIONS)
 
     @property
     def is_option(self) -> bool:
@@ -105,20 +111,24 @@ class Term:
     def near_fragments(self) -> list[str]:
         """The start and end of a word. A typo leaves one intact, and a compound has two parts."""
         length = min(max(len(self.word) // 2, 3), 5)
-        return [self.word[:length], self.word[-length:]] if len(self.word) > 3 else []
-
-    def is_in(self, text: str) -> bool:
-        """Whether a category or brand with this name may have matches."""
-        return any(unaccented(fragment) in unaccented(text) for fragment in self.fragments)
+        may_be_wrong = len(self.word) > 3 and self.word not in EVERYDAY
+        return [self.word[:length], self.word[-length:]] if may_be_wrong else []
 
 
 def read_terms(text: str) -> tuple[tuple[Term, ...], tuple[Term, ...]]:
     """Return the required terms and the fillers."""
-    pieces = dict.fromkeys(_PIECE.findall(_PHRASE.sub(r"\1-", " ".join(text.split()))))
-    terms = [term for piece in pieces if (term := _term(piece))]
-    required = [term for term in terms if term.text.lower().strip(",.?!") not in FILLERS]
-    fillers = [term for term in terms if required and term not in required]
-    return _with_neighbours(required or terms), tuple(fillers)
+    required: dict[str, Term] = {}
+    fillers: dict[str, Term] = {}
+    is_context = False
+    for term in filter(
+        None, map(_term, _PIECE.findall(_PHRASE.sub(r"\1-", " ".join(text.split()))))
+    ):
+        is_context |= bool(required) and term.word in PREPOSITIONS
+        group = fillers if term.text.lower().strip(",.?!") in FILLERS else required
+        group.setdefault(term.text, replace(term, is_context=is_context))
+    if not required:
+        required, fillers = fillers, {}
+    return _with_neighbours(list(required.values())), tuple(fillers.values())
 
 
 def _term(piece: str) -> Term | None:

@@ -65,12 +65,13 @@ KINDS = {
         "blakc tee size medium",
         "notebok",
         "une lampe vintage",
+        "mug 750 ml",
+        "vintage lamp for the kitchen",
     ),
     "empty": (
         "purple submarine",
         "xqzvw",
         "black helicopter",
-        "mug 750 ml",
         "navy mug&max_price=1",
     ),
     "filtered": (

@@ -50,14 +50,16 @@ QUERIES = {
     "northwind": TEES,
     "grey hat for men": ["HAT"],
     "mens hats": ["HAT"],
-    "small hat": [],
+    "small hat": ["HAT"],
     "cafe cups": ["CUP"],
     "MG-1042": ["MG-1042"],
     "mg1042": ["MG-1042"],
     "96385074": ["MG-1042"],
     "hoo": ["HOOD-B", "HOOD-R"],
     "vitamin a": ["VIT-2", "VIT-1"],
-    "green hoodie": [],
+    "green hoodie": ["HOOD-B", "HOOD-R"],
+    "white tee for a wedding": ["TEE-WM"],
+    "blue submarine": [],
     "'&!:*\\ (": [],
 }
 
@@ -157,9 +159,10 @@ class TestFindProducts:
         assert skus(by_mcp(shop, q="tees", max_price=2000, in_stock=True)) == ["TEE-WM"]
         assert skus(by_rest(shop, sku="CAN", max_price=0)) == []
 
-    def test_says_when_results_are_only_near(self, shop):
-        first = by_rest(shop, q="hooddie", limit=1)
-        second = by_mcp(shop, q="hooddie", limit=1, cursor=first["next_cursor"])
+    @pytest.mark.parametrize("query", ["hooddie", "green hoodie for the winter"])
+    def test_says_when_results_are_only_near(self, shop, query):
+        first = by_rest(shop, q=query, limit=1)
+        second = by_mcp(shop, q=query, limit=1, cursor=first["next_cursor"])
 
         assert skus(first) + skus(second) == ["HOOD-B", "HOOD-R"]
         assert [page["near"] for page in (first, second, by_rest(shop, q="hoodie"))] == [

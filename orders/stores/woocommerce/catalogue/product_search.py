@@ -1,19 +1,21 @@
 """Find the products that may match a query, the best first.
 
 The store's own search needs every word as it was typed, in a name or description. So Sarvex also
-reads a wider selection, and matches it against attributes, categories and brands itself.
+reads the products with the query's noun there or in a category, brand or tag, and matches them.
 """
 
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial
+from itertools import chain
 from typing import Any
 
 from django.utils.functional import cached_property
 
 from orders.core.paging import translate_cursor_errors
+from orders.stores.matching.dictionaries import unaccented
 from orders.stores.search_terms import Document, Matcher, Query, Rank, Term
 from orders.stores.woocommerce.catalogue.listed_products import page_of, term_names
 from orders.stores.woocommerce.catalogue.products import PAGE_SIZE
@@ -27,7 +29,7 @@ EVERYTHING: Source = ()
 MAX_BATCHES = 3
 MAX_TERM_PAGES = 5
 MAX_NEAR_SOURCES = 4
-UNRANKED = len(Rank)  # Matched only by the store's own search.
+TAXONOMIES = {"categories": "category", "brands": "brand", "tags": "tag"}  # with their filters
 
 
 class Search:
@@ -45,7 +47,11 @@ class Search:
         prices: Source = (),
     ) -> None:
         self._client, self._query, self._expect = client, query, expect
-        self._typed: Source = (("search", query.text),)
+        self._fragments = {noun: noun.fragments for noun in query.nouns}
+        # The results for "sofa" include those for "Sofas".
+        text, stems = query.text.lower(), chain(*self._fragments.values())
+        text = next((stem for stem in stems if stem in (text[:-1], text[:-2])), text)
+        self._typed: Source = (("search", text),)
         self._read = partial(_read_page, prices=prices)
         self._page = cache(partial(self._read, client))
         self._matchers: dict[int, Matcher] = {}  # by product
@@ -53,9 +59,14 @@ class Search:
         self._description = cache(partial(plain_text, max_length=5000))
 
     def read_ahead(self) -> None:
-        self._client.prefetch(self._read, self._typed, 0)
-        self._client.prefetch(self._read, EVERYTHING, 0)
-        self._client.prefetch(_read_terms, "categories")
+        """Start all lists at once, by the terms that the store had at the last search."""
+        self._prefetch([self._typed, *self._sources(self._query.nouns[:1], _last_terms)])
+        for taxonomy in TAXONOMIES:
+            pages = len(_last_terms(self._client, taxonomy)) // PAGE_SIZE + 1
+            for query in _term_queries()[:pages]:
+                self._client.prefetch(
+                    Client.setting, f"products/{taxonomy}", query, may_be_blocked=True
+                )
 
     def parents(self, position: str) -> Iterator[tuple[str, Record | None]]:
         """Yield each product with its position, starting at `position`. None ends the page."""
@@ -66,9 +77,11 @@ class Search:
         if len(found) == PAGE_SIZE:
             sources, typed_ids = [typed], set()
         else:
-            sources, typed_ids = self._sources(), {record["id"] for record in found}
+            sources = self._prefetch(self._sources(self._query.nouns[:1], _read_terms))
+            sources = [source for source in sources if self._page(source, 0)]
+            typed_ids = {record["id"] for record in found}
         first, *offsets = map(int, position.removeprefix("s").split("-")) if position else [0]
-        offsets = offsets or [0] * len(sources)
+        offsets = offsets if any(offsets) else [0] * len(sources)
         with translate_cursor_errors():
             if len(offsets) != len(sources):
                 raise ValueError("Not a cursor of this query.")
@@ -78,14 +91,7 @@ class Search:
                 *(found if typed_ids and not any(offsets) else ()),
                 *(record for record in batch if record["id"] not in typed_ids),
             ]
-            matches: list[tuple[int, Record]] = []
-            for rank, record in self._ranks(records):
-                is_found = record["id"] in typed_ids or sources == [typed]
-                if rank is not None and not rank.is_near:
-                    matches.append((rank, record))
-                elif is_found and not self._query.has_numbers:  # the store finds 25 in 250
-                    matches.append((UNRANKED, record))
-            ranked = _best_first(matches)[first:]
+            ranked = _best_first([m for m in self._matches(records) if not m[0].is_near])[first:]
             self.has_matches |= bool(ranked)
             self._expect(ranked)
             for index, record in enumerate(ranked, first):
@@ -96,16 +102,18 @@ class Search:
         yield _position(0, offsets), None
 
     def similar(self, position: str) -> Iterator[tuple[str, Record]]:
-        """Yield the near matches, or the exact ones that only a part of a noun finds."""
-        sources = [self._typed, EVERYTHING, *self._sources()]
-        if len(self._page(EVERYTHING, 0)) == PAGE_SIZE:
-            parts = [part for noun in self._query.nouns for part in noun.near_fragments]
-            for part in parts[:MAX_NEAR_SOURCES]:
-                sources.append((("search", part),))
-                self._client.prefetch(self._read, sources[-1], 0)
+        """Yield the near matches, or the exact ones that the likeliest noun did not find."""
+        parts = [part for noun in self._query.nouns for part in noun.near_fragments]
+        sources = [self._typed, *self._sources(self._query.nouns, _read_terms)]
+        sources += [(("search", part),) for part in parts[:MAX_NEAR_SOURCES]]
+        self._prefetch(sources)
+        # A store that fits one page can also be searched by its attributes.
+        beyond = {"status": "publish", "offset": PAGE_SIZE, "per_page": 1, "_fields": "id"}
+        if not self._client.setting("products", beyond):
+            sources = [EVERYTHING]
         records = {record["id"]: record for source in sources for record in self._page(source, 0)}
         parents = [record for record in records.values() if record["type"] != "variation"]
-        matches = [(rank, record) for rank, record in self._ranks(parents) if rank is not None]
+        matches = self._matches(parents)
         exact = [(rank, record) for rank, record in matches if not rank.is_near]
         self.is_near, first = not exact, int(position.removeprefix("n") or 0)
         ranked = _best_first(exact or matches)[first:]
@@ -117,13 +125,14 @@ class Search:
         """Whether a variation matches as well as its parent does with all of its options."""
         matcher = self._matchers[parent["id"]]
         best, rank = (matcher.rank(self._document(parent, chosen)) for chosen in (None, options))
-        return best is None or (rank is not None and rank <= max(best, Rank.PREFIX))
+        return best is not None and rank is not None and rank <= max(best, Rank.PREFIX)
 
-    def _ranks(self, records: list[Record]) -> list[tuple[Rank | None, Record]]:
+    def _matches(self, records: list[Record]) -> list[tuple[Rank, Record]]:
         documents = list(map(self._document, records))
         matcher = Matcher(self._query, documents)
         self._matchers |= {record["id"]: matcher for record in records}
-        return list(zip(map(matcher.rank, documents), records, strict=True))
+        ranks = zip(map(matcher.rank, documents), records, strict=True)
+        return [(rank, record) for rank, record in ranks if rank is not None]
 
     def _document(self, record: Record, options: Mapping[str, str] | None = None) -> Document:
         attributes = [
@@ -140,8 +149,7 @@ class Search:
             names=(plain_name(record["name"]), *values, *(options or {}).values()),
             labels=(
                 *(plain_name(attribute["name"]) for attribute in attributes),
-                *term_names(record, "brands"),
-                *term_names(record, "categories"),
+                *(name for taxonomy in TAXONOMIES for name in term_names(record, taxonomy)),
                 *sorted(self._ancestors(record)),
             ),
             description=" ".join(
@@ -149,30 +157,29 @@ class Search:
             ),
         )
 
-    def _sources(self) -> list[Source]:
-        """Return lists that together have every match: all of a small store, or those of a noun."""
-        if not self._query.terms:
-            return []
-        if not self._query.nouns or len(self._page(EVERYTHING, 0)) < PAGE_SIZE:
-            return [EVERYTHING]
-        self._client.prefetch(_read_terms, "brands")
-        for noun in self._query.nouns:
-            for source in self._sources_of(noun):
-                self._client.prefetch(self._read, source, 0)
-            if sources := [source for source in self._sources_of(noun) if self._page(source, 0)]:
-                return sources
-        return []
-
-    def _sources_of(self, noun: Term) -> Iterator[Source]:
-        for fragment in noun.fragments:
-            yield (("search", fragment),)
-        if not noun.text.isalpha():
-            yield (("search_sku", noun.text),)
-        for parameter, taxonomy in (("category", "categories"), ("brand", "brands")):
-            terms = _read_terms(self._client, taxonomy)
-            ids = [str(pk) for pk, term in terms.items() if noun.is_in(plain_name(term["name"]))]
+    def _sources(
+        self, nouns: list[Term], read_terms: Callable[[Client, str], list[Record]]
+    ) -> Iterator[Source]:
+        """Yield lists that together have every product with one of the nouns."""
+        if self._query.terms and not nouns:
+            yield EVERYTHING  # the store cannot search for a colour or size
+        fragments = [fragment for noun in nouns for fragment in self._fragments[noun]]
+        yield from ((("search", fragment),) for fragment in fragments)
+        yield from ((("search_sku", noun.text),) for noun in nouns if not noun.text.isalpha())
+        for taxonomy, parameter in TAXONOMIES.items():
+            ids = [
+                str(term["id"])
+                for term in read_terms(self._client, taxonomy)
+                if any(unaccented(text) in unaccented(term["name"]) for text in fragments)
+            ]
             if ids:
                 yield ((parameter, ",".join(ids[:PAGE_SIZE])),)
+
+    def _prefetch(self, sources: Iterable[Source]) -> list[Source]:
+        distinct = list(dict.fromkeys(sources))
+        for source in distinct:
+            self._client.prefetch(self._read, source, 0)
+        return distinct
 
     def _batch(
         self, sources: Sequence[Source], offsets: Sequence[int]
@@ -199,7 +206,7 @@ class Search:
 
     @cached_property
     def _categories(self) -> dict[int, Record]:
-        return _read_terms(self._client, "categories")
+        return {term["id"]: term for term in _read_terms(self._client, "categories")}
 
 
 def _best_first(matches: Sequence[tuple[int, Record]]) -> list[Record]:
@@ -211,13 +218,27 @@ def _read_page(client: Client, source: Source, offset: int, *, prices: Source) -
     return page_of(client, "products", dict(source + prices), offset=offset, size=PAGE_SIZE)
 
 
-def _read_terms(client: Client, taxonomy: str) -> dict[int, Record]:
+def _read_terms(client: Client, taxonomy: str) -> list[Record]:
     """Older stores have no brands, and so no route for them."""
-    route = f"products/{taxonomy}"
-    records = client.get_pages(
-        route, "id,name,parent", size=PAGE_SIZE, max_pages=MAX_TERM_PAGES, allow="rest_no_route"
-    )
-    return {record["id"]: record for record in records}
+    return _terms(partial(client.setting, f"products/{taxonomy}", may_be_blocked=True))
+
+
+def _last_terms(client: Client, taxonomy: str) -> list[Record]:
+    return _terms(partial(client.last_setting, f"products/{taxonomy}"))
+
+
+def _terms(read_page: Callable[[Record], Any]) -> list[Record]:
+    terms: list[Record] = []
+    for query in _term_queries():
+        terms += (page := read_page(query) or [])
+        if len(page) < PAGE_SIZE:
+            break
+    return terms
+
+
+def _term_queries() -> list[Record]:
+    query = {"per_page": PAGE_SIZE, "_fields": "id,name,parent"}
+    return [{**query, "page": page + 1} for page in range(MAX_TERM_PAGES)]
 
 
 def _position(index: int, offsets: Sequence[int]) -> str:

@@ -75,7 +75,8 @@ def test_filters_narrow_products_and_variants(ucp):
     )
     assert ids(in_yen["products"]) == ["MUG"]
     assert in_yen["messages"][0]["code"] == "price_filter_ignored"
-    assert ucp.catalogue("search", query="hodie")["messages"][0]["code"] == "near_match"
+    for query in ("hodie", "hoodie for a wedding"):
+        assert ucp.catalogue("search", query=query)["messages"][0]["code"] == "near_match"
 
 
 def test_a_lookup_says_which_id_led_to_each_variant(ucp, rival):

@@ -100,15 +100,15 @@ class TestVector:
 
 class TestRanking:
     def test_puts_a_sku_before_names_labels_prefixes_and_descriptions(self, merchant, add):
-        add(Product, sku="1", name="Hat", description="Not a cap.", unit_amount=1)
-        add(Product, sku="2", name="Cappuccino", unit_amount=1)
-        add(Product, sku="3", name="Beanie", category="Caps", unit_amount=1)
-        add(Product, sku="4", name="Blue cap", unit_amount=1)
-        add(Product, sku="5", name="Caps", unit_amount=1)
-        add(Product, sku="CAP", name="A thing to wear", unit_amount=1)
+        add(Product, sku="1", name="Hat", description="Not a fez.", unit_amount=1)
+        add(Product, sku="2", name="Fezzan", unit_amount=1)
+        add(Product, sku="3", name="Beanie", category="Fez", unit_amount=1)
+        add(Product, sku="4", name="Blue fez", unit_amount=1)
+        add(Product, sku="5", name="Fez", unit_amount=1)
+        add(Product, sku="FEZ", name="A thing to wear", unit_amount=1)
 
-        assert found(merchant, "cap") == ["CAP", "5", "4", "3", "2", "1"]
-        assert search_products(merchant, "cap").count() == 6
+        assert found(merchant, "fez") == ["FEZ", "5", "4", "3", "2", "1"]
+        assert search_products(merchant, "fez").count() == 6
 
     def test_continues_in_sku_order_from_a_cursor_of_the_previous_release(self, merchant, add):
         for sku, name in {"A": "Mug", "B": "Big blue mug", "C": "Pen", "D": "Mug"}.items():
@@ -117,7 +117,7 @@ class TestRanking:
         assert found(merchant, "mug", cursor=paging.encode_cursor("product", ["A"])) == ["B", "D"]
 
     @pytest.mark.parametrize(
-        "position", [["1", "A"], ["9", "0", "A"], ["1", "9" * 30, "A"], ["1", "0", "\0"]]
+        "position", [["1", "A"], ["99", "0", "A"], ["1", "9" * 30, "A"], ["1", "0", "\0"]]
     )
     def test_rejects_a_cursor_that_it_did_not_issue(self, merchant, position):
         with pytest.raises(Invalid):
@@ -142,6 +142,14 @@ class TestNearResults:
             while cursor := pages[-1].next_cursor:
                 pages.append(Catalogue(merchant).find_products(query=query, limit=1, cursor=cursor))
             assert [(p.products[0].sku, p.near) for p in pages] == [(sku, near) for sku in "BCA"]
+
+    def test_put_names_before_tags_and_prefer_more_of_the_query(self, merchant, add):
+        add(Product, sku="A", name="Tick", tags=["clock"], unit_amount=1)
+        add(Product, sku="B", name="Oak clock", unit_amount=1)
+        add(Product, sku="C", name="Tin clock", description="For a kitchen.", unit_amount=1)
+
+        assert found(merchant, "colck") == ["B", "C", "A"]
+        assert found(merchant, "quiet clock for the kitchen") == ["C", "B", "A"]
 
     def test_use_only_the_merchants_own_words(self, merchant, add, rival):
         Product.objects.create(merchant_id=rival.id, sku="R", name="Copper", unit_amount=1)
@@ -179,7 +187,7 @@ class TestNearResults:
 
 
 def test_pages_through_a_common_word_with_the_shortest_names_first(merchant):
-    names = [*(f"Blue mug {number}" for number in range(600)), "Red mug", "Mug", "Mugwort"]
+    names = [*(f"Blue fez {number}" for number in range(600)), "Red fez", "Fez", "Fezzan"]
     Product.objects.bulk_create(
         Product(merchant=merchant, sku=f"P{number}", name=name, unit_amount=1)
         for number, name in enumerate(names)
@@ -187,12 +195,12 @@ def test_pages_through_a_common_word_with_the_shortest_names_first(merchant):
 
     listed, cursor = [], ""
     while cursor is not None:
-        page = Catalogue(merchant).find_products(query="mug", cursor=cursor, limit=50)
+        page = Catalogue(merchant).find_products(query="fez", cursor=cursor, limit=50)
         listed += [product.name for product in page.products]
         cursor = page.next_cursor
 
     assert sorted(listed) == sorted(names)
-    assert [*listed[:2], listed[-1]] == ["Mug", "Red mug", "Mugwort"]
+    assert [*listed[:2], listed[-1]] == ["Fez", "Red fez", "Fezzan"]
 
 
 class TestFilters:

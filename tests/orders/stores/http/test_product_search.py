@@ -20,6 +20,7 @@ def test_finds_each_match_once_in_a_large_store(http_store, monkeypatch, limit):
     assert skus(store, query="red hoodies", limit=limit) == [f"Z{n}" for n in range(9) if n != 3]
     assert skus(store, query="a medium tee", limit=limit) == ["TEE-M"]
     assert skus(store, query="blue hooddie", limit=limit) == ["Z3"]
+    assert skus(store, query="medium tee for a wedding", limit=limit)[0] == "TEE-M"
     assert store.find_products(query="submarines").next_cursor is None
 
 

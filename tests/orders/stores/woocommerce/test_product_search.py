@@ -1,11 +1,15 @@
 """Searching a store that is too large to read, and listing products under derived SKUs."""
 
+from urllib.parse import parse_qs
+
 import pytest
 
 from orders.errors import Invalid
+from orders.stores import transport
 from orders.stores.woocommerce.catalogue import product_search
 from tests.orders.stores.woocommerce.samples import cart
 from tests.orders.stores.woocommerce.test_products import skus
+from tests.orders.stores.woocommerce.test_round_trips import one_round_trip
 
 pytestmark = pytest.mark.slow
 
@@ -23,7 +27,7 @@ def large(woo, store, monkeypatch):
             categories=["Clothing > Hoodies"] if number else [],
             attributes={"Colour": "Blue" if number == 3 else "Red"},
         )
-    woo.add_product("PEN-77", "1.00", name="Biro", brands=["Oakley"])
+    woo.add_product("PEN-77", "1.00", name="Biro", brands=["Oakley"], tags=["School"])
     return store
 
 
@@ -38,11 +42,34 @@ class TestSearch:
             "an oakley": ["PEN-77"],
             "pen-7": ["PEN-77"],
             "mugs": ["MUG"],
-            "oodi": ["H0", "H1", "H3", "H4", "H6"],
+            "school": ["PEN-77"],
+            "cheap biro for exams": ["PEN-77"],
+            "oodi": [],
             "submarine": [],
         }
 
         assert {text: sorted(skus(large, query=text, limit=limit)) for text in expected} == expected
+
+    @pytest.mark.parametrize(
+        ("query", "word"), [("Biro", "biro"), ("Biros", "biro"), ("Sofa", "sofa")]
+    )
+    def test_asks_for_a_word_once_and_for_no_unfiltered_page(self, large, monkeypatch, query, word):
+        send, requests = transport.send, []
+
+        def record(method, url, **options):
+            requests.append(parse_qs(url.partition("/products?")[2]))
+            return send(method, url, **options)
+
+        monkeypatch.setattr(transport, "send", record)
+        large.find_products(query=query)
+
+        assert [r.get("search") for r in requests if r.get("offset") == ["0"]] == [[word]]
+
+    def test_finds_a_tag_in_one_round_trip(self, large):
+        large.find_products(query="mug")
+
+        with one_round_trip(requests=3):  # as a SKU, a word and a tag
+            assert skus(large, query="school") == ["PEN-77"]
 
     def test_finds_a_misspelt_noun_beyond_the_first_batch(self, large):
         page = large.find_products(query="pulover")

@@ -50,7 +50,7 @@ def used(woo, store):
     store.quote(cart(address=ADDRESS))
 
 
-@pytest.mark.parametrize(("max_age", "searching", "quoting"), [(3600, 4, 2), (0, 5, 4)])
+@pytest.mark.parametrize(("max_age", "searching", "quoting"), [(3600, 6, 2), (0, 7, 4)])
 def test_a_new_product_is_found_and_quoted_in_one_each(
     woo, monkeypatch, max_age, searching, quoting
 ):
