@@ -59,11 +59,6 @@ def refund_key(order: Order, refund: StoreRefund) -> str:
 
     A key that differs cannot pay twice either, because the store must show every earlier refund.
     """
-    is_declined = Q(
-        status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED],
-        record__state=IdempotencyRecord.State.ANSWERED,
-    ) & ~Q(root_id__in=order.operations.filter(status=Operation.Status.SUCCEEDED).values("root_id"))
-    failures = order.operations.filter(is_declined | Q(reversed_at__isnull=False)).count()
     fields: dict[str, object] = {
         "amount": refund.amount,
         "quantities": refund.quantities,
@@ -75,8 +70,17 @@ def refund_key(order: Order, refund: StoreRefund) -> str:
         "total": refund.total,
         "refunded": refund.refunded,
     }
-    digest = digest_of((order.id, Record("StoreRefund", fields), failures), length=32)
+    digest = digest_of((order.id, Record("StoreRefund", fields), count_failures(order)), length=32)
     return f"sarvex:store:{digest}"
+
+
+def count_failures(order: Order) -> int:
+    """Count the operations that bounced or failed for good, whose keys cannot be used again."""
+    is_declined = Q(
+        status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED],
+        record__state=IdempotencyRecord.State.ANSWERED,
+    ) & ~Q(root_id__in=order.operations.filter(status=Operation.Status.SUCCEEDED).values("root_id"))
+    return order.operations.filter(is_declined | Q(reversed_at__isnull=False)).count()
 
 
 def refund_from_store(*, claim: Claim, refund: StoreRefund, now: datetime) -> ActionResponse:
@@ -141,7 +145,7 @@ def _describe_discrepancy(order: Order, refund: StoreRefund) -> str:
     if in_store > in_sarvex:
         return (
             f"This order shows {money(in_store - in_sarvex)} as refunded or removed that Sarvex has"
-            " not paid back. Open the order in Sarvex to settle that first."
+            " not paid back. Settle that first, in the Sarvex box on this page or in Sarvex."
         )
     return ""
 

@@ -13,23 +13,27 @@ UNREADABLE = "The store could not confirm this request. Try again later, or use 
 
 
 def confirm_with_store(request: RefundRequest) -> None:
+    confirm_order_with_store(request.order_id)
+
+
+def confirm_order_with_store(order_id: str) -> None:
     """Raise `InvalidTransition` unless the store is as last read. Call it outside a transaction."""
-    rows = StoreOrder.objects.filter(order=request.order_id)
+    rows = StoreOrder.objects.filter(order=order_id)
     row = rows.select_related("store", "order__checkout").get()
     try:
         has_changed = has_changed_again(row)
     except StoreError as error:
-        raise _outdated(row.order, UNREADABLE) from error
+        raise outdated_error(row.order, UNREADABLE) from error
     if has_changed:
         StoreOrder.wake(rows)
-        raise _outdated(row.order, CHANGED)
+        raise outdated_error(row.order)
 
 
 def reject_outdated(request: RefundRequest, order: Order) -> None:
     """Raise `InvalidTransition` if the locked order no longer owes the request's amount."""
     if request.amount > amount_unpaid(order, covered=order.amount_disputed):
-        raise _outdated(order, CHANGED)
+        raise outdated_error(order)
 
 
-def _outdated(order: Order, violation: str) -> InvalidTransition:
+def outdated_error(order: Order, violation: str = CHANGED) -> InvalidTransition:
     return InvalidTransition.of(order, "request_is_current", violation)

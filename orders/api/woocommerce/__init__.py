@@ -1,1 +1,1 @@
-"""The endpoint of the WooCommerce plugin. Installed plugins outlive releases: only add to it."""
+"""The API of the WooCommerce plugin. Installed plugins outlive releases: only add to it."""

@@ -1,4 +1,4 @@
-"""Read the plugin's request as a refund of one of its shop's orders."""
+"""Read the plugin's requests, each about one of its shop's orders."""
 
 from __future__ import annotations
 
@@ -48,12 +48,26 @@ class FeeInput(StrictSerializer):
     amount = _decimal()
 
 
-class FormInput(StrictSerializer):
-    """WooCommerce's refund form, in major units."""
-
+class OrderInput(StrictSerializer):
     site = Text(max_length=2000)
     environment = Text()
     stored_id = Text()
+
+
+class StatusInput(OrderInput):
+    refresh = StrictBooleanField()
+
+
+class OfferInput(OrderInput):
+    """The offer that the page showed, in minor units."""
+
+    key = Matching(r"sarvex:store:[a-z0-9_]{1,64}", "Must be the key of an offer.")
+    amount = Integer(min_value=1, max_value=MAX_ID)
+
+
+class FormInput(OrderInput):
+    """WooCommerce's refund form, in major units."""
+
     currency = Currency()
     total = _decimal()
     refunded = _decimal()

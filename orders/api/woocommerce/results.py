@@ -23,8 +23,8 @@ class Result(NamedTuple):
 
 UNKNOWN = Result(
     "unknown",
-    "Sarvex cannot confirm this refund yet. If it went through, it will appear on this order. Do"
-    " not refund another way. You can press the button again: it will not refund twice.",
+    "Sarvex cannot confirm this refund yet, and keeps checking. Do not refund another way."
+    " You can press the button again: it will not refund twice.",
 )
 NOT_SENT = {
     "payment_handler_unavailable": "The payment provider could not be reached. Try again later.",
@@ -39,12 +39,9 @@ def result_of(response: ActionResponse, money: str) -> Result:
         message = f"This refund of {money} has gone through, once. Reload in a moment to see it."
         return Result("already_refunded", message)
     if response.status == HTTPStatus.OK:
-        return Result("refunded", f"{money} was refunded. Sarvex will now add it to this order.")
+        return Result("refunded", f"{money} was refunded. Sarvex will now update this order.")
     if body.get("waiting_for") or (body.get("error") or {}).get("code") == REFUND_PENDING:
-        message = (
-            f"The payment provider is processing the refund of {money}. Once it succeeds, it will"
-            " appear on this order. Do not refund it again."
-        )
+        message = f"The payment provider is processing the refund of {money}. Do not repeat it."
         return Result("pending", message)
     if body.get("code") in NOT_SENT:
         return _rejected(NOT_SENT[body["code"]])

@@ -17,10 +17,14 @@ TIMEOUT = 60_000
 
 @pytest.fixture(autouse=True)
 def installed(merchant, staff, wp_admin, web):
-    archive = {"name": "sarvex.zip", "mimeType": "application/zip"}
     wp_admin.context.on("dialog", lambda dialog: dialog.accept())
+    install(wp_admin, staff, download(merchant, web))
+
+
+def install(wp_admin, staff, content):
+    archive = {"name": "sarvex.zip", "mimeType": "application/zip", "buffer": content}
     wp_admin.goto(f"{staff.url}/wp-admin/plugin-install.php?tab=upload")
-    wp_admin.set_input_files("#pluginzip", archive | {"buffer": download(merchant, web)})
+    wp_admin.set_input_files("#pluginzip", archive)
     wp_admin.click("#install-plugin-submit")
     activate = wp_admin.get_by_role("link", name="Activate Plugin")
     activate.or_(wp_admin.locator(".update-from-upload-overwrite")).click()
@@ -60,15 +64,15 @@ def test_two_tabs_refund_once_and_a_second_refund_works(sale, staff, wp_admin, s
     link = page.get_by_role("link", name="Open this order in Sarvex")
     expect(link).to_have_attribute("href", f"{web}/orders/{sale.id}")
 
-    press(page, "16.50 USD was refunded", clicks=2)
+    press(page, "$16.50 was refunded", clicks=2)
     press(other_tab, "has gone through, once")
     assert books(sale, stripe) == (1650, 1, 8)
     expect(page.locator("tr.refund")).to_contain_text("Via Sarvex", timeout=TIMEOUT)
-    press(other_tab, "now has refunds of 16.50 USD")
+    press(other_tab, "now has refunds of $16.50")
 
     press(open_form(page, sale), "already been refunded once")
     page.get_by_label("Refund the same amount again").check()
-    press(page, "16.50 USD was refunded")
+    press(page, "$16.50 was refunded")
     assert books(sale, stripe) == (3300, 2, 9)
 
     profile = requests.get(f"{staff.url}/.well-known/ucp", allow_redirects=False, timeout=60)
@@ -114,4 +118,4 @@ def test_a_timeout_and_an_unknown_outcome_each_refund_once(sale, wp_admin, strip
     press(page, "cannot confirm this refund yet")
     sale.merchant.post_events(stripe)
     assert books(sale, stripe) == (5701, 2, 8)
-    press(page, "now has refunds of 57.01 USD")
+    press(page, "now has refunds of $57.01")

@@ -8,26 +8,23 @@ defined( 'ABSPATH' ) || exit;
 add_action( 'init', 'Sarvex\serve_profile' );
 
 function serve_profile(): void {
-	if ( ! preg_match( '#^/\.well-known/ucp/?(\?|$)#', $_SERVER['REQUEST_URI'] ?? '' ) ) {
+	if ( ! preg_match( '#^/\.well-known/ucp/?(\?|$)#', sanitize_url( wp_unslash( $_SERVER['REQUEST_URI'] ?? '' ) ) ) ) {
 		return;
 	}
-	$cache_key = 'sarvex_profile_' . md5( KEY );
+	$cache_key = 'sarvex_profile_' . md5( setting( 'key' ) );
 	$profile   = get_transient( $cache_key );
 	if ( ! $profile ) {
 		// A failure is cached too, so that visitors cannot keep PHP waiting for Sarvex.
 		$profile = fetch_profile();
 		set_transient( $cache_key, $profile, 60 );
 	}
-	status_header( $profile['status'] );
-	header( 'Content-Type: application/json' );
 	header( 'Access-Control-Allow-Origin: *' );
 	header( 'Cache-Control: ' . ( 200 === $profile['status'] ? 'public, max-age=240' : 'no-store' ) );
-	echo $profile['body'];
-	exit;
+	wp_send_json( json_decode( $profile['body'] ), $profile['status'], JSON_UNESCAPED_SLASHES );
 }
 
 function fetch_profile(): array {
-	$response = wp_remote_get( URL . '/ucp/profiles/' . MERCHANT, array( 'timeout' => 5, 'redirection' => 0 ) );
+	$response = wp_remote_get( setting( 'url' ) . '/ucp/profiles/' . setting( 'merchant' ), array( 'timeout' => 5, 'redirection' => 0 ) );
 	$status   = wp_remote_retrieve_response_code( $response );
 	$body     = wp_remote_retrieve_body( $response );
 	if ( in_array( $status, array( 200, 404 ), true ) && is_object( json_decode( $body ) ) ) {

@@ -2,11 +2,12 @@
 /**
  * Plugin Name: Sarvex for WooCommerce
  * Description: Refunds Sarvex orders from their page in WooCommerce, and publishes your UCP profile.
- * Version: 1.0.0
+ * Version: 1.1.0
  * Author: Sarvex
  * Requires at least: 6.5
  * Requires PHP: 7.4
  * Requires Plugins: woocommerce
+ * Text Domain: sarvex
  * Update URI: false
  */
 
@@ -16,13 +17,15 @@ use Automattic\WooCommerce\Utilities\FeaturesUtil;
 
 defined( 'ABSPATH' ) || exit;
 
-// Sarvex adds this file to each download. It defines URL, MERCHANT and KEY.
-require __DIR__ . '/config.php';
-
 require __DIR__ . '/emails.php';
+require __DIR__ . '/order-box.php';
 require __DIR__ . '/order-page.php';
 require __DIR__ . '/profile.php';
 require __DIR__ . '/refunds.php';
+require __DIR__ . '/requests.php';
+require __DIR__ . '/settings.php';
+
+import_settings();
 
 add_action(
 	'before_woocommerce_init',

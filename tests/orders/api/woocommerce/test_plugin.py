@@ -1,6 +1,7 @@
 """Run the downloaded plugin's PHP against a Sarvex server. The order is 3 mugs and a tee: 77.00."""
 
 import json
+import re
 import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -18,7 +19,7 @@ from orders.core.rules.request_rules import is_open
 from orders.models import Merchant, Order, StoreOrder
 from orders.reconciliation.after_restore import reconcile_merchant
 from orders.stores.woocommerce.plugin_archive import plugin_archive
-from tests.orders.api.woocommerce.downloads import download
+from tests.orders.api.woocommerce.downloads import download, released_download
 from tests.orders.erasure.scans import erase
 from tests.real_shop.sales import sell
 from tests.support.buyers.order_requests import decide, requested
@@ -43,12 +44,32 @@ def php(*arguments, stdin=""):
 
 
 @pytest.fixture
-def press(merchant, staff, web, tmp_path):
+def ajax(merchant, staff, web, tmp_path):
+    ZipFile(BytesIO(download(merchant, web))).extractall(tmp_path)
+
+    def ajax(action, order, form, site=()):
+        request = {
+            "order": order,
+            "form": {"action": action, **form},
+            "home": staff.url,
+            "environment": "production",
+            "has_nonce": True,
+            "is_manager": True,
+            "timeout": 60,
+            **dict(site),
+        }
+        scripts = Path(__file__).with_name("wordpress.php"), tmp_path / "sarvex/sarvex.php"
+        return json.loads(php(*scripts, stdin=json.dumps(request)))
+
+    return ajax
+
+
+@pytest.fixture
+def press(ajax):
     """Return a function that presses the button. Lines are (quantity, amount), by SKU or name.
 
     With `choose`, it selects the answers with these texts, which Sarvex must have offered before.
     """
-    ZipFile(BytesIO(download(merchant, web))).extractall(tmp_path)
     offered = {}
 
     def press(order, amount, *choose, site=(), form=(), **lines):
@@ -60,18 +81,7 @@ def press(merchant, staff, web, tmp_path):
         refunded = -sum(float(refund["total"]) for refund in order["refunds"])
         fields = {"amount": amount, "refunded": str(refunded), "lines": json.dumps(entered)}
         fields["answers"] = [offered[text] for text in choose]
-        request = {
-            "order": order,
-            "form": {**fields, "restock": "true", **dict(form)},
-            "home": staff.url,
-            "environment": "production",
-            "has_nonce": True,
-            "is_manager": True,
-            "timeout": 60,
-            **dict(site),
-        }
-        scripts = Path(__file__).with_name("wordpress.php"), tmp_path / "sarvex/sarvex.php"
-        result = json.loads(php(*scripts, stdin=json.dumps(request)))
+        result = ajax("sarvex_refund", order, {**fields, "restock": "true", **dict(form)}, site)
         questions = result.get("questions", ())
         for question in questions:
             offered.update({text: answer for answer, text in question["choices"].items()})
@@ -97,11 +107,49 @@ def test_every_file_is_valid_php(tmp_path):
         php("-l", path)
 
 
+def test_an_update_moves_the_key_into_an_option(sale, ajax, press, web, tmp_path):
+    def files_with_key():
+        files = filter(Path.is_file, tmp_path.rglob("*"))
+        return [path.name for path in files if b"svx_store_" in path.read_bytes()]
+
+    ZipFile(BytesIO(released_download(sale.merchant, web))).extractall(tmp_path)
+    assert "1.00 USD was refunded" in press(sale.in_shop(), "1")
+    sale.sync()
+
+    ZipFile(BytesIO(download(sale.merchant, web))).extractall(tmp_path)
+    assert php(tmp_path / "sarvex/config.php") == ""
+    assert "$2.00 was refunded" in press(sale.in_shop(), "2", form={"reason": "<b>Didn't</b> fit"})
+    assert Order.objects.get(id=sale.id).operations.filter(handler_request__reason="Didn't fit")
+    assert files_with_key() == ["sarvex_settings"]
+
+    ajax("uninstall", {}, {})
+    assert files_with_key() == []
+    assert "has no key" in press(sale.in_shop(), "3")
+
+
+def test_the_box_sends_the_amount_on_its_button(merchant, staff, ajax, stripe, woo):
+    woo.add_product("SOFA", "2000.00", name="Sofa")
+    sale = sell(merchant, staff, items(SOFA=1))
+    staff.rest("POST", f"{sale.route}/refunds", {"amount": "1234.56", "api_refund": False})
+    sale.sync()
+    page = sale.in_shop()
+
+    html = ajax("sarvex_status", page, {}, {"decimals": 0})["html"]
+    assert "Send the $1 234.56 owed" in html
+    button = dict(re.findall(r'data-(\w+)="(.*?)"', html))
+    for action in ("sarvex_status", "sarvex_send_owed"):
+        for site in ({"has_nonce": False}, {"is_manager": False}, {"home": f"{staff.url}/copy"}):
+            assert ajax(action, page, button, site)["status"] == "rejected"
+
+    assert ajax("sarvex_send_owed", page, button)["status"] == "refunded"
+    assert books(sale, stripe)[:2] == (123456, ["-1234.56"])
+
+
 def test_repeated_clicks_refund_once_unless_staff_confirm_a_second(sale, press, stripe):
     page = sale.in_shop()
     with ThreadPoolExecutor() as pool:
         list(pool.map(lambda why: press(page, "16.50", MUG=MUG, form={"reason": why}), "aab"))
-    assert "already had 16.50 USD back" in press(page, "16.50", MUG=MUG)
+    assert "already had $16.50 back" in press(page, "16.50", MUG=MUG)
     assert books(sale, stripe) == (1650, ["-16.50"], 8)
 
     page = sale.in_shop()
@@ -151,16 +199,16 @@ def test_a_pending_refund_can_be_repeated_only_after_it_fails(merchant, staff, p
 
 
 def test_pays_the_amounts_that_staff_entered(sale, press, stripe, woo):
-    assert "2.20 USD was" in press(sale.in_shop(), "2.20", TEE=(0, 2.2))
+    assert "$2.20 was" in press(sale.in_shop(), "2.20", TEE=(0, 2.2))
     sale.sync()
     [line] = woo.refunds()[0]["line_items"]
     assert (line["sku"], line["quantity"], line["total"]) == ("TEE", 0, "-2.00")
 
-    assert "22.01 USD was" in press(sale.in_shop(), "22.01", MUG=(1, 16.506), shipping=(0, 5.5))
+    assert "$22.01 was" in press(sale.in_shop(), "22.01", MUG=(1, 16.506), shipping=(0, 5.5))
     assert books(sale, stripe) == (2421, ["-2.20", "-22.01"], 8)
     assert sale.in_sarvex()["shipping_holds"] == []
 
-    assert "52.79 USD was" in press(sale.in_shop(), "52.79", MUG=(2, 32.99), TEE=(1, 19.8))
+    assert "$52.79 was" in press(sale.in_shop(), "52.79", MUG=(2, 32.99), TEE=(1, 19.8))
     assert books(sale, stripe) == (7700, ["-2.20", "-22.01", "-52.79"], 10)
     assert (sale.in_shop()["status"], sale.row.state) == ("refunded", "synced")
 
@@ -239,7 +287,7 @@ def test_staff_confirm_that_an_uncaptured_amount_was_not_for_the_unit(
     sale.act("capture", amount=5500)
     page = sale.in_shop()
 
-    assert "22.00 USD was not captured" in press(page, "16.50", MUG=MUG)
+    assert "$22.00 was not captured" in press(page, "16.50", MUG=MUG)
     assert press(page, "16.50", "That money was for something else", MUG=MUG).startswith("refunded")
     assert books(sale, stripe) == (1650, ["-16.50", "-22.00"], 8)
 
@@ -250,8 +298,8 @@ def test_a_line_that_was_not_captured_is_not_refunded(merchant, staff, press, st
     page = sale.in_shop()
 
     assert "0 of Black tee" in press(page, "22", TEE=(1, 22))
-    assert "0.00 USD of Black tee" in press(page, "22", TEE=(0, 22))
-    assert "0.00 USD of the shipping" in press(page, "5.50", shipping=(0, 5.5))
+    assert "$0.00 of Black tee" in press(page, "22", TEE=(0, 22))
+    assert "$0.00 of the shipping" in press(page, "5.50", shipping=(0, 5.5))
     assert press(page, "49.50", MUG=(3, 49.5)).startswith("refunded")
     assert books(sale, stripe) == (4950, ["-27.50", "-49.50"], 10)
 
@@ -266,7 +314,7 @@ def test_a_fee_is_refunded_once_even_after_erasure(merchant, staff, press, strip
     sale.sync()
     assert [fee["total"] for fee in woo.refunds()[0]["fee_lines"]] == ["-4.00"]
 
-    assert "0.00 USD of Wrap" in press(sale.in_shop(), "20.90", MUG=MUG, Wrap=(0, 4.4))
+    assert "$0.00 of Wrap" in press(sale.in_shop(), "20.90", MUG=MUG, Wrap=(0, 4.4))
     assert press(sale.in_shop(), "22", MUG=MUG, shipping=(0, 5.5)).startswith("refunded")
     assert books(sale, stripe) == (2640, ["-22.00", "-4.40"], 8)
 
@@ -294,7 +342,7 @@ def test_a_refund_that_a_restore_lost_is_paid_and_recorded_once(sale, press, str
         assert "assign it" in press(page, "16.50", AGAIN, MUG=MUG)
         sale.act("assign", line_items=[{"index": 0, "quantity": 1}], restock=True)
     else:
-        assert "already had 16.50" in press(page, "16.50", MUG=MUG, form={"reason": "b"})
+        assert "already had $16.50" in press(page, "16.50", MUG=MUG, form={"reason": "b"})
         assert press(page, "16.50", MUG=MUG).startswith("refunded")
 
     assert books(sale, stripe) == (1650, ["-16.50"], 8)
@@ -306,10 +354,10 @@ def test_a_negative_fee_lowers_what_a_unit_refunds(merchant, staff, press, woo):
     woo.add_fee("Loyalty", "-10.00")
     page = sell(merchant, staff, items(MUG=2)).in_shop()
 
-    assert "paid 11.00 USD for 1 × Blue mug" in press(page, "16.50", MUG=MUG)
+    assert "paid $11.00 for 1 × Blue mug" in press(page, "16.50", MUG=MUG)
     credit = page["line_items"][0] | {"id": 999, "product_id": 0, "sku": "", "name": "Credit"}
     with_line = page | {"line_items": [*page["line_items"], credit]}
-    assert "paid 11.00 USD" in press(with_line, "15.50", MUG=MUG, Credit=(1, -1))
+    assert "paid $11.00" in press(with_line, "15.50", MUG=MUG, Credit=(1, -1))
     assert press(page, "11", MUG=MUG, Loyalty=(0, -5.5)).startswith("refunded")
 
 
@@ -328,10 +376,10 @@ def test_explains_each_rejection(sale, press, stripe):
         "at most": press(page, "77.01"),
         "paid in USD": press(page, "1.005"),
         "3 of Blue mug": press(page, "1", MUG=(4, 1)),
-        "22.00 USD of Black tee": press(page, "23", TEE=(0, 23)),
+        "$22.00 of Black tee": press(page, "23", TEE=(0, 23)),
         "not paid through": press(page | {"line_items": [added]}, "1", HAT=(1, 1)),
-        "5.00 USD as refunded": press(page | {"refunds": [{"total": "-5"}]}, "5"),
-        "22.00 USD as refunded or removed": press(page | {"total": "55"}, "5"),
+        "$5.00 as refunded": press(page | {"refunds": [{"total": "-5"}]}, "5"),
+        "$22.00 as refunded or removed": press(page | {"total": "55"}, "5"),
     }.items():
         assert result.startswith("rejected"), result
         assert text in result
@@ -339,7 +387,7 @@ def test_explains_each_rejection(sale, press, stripe):
     assert stripe.summary(sale.merchant.account).refunds == 0
 
     sale.merchant.refund_in_dashboard(stripe, sale.id, 500)
-    assert "already had 5.00 USD back" in press(page, "5")
+    assert "already had $5.00 back" in press(page, "5")
 
 
 def test_a_payment_made_another_way_stops_only_its_repeat(sale, press, stripe):
@@ -348,7 +396,7 @@ def test_a_payment_made_another_way_stops_only_its_repeat(sale, press, stripe):
     assert press(sale.in_shop(), "22.00", TEE=(1, 22)).startswith("refunded")
     sale.sync()
 
-    assert "16.50 USD back another way" in press(sale.in_shop(), "16.50", MUG=MUG)
+    assert "$16.50 back another way" in press(sale.in_shop(), "16.50", MUG=MUG)
     assert books(sale, stripe)[0] == 2200
     press(sale.in_shop(), "16.50", "This refund is in addition", MUG=MUG)
     assert books(sale, stripe)[0] == 3850
