@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 Result = TypeVar("Result")
 
-MAX_THREADS = 8
+MAX_THREADS = 11
 
 
 class Prefetcher:

@@ -59,6 +59,7 @@ class WooCommerce:
         filters: ProductFilter = NO_FILTER,
     ) -> ProductPage:
         with self._reading() as client:
+            client.prefetch(carts.guest_nonce)  # for the cart that may follow
             return product_list.find(
                 client, query=query, sku=sku, cursor=cursor, limit=limit, filters=filters
             )

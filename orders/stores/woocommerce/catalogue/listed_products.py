@@ -27,7 +27,7 @@ from orders.stores.woocommerce.values import minor, plain_name, plain_text
 Record = dict[str, Any]
 LIST_FIELDS = (
     f"{FIELDS},catalog_visibility,short_description,description,images,image,permalink,"
-    "categories,brands,tags,global_unique_id,on_sale,regular_price"
+    "categories,brands,tags,global_unique_id,on_sale,regular_price,variations"
 )
 MAX_VARIANTS = 1000  # of one variation with attributes that are set to "Any"
 

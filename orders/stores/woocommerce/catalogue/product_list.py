@@ -34,6 +34,7 @@ from orders.stores.woocommerce.catalogue.products import (
     PAGE_SIZE,
     Product,
     is_published,
+    likely_selection,
     record_by_id,
     records_by_sku,
 )
@@ -65,12 +66,14 @@ def find(
     with translate_cursor_errors():
         position, number, choice = _read_cursor(cursor)
     client.prefetch(_currency)
-    search, prices = None, _price_range(client, filters)
+    search, name, prices = None, "", _price_range(client, filters)
     # Release 0.3.0 paged through the store's own search by offset.
     if query.strip() and not (sku or position == "sku" or position.isdecimal()):
-        search = Search(
-            client, Query.of(query), partial(_prefetch_variations, client, limit=limit), prices
-        )
+        parsed = Query.of(query)
+        name = " ".join(text for noun in parsed.nouns for text in noun.fragments[:1])
+        client.prefetch(_variations_named, name)
+        expect = partial(_prefetch_variations, client, limit=limit, name=name)
+        search = Search(client, parsed, expect, prices)
         search.read_ahead()
     if sku or position in ("", "sku"):
         exact = _find_exact(client, sku or query.strip())
@@ -78,7 +81,7 @@ def find(
             return _page(((f"sku.0.{n}", p) for n, p in enumerate(exact) if n >= choice), limit)
 
     def page_from(parents: Parents) -> ProductPage:
-        return _page(_walk(client, parents, search, (number, choice), filters), limit)
+        return _page(_walk(client, parents, search, (number, choice), filters, name=name), limit)
 
     if search:
         return _search_page(search, position, page_from)
@@ -141,12 +144,17 @@ def _currency(client: Client) -> str:
     return str(client.setting("data/currencies/current", {"_fields": "code"})["code"].lower())
 
 
-def _cache_product(
-    client: Client, product: ListedProduct, record: Record, parent_id: int = 0
-) -> None:
-    """Keep the product's id for its first quote. An entry from a quote also has its choices."""
+def _cache_product(client: Client, product: ListedProduct, record: Record, parent: Record) -> None:
+    """Keep the product's id and likely choices for its first quote, which corrects them."""
     if not known_products.cached_products(client, [product.sku]):
-        known = KnownProduct(id=int(record["id"]), parent_id=parent_id, sku=record["sku"])
+        variants = skus.variants(record, parent) if parent else ()
+        choices = next((chosen for sku, chosen in variants if sku == product.sku), ())
+        known = KnownProduct(
+            id=int(record["id"]),
+            parent_id=int(parent.get("id", 0)),
+            sku=record["sku"],
+            selections=tuple(map(likely_selection, choices)),
+        )
         known_products.cache_products(client, {product.sku: known})
 
 
@@ -188,7 +196,7 @@ def _for_sale(client: Client, record: Record) -> list[ListedProduct]:
         return []
     if not product.parent_id:
         listed = listed_product(record, _currency(client))
-        _cache_product(client, listed, record)
+        _cache_product(client, listed, record, {})
         return [listed]
     # For the key's user, a variation of an unpublished product is purchasable.
     parent = record_by_id(client, product.parent_id, LIST_FIELDS)
@@ -196,7 +204,7 @@ def _for_sale(client: Client, record: Record) -> list[ListedProduct]:
         return []
     variants = list(listed_variants(record, parent, _currency(client)))
     if len(variants) == 1:
-        _cache_product(client, variants[0], record, product.parent_id)
+        _cache_product(client, variants[0], record, parent)
     return variants
 
 
@@ -217,6 +225,8 @@ def _walk(
     search: Search | None,
     start: tuple[int, int],
     filters: ProductFilter,
+    *,
+    name: str,
 ) -> Products:
     """`start` is the variation and the choice to begin with in the first product."""
     expanded = 0
@@ -229,17 +239,17 @@ def _walk(
         elif parent["type"].startswith("variable"):
             if (expanded := expanded + 1) > MAX_VARIABLE_PRODUCTS:
                 yield f"{position}.0", None
-            for number, variation in _variations(client, parent, first):
+            for number, variation in _variations(client, parent, first, name):
                 variants = enumerate(listed_variants(variation, parent, _currency(client)))
                 for choice, product in islice(variants, first_choice * (number == first), None):
                     if filters.accepts(product) and (
                         search is None or search.accepts(parent, product.options)
                     ):
-                        _cache_product(client, product, variation, int(parent["id"]))
+                        _cache_product(client, product, variation, parent)
                         yield f"{position}.{number}" + (f".{choice}" if choice else ""), product
         elif parent["type"] not in CONTAINERS and parent["purchasable"]:
             product = listed_product(parent, _currency(client))
-            _cache_product(client, product, parent)
+            _cache_product(client, product, parent, {})
             yield f"{position}.0", product
 
 
@@ -251,21 +261,36 @@ def _is_excluded(parent: Record, filters: ProductFilter) -> bool:
     return filters.in_stock and parent["stock_status"] == "outofstock" and not has_shared_count
 
 
-def _variations(client: Client, parent: Record, first: int) -> Iterator[tuple[int, Record]]:
+def _variations(
+    client: Client, parent: Record, first: int, name: str = ""
+) -> Iterator[tuple[int, Record]]:
     for offset in count(first, PAGE_SIZE):
-        records = _variation_page(client, parent, offset)
+        records = _variation_page(client, parent, offset, name)
         yield from (entry for entry in enumerate(records, offset) if entry[1]["purchasable"])
         if len(records) < PAGE_SIZE:
             return
 
 
-def _prefetch_variations(client: Client, parents: list[Record], *, limit: int) -> None:
+def _prefetch_variations(
+    client: Client, parents: list[Record], *, limit: int, name: str = ""
+) -> None:
     variable = [parent for parent in parents[: limit + 1] if parent["type"].startswith("variable")]
     for parent in variable[:MAX_READ_AHEAD]:
-        client.prefetch(_variation_page, parent, 0)
+        client.prefetch(_variation_page, parent, 0, name)
 
 
-def _variation_page(client: Client, parent: Record, offset: int) -> list[Record]:
+def _variations_named(client: Client, name: str) -> list[Record]:
+    """Read variations by their parent's name, before its id is known. Older stores cannot."""
+    if name:
+        with suppress(StoreUnavailable):
+            return page_of(client, "variations", {"search": name}, offset=0, size=PAGE_SIZE)
+    return []
+
+
+def _variation_page(client: Client, parent: Record, offset: int, name: str = "") -> list[Record]:
+    named = [item for item in _variations_named(client, name) if item["parent_id"] == parent["id"]]
+    if named and {item["id"] for item in named} == set(parent.get("variations", ())):
+        return named[offset:]
     route = f"products/{int(parent['id'])}/variations"
     return page_of(client, route, {}, offset=offset, size=PAGE_SIZE)
 

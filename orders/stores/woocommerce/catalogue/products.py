@@ -165,13 +165,19 @@ class _DerivedSkus:
 
     def _selection(self, choice: skus.Choice) -> Selection:
         """A value of a shop-wide attribute goes by its slug, which need not resemble its name."""
-        attribute, value = choice.attribute, choice.value
-        if attribute_id := int(attribute.get("id") or 0):
-            value = self._term_slugs(attribute_id).get(plain_name(value), value)
-        key = (attribute_id and attribute.get("slug")) or attribute["name"]
-        return Selection(
-            label=plain_name(attribute["name"]), key=key, value=value, attribute_id=attribute_id
-        )
+        guess = likely_selection(choice)
+        slugs = self._term_slugs(guess.attribute_id) if guess.attribute_id else {}
+        return replace(guess, value=slugs.get(plain_name(choice.value), choice.value))
+
+
+def likely_selection(choice: skus.Choice) -> Selection:
+    attribute, attribute_id = choice.attribute, int(choice.attribute.get("id") or 0)
+    return Selection(
+        label=plain_name(attribute["name"]),
+        key=(attribute_id and attribute.get("slug")) or attribute["name"],
+        value=choice.slug if attribute_id else choice.value,
+        attribute_id=attribute_id,
+    )
 
 
 def term_slugs(client: Client, attribute_id: int) -> dict[str, str]:

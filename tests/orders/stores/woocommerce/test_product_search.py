@@ -68,7 +68,7 @@ class TestSearch:
     def test_finds_a_tag_in_one_round_trip(self, large):
         large.find_products(query="mug")
 
-        with one_round_trip(requests=3):  # as a SKU, a word and a tag
+        with one_round_trip(requests=4):  # as a SKU, a word and a tag
             assert skus(large, query="school") == ["PEN-77"]
 
     def test_finds_a_misspelt_noun_beyond_the_first_batch(self, large):

@@ -1,5 +1,6 @@
 """A shop that was used before gets a step's requests together, and no guess changes a result."""
 
+import json
 from contextlib import contextmanager
 from functools import partial
 from threading import Barrier
@@ -11,7 +12,9 @@ from orders.stores import transport
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.prefetch import Prefetcher
 from orders.stores.woocommerce import client
+from orders.stores.woocommerce.connector import WooCommerce
 from tests.orders.stores.woocommerce.samples import ADDRESS, cart, connect
+from tests.orders.stores.woocommerce.test_products import add_shirt, skus
 from tests.support.database.threads import at_once
 from tests.support.runner.timeouts import TEST_TIMEOUT
 
@@ -50,7 +53,7 @@ def used(woo, store):
     store.quote(cart(address=ADDRESS))
 
 
-@pytest.mark.parametrize(("max_age", "searching", "quoting"), [(3600, 6, 2), (0, 7, 4)])
+@pytest.mark.parametrize(("max_age", "searching", "quoting"), [(3600, 7, 2), (0, 8, 4)])
 def test_a_new_product_is_found_and_quoted_in_one_each(
     woo, monkeypatch, max_age, searching, quoting
 ):
@@ -61,6 +64,37 @@ def test_a_new_product_is_found_and_quoted_in_one_each(
         [pen] = connect(woo).find_products(query="red pens").products
     with one_round_trip(requests=quoting):
         assert connect(woo).quote(cart({pen.sku: 3}, address=ADDRESS)).total == 800
+
+
+@pytest.mark.parametrize(("is_shop_wide", "quoting"), [(False, 6), (True, 7)])
+def test_a_shops_first_variation_is_found_and_quoted_in_one_each(woo, is_shop_wide, quoting):
+    if is_shop_wide:
+        woo.add_attribute("Size", {"Small": "small"})
+    shirt = woo.add_product("TEE", "", name="Shirt", options={"Size": ["Small"]})
+    woo.add_product("RED", "20.00", parent=shirt, attributes={"Colour": "Red"})
+    secrets = woo.credentials()
+    unused = WooCommerce(merchant_id="new", url=secrets.pop("url"), secrets=secrets)
+
+    with one_round_trip(requests=8):
+        [small] = unused.find_products(query="shirts").products
+    with one_round_trip(requests=quoting):
+        assert unused.quote(cart({small.sku: 1}, address=ADDRESS)).total == 2500
+
+
+@pytest.mark.parametrize(
+    "fault",
+    [
+        lambda exchange: exchange.fail(404, "rest_no_route"),
+        lambda exchange: exchange.respond(json.loads(exchange.body)[:2]),
+    ],
+    ids=["older store", "incomplete"],
+)
+def test_variations_that_a_name_does_not_find_are_read_by_parent(woo, proxy, proxied, fault):
+    shirt = add_shirt(woo)
+    proxy.after(fault, "variations")
+
+    assert skus(proxied, query="shirt") == ["TEE-S", "TEE-M", "TEE-L"]
+    assert [proxy.count("GET", r) for r in ("variations", f"products/{shirt}/variations")] == [1, 1]
 
 
 @pytest.mark.parametrize(
