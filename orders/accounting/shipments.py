@@ -52,7 +52,7 @@ def shipped_label(order: Order) -> str:
 
 def shipments_of(order: Order) -> list[Parcel]:
     """Return the parcels, with links also for those from a store or an earlier release."""
-    return [with_link(parcel) for parcel in parcels_of(order)]
+    return [with_link(parcel, order.shipping_address) for parcel in parcels_of(order)]
 
 
 def removed_names(order: Order) -> list[str]:

@@ -71,6 +71,7 @@ class PlannedParcel(TypedDict):
     line_items: list[ItemQuantity]
     carrier: str | None
     tracking_number: str | None
+    tracking_url: NotRequired[str | None]
 
 
 class RefundedLine(ItemQuantity):

@@ -3,48 +3,91 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from urllib.parse import quote
 
 from orders.base.order_items import Parcel
 
 MAX_URL_LENGTH = 2000
-# By the first words of the carrier's name; the first match wins. DPD Local and GLS in North
-# America are separate networks with their own sites.
+# A link in a shipping file. People often leave out the scheme.
+LINK = re.compile(r'(?:https?://|\b(?:[a-z0-9-]{1,63}\.){1,5}[a-z]{2,9}/)[^\s",;|]*', re.IGNORECASE)
+_DPD = "https://tracking.dpd.de/status/en_US/parcel/"
+_EVRI = "https://www.evri.com/track/parcel/"
+_HERMES = "https://www.myhermes.de/empfangen/sendungsverfolgung/sendungsinformation#"
+_MONDIAL_RELAY = "https://www.mondialrelay.fr/suivi-de-colis/?numeroExpedition="
+_POSTNL = "https://jouw.postnl.nl/track-and-trace/"
+# Networks that share a name. A country in the carrier's name wins over the destination.
+_NATIONAL = {
+    "correos (de )?(express|mx|m[eé]xico|cl|chile|cr|costa rica)|gls (usa?|ca|canada)": None,
+    "dpd ?local": "https://track.dpdlocal.co.uk/search?reference=",
+    "dpd ?(uk|gb|united kingdom)": "https://track.dpd.co.uk/search?reference=",
+    "dpd (de|germany|deutschland)": _DPD,
+    "dpd (fr|france)": "https://www.dpd.fr/trace/",
+    "dpd (ie|ireland)": "https://tracking.dpd.ie/?deviceType=5&consignmentNumber=",
+    "dpd (pl|poland|polska)": "https://tracktrace.dpd.com.pl/parcelDetails?p1=",
+    "(my)?hermes (de|germany|deutschland)": _HERMES,
+    "(my)?hermes (uk|gb|united kingdom|evri)": _EVRI,
+}
+# By the first words of the carrier's name.
 _PAGES = {
     "aus(tralia)? ?post": "https://auspost.com.au/mypost/track/#/details/",
     "canada ?post": "https://www.canadapost-postescanada.ca/track-reperage/en#/search?searchFor=",
     "colissimo|la ?poste": "https://www.laposte.fr/outils/suivre-vos-envois?code=",
+    "correos": "https://www.correos.es/es/es/herramientas/localizador/envios/detalle?tracking-number=",
+    "deutsche ?post": "https://www.deutschepost.de/de/s/sendungsverfolgung.html?piececode=",
     "dhl": "https://www.dhl.com/global-en/home/tracking.html?tracking-id=",
-    "dpd ?(uk|gb)": "https://track.dpd.co.uk/search?reference=",
-    "dpd(?! local)": "https://tracking.dpd.de/status/en_US/parcel/",
-    "evri": "https://www.evri.com/track/parcel/",
+    "dpd": _DPD,
+    "evri": _EVRI,
     "fed ?ex": "https://www.fedex.com/fedextrack/?trknbr=",
-    "gls(?! us| canada)": "https://gls-group.com/EU/en/parcel-tracking?match=",
+    "gls": "https://gls-group.com/EU/en/parcel-tracking?match=",
+    "(my)?hermes": _HERMES,
+    "mondial ?relay": _MONDIAL_RELAY,
     "nz ?post": "https://www.nzpost.co.nz/tools/tracking?trackid=",
     "ontrac": "https://www.ontrac.com/tracking/?number=",
+    "poste ?italiane": "https://www.poste.it/cerca/index.html#/risultati-spedizioni/",
+    "post ?nl": _POSTNL,
     "royal ?mail": "https://www.royalmail.com/track-your-item#/tracking-results/",
     "ups": "https://www.ups.com/track?tracknum=",
     "usps": "https://tools.usps.com/go/TrackConfirmAction?tLabels=",
 }
+# These pages also need the destination, after the number.
+_DESTINATIONS = {_MONDIAL_RELAY: "&codePostal={postcode}", _POSTNL: "-{country}-{postcode}"}
+
+Address = Mapping[str, str] | None
 
 
-def carrier_link(carrier: str | None, tracking_number: str | None) -> str | None:
+def carrier_link(
+    carrier: str | None, tracking_number: str | None, address: Address = None
+) -> str | None:
     """Return the parcel's page at a known carrier. A service may follow, as in "UPS Ground"."""
-    number = "".join((tracking_number or "").split())
-    if not (carrier and number):
+    number = quote("".join((tracking_number or "").split()), safe="")
+    words = re.findall(r"[^\W_]+", (carrier or "").casefold())
+    if not (words and number):
         return None
-    name = " ".join(re.findall(r"[^\W_]+", carrier.casefold()))
-    pages = (page for pattern, page in _PAGES.items() if re.match(rf"({pattern})\b", name))
-    return next((page + quote(number, safe="") for page in pages), None)
+    address = address or {}
+    name, country = " ".join(words), (address.get("country") or "").upper()
+    lookups = (_NATIONAL, name), (_NATIONAL, f"{words[0]} {country.lower()}"), (_PAGES, name)
+    pages = (
+        page
+        for table, text in lookups
+        for pattern, page in table.items()
+        if re.match(rf"({pattern})\b", text)
+    )
+    if not (page := next(pages, None)):
+        return None
+    postcode = quote("".join((address.get("postal_code") or "").split()).upper(), safe="")
+    suffix = _DESTINATIONS.get(page, "") if country and postcode else ""
+    return page + number + suffix.format(country=quote(country), postcode=postcode)
 
 
-def with_link(parcel: Parcel) -> Parcel:
+def with_link(parcel: Parcel, address: Address = None) -> Parcel:
     """Return the parcel with its carrier's link, unless it has a link already."""
-    link = parcel["tracking_url"] or carrier_link(parcel["carrier"], parcel["tracking_number"])
-    return {**parcel, "tracking_url": link}
+    tracking = parcel["carrier"], parcel["tracking_number"]
+    return {**parcel, "tracking_url": parcel["tracking_url"] or carrier_link(*tracking, address)}
 
 
-def custom_link(parcel: Parcel) -> str | None:
-    """Return the parcel's link, unless it follows from the carrier and tracking number."""
-    derived = carrier_link(parcel["carrier"], parcel["tracking_number"])
-    return None if parcel["tracking_url"] == derived else parcel["tracking_url"]
+def custom_link(parcel: Parcel, address: Address = None) -> str | None:
+    """Return the parcel's link, unless Sarvex built it. Up to 0.5.0, it ignored the address."""
+    tracking = parcel["carrier"], parcel["tracking_number"]
+    derived = carrier_link(*tracking, address), carrier_link(*tracking)
+    return None if parcel["tracking_url"] in derived else parcel["tracking_url"]

@@ -12,6 +12,7 @@ from django.db.models import Model, Q, QuerySet
 from orders.base.actor_names import USER_SUFFIX
 from orders.base.emails import is_same_email
 from orders.base.erased import ERASED
+from orders.base.tracking_links import LINK
 from orders.erasure.purchases import Purchases, locked, rewrite
 from orders.erasure.redaction import Redactor
 from orders.models import (
@@ -75,6 +76,9 @@ def erase_notes(
     lines = ShipmentLine.objects.filter(of_orders)
     yield "shipment batches", erase(lines, texts="text detail warning")
     batches = ShipmentBatch.objects.filter(id__in=lines.values("batch"))
+    if not redactor.only_email:  # a tracking link can contain a postcode
+        rewrite(locked(lines), lambda line: {"parcels": redactor.document(line.parcels)})
+        rewrite(locked(batches), lambda batch: {"source": LINK.sub(ERASED, batch.source)})
     yield "shipment batches", erase(batches, texts="source")
 
 

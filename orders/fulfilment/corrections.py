@@ -11,7 +11,7 @@ from orders.accounting.shipments import paid_option, shipments_of
 from orders.base.geography.addresses import missing_fields, state_conflict, wrong_fields
 from orders.base.json_documents import time_text
 from orders.base.order_items import Parcel
-from orders.base.tracking_links import custom_link, with_link
+from orders.base.tracking_links import Address, custom_link, with_link
 from orders.errors import Invalid
 from orders.models import Order
 
@@ -44,12 +44,12 @@ def parcel_values(order: Order, changes: Mapping[str, Any], *, now: datetime) ->
     return values
 
 
-def corrected_parcel(parcel: Parcel, values: Mapping[str, Any]) -> Parcel:
+def corrected_parcel(parcel: Parcel, values: Mapping[str, Any], address: Address = None) -> Parcel:
     """Apply `parcel_values`. Drop a link that contains a replaced tracking number."""
-    link, number = custom_link(parcel), parcel["tracking_number"]
+    link, number = custom_link(parcel, address), parcel["tracking_number"]
     if link and number and number in link and values.get("tracking_number", number) != number:
         link = None
-    return with_link(cast("Parcel", {**parcel, "tracking_url": link, **values}))
+    return with_link(cast("Parcel", {**parcel, "tracking_url": link, **values}), address)
 
 
 def address_errors(order: Order, address: Mapping[str, str]) -> dict[str, str]:

@@ -120,7 +120,8 @@ def ship_order(
                 carrier,
                 tracking_number,
                 quantities=resent or _contents(order, quantities, despite),
-                tracking_url=tracking_url or carrier_link(carrier, tracking_number),
+                tracking_url=tracking_url
+                or carrier_link(carrier, tracking_number, order.shipping_address),
                 replaces=replaces,
                 substitutes=products,
                 origin=origin,
@@ -161,7 +162,8 @@ def _ship_planned(order: Order, parcel: PlannedParcel, origin: Origin) -> Rows:
         carrier,
         number,
         quantities=units and parcel_contents(order, units, despite_refund=False),
-        tracking_url=carrier_link(carrier, number),
+        tracking_url=parcel.get("tracking_url")
+        or carrier_link(carrier, number, order.shipping_address),
         origin=origin,
     )
 

@@ -69,7 +69,7 @@ def update_shipping(
             raise Invalid(message, errors={"body": [message]})
         check_tracking_number(changes.get("tracking_number"))
         parcel, values = named_parcel(order, changes), parcel_values(order, changes, now=now)
-        corrected = parcel and corrected_parcel(parcel, values)
+        corrected = parcel and corrected_parcel(parcel, values, order.shipping_address)
         old: dict[str, Any] = {**(parcel or {}), "shipping_address": order.shipping_address}
         new: dict[str, Any] = dict(corrected or values)
         new["shipping_address"] = changes.get("shipping_address") or None

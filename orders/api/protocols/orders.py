@@ -188,7 +188,8 @@ def _shipment(order: Order, position: int, parcel: Parcel) -> Shipment:
     }
     # The event of an order that an earlier release shipped keeps its id.
     source = parcel["id"] if position else order.id
-    parts = [source, parcel["carrier"], parcel["tracking_number"], custom_link(parcel)]
+    own_link = custom_link(parcel, order.shipping_address)
+    parts = [source, parcel["carrier"], parcel["tracking_number"], own_link]
     shipped_id = _opaque_id("shp", *filter(None, parts))
     others = item_names(order, (item for item in parcel["line_items"] if "substitute" in item))
     return Shipment(

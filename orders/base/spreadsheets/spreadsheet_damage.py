@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from unicodedata import normalize
 
 FORMAT_AS_TEXT = "Format the column as text and copy the number from its source again."
 # These stand for cells of a workbook that have no usable value.
@@ -24,6 +25,8 @@ _DAMAGE = {
 }
 # Spreadsheets keep 15 significant digits, and 6 in a CSV file with scientific notation.
 _ROUNDED = re.compile(r"\d{15}0{3,}|\d{6}0{5,}")
+_FORMATTED = re.compile(r"(\d{1,3}([.,'’\s])\d{3}(?:\2\d{3})*|\d+)(?:[.,]0+)?")
+_SCIENTIFIC = re.compile(r"(\d)[.,](\d+)E\+(\d\d?)", re.IGNORECASE)
 
 
 def damage(text: str) -> str:
@@ -33,6 +36,17 @@ def damage(text: str) -> str:
         if re.fullmatch(pattern, text, re.IGNORECASE):
             return f"{text} {cause}. {FORMAT_AS_TEXT}"
     return ""
+
+
+def restored_number(text: str) -> str:
+    """Return 1001 for `1001.0`, `1,001` or `1.001E+03`, and the text if digits may be lost."""
+    if match := _FORMATTED.fullmatch(normalize("NFKC", text)):
+        digits = re.sub(r"\D", "", match[1])
+    elif (match := _SCIENTIFIC.fullmatch(text)) and len(match[2]) == int(match[3]):
+        digits = match[1] + match[2]
+    else:
+        return text
+    return digits if len(digits) <= 15 else text
 
 
 def formula_error(text: str) -> str:

@@ -133,14 +133,14 @@ class EditTracking(ParcelAction):
     def initial(self) -> dict[str, Any]:
         return {
             **self.parcel,
-            "tracking_url": custom_link(self.parcel),
+            "tracking_url": custom_link(self.parcel, self.row.shipping_address),
             "delivered_on": self.delivered_on,
             "version": shipping_version(self.row),
         }
 
     def changes(self, form_data: dict[str, Any]) -> dict[str, Any]:
         changes = super().changes(form_data) | {name: form_data[name] for name in PARCEL_FIELDS}
-        if form_data["tracking_url"] != (custom_link(self.parcel) or ""):
+        if form_data["tracking_url"] != (custom_link(self.parcel, self.row.shipping_address) or ""):
             changes["tracking_url"] = form_data["tracking_url"]
         return changes
 

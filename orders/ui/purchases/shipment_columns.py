@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from orders.base.spreadsheets.spreadsheet_damage import damage
+from orders.base.tracking_links import LINK
 
 _REFERENCE = r"(?:ref|reference)(?:no|number)?\d?"
 _NUMBER = r"(?:id|no|nr|num|number|code)"
@@ -21,6 +22,10 @@ _TRACKING = (
     rf"(?:shipment|package|parcel|carton|fulfill?ment)?tracking(?:{_NUMBER}s?|{_REFERENCE})?"
     rf"|(?:(?:air)?waybill|awb|consignment|trackandtrace|tracktrace){_NUMBER}?"
     r"|(?:sendungs|paket|tracking)nummer"
+)
+_LINK = (
+    r"\w*(?:track|trace|sendungs|suivi)\w*(?:url|link|page)s?1?"
+    r"|(?:url|link|lien|enlace)\w*(?:tracking|suivi|seguimiento|verfolgung)"
 )
 _CARRIER = (
     r"(?:shipment|shipping|tracking)?(?:carrier|courier)(?:name|used|code)?"
@@ -45,6 +50,7 @@ HEADINGS = {
     "carrier": (_CARRIER, _SERVICE),
     "sku": (_SKU, _ITEM_CODE),
     "quantity": (_SHIPPED_UNITS, rf"{_ITEM}{_UNITS}|menge|anzahl"),
+    "tracking_url": (_LINK,),
 }
 MAX_HEADING_LENGTH = 60
 _DATE_OR_AMOUNT = re.compile(r"\d{1,4}([-/.])\d\d?\1\d{2,4}(?:[ T].*)?|\D{0,3}\d{1,4}[.,]\d\d")
@@ -62,6 +68,7 @@ class Columns:
     carrier: int | None = 2
     sku: int | None = None
     quantity: int | None = None
+    tracking_url: int | None = None
 
 
 class UnclearColumns(Exception):
@@ -92,6 +99,8 @@ def columns_by_heading(
         candidates = _candidates(field, headings, values)
         if field == "order" and len(candidates) > 1:
             candidates = _agreeing(candidates, values, find_orders)
+        if field == "tracking_url":  # the carrier's page or a branded one: either will do
+            del candidates[1:]
         label = "SKU" if field == "sku" else field.replace("_", " ")
         if len(candidates) > 1:
             names = " or ".join(f"“{headings[index]}”" for index in candidates)
@@ -109,15 +118,16 @@ def columns_by_heading(
 
 def columns_by_position(values: Sequence[Sequence[str]]) -> Columns:
     """Return the default layout if nothing contradicts it. Raises `UnclearColumns`."""
-    padded: list[Sequence[str]] = [*values, [], []]
-    _, numbers, carriers, *others = padded
+    padded: list[Sequence[str]] = [*values, [], [], []]
+    _, numbers, carriers, links, *others = padded
     if (
         any(any(column) for column in others)
         or not all(may_be_tracking_number(cell) for cell in numbers if cell)
         or any(_digits(cell) >= 6 for cell in carriers)
+        or not all(LINK.match(cell) for cell in links if cell)
     ):
         raise UnclearColumns("The rows have no headings that Sarvex knows.")
-    return Columns()
+    return Columns(tracking_url=3)
 
 
 def may_be_tracking_number(cell: str) -> bool:
@@ -165,7 +175,7 @@ def _may_be_elsewhere(field: str, headings: Sequence[str], values: Sequence[Sequ
     if field != "tracking_number":
         return field == "order"
     filled = {index for index, cells in enumerate(values) if any(cells)}
-    for other in ("carrier", "sku", "quantity"):
+    for other in ("carrier", "sku", "quantity", "tracking_url"):
         filled -= set(_candidates(other, headings, values))
     return len(filled) > 1
 

@@ -38,8 +38,8 @@ class LinesForm(forms.Form):
         strip=False,
         widget=forms.Textarea(attrs={"rows": 10, "spellcheck": "false"}),
         help_text="One parcel per row, copied from a spreadsheet or separated by commas. With"
-        " headings, the columns can be in any order, and can include SKU and Quantity."
-        " Only the order is required.",
+        " headings, the columns can be in any order, and can include Tracking link, SKU and"
+        " Quantity. Only the order is required.",
         error_messages={"required": "Enter at least one order."},
     )
 
@@ -84,6 +84,7 @@ class ColumnsForm(forms.Form):
     carrier = forms.ChoiceField(label="Carrier")
     sku = forms.ChoiceField(label="SKU", required=False, initial=NO_COLUMN)
     quantity = forms.ChoiceField(label="Quantity", required=False, initial=NO_COLUMN)
+    tracking_url = forms.ChoiceField(label="Tracking link", required=False, initial=NO_COLUMN)
     has_headings = forms.BooleanField(label="The first row contains headings", required=False)
 
     def __init__(
@@ -100,12 +101,14 @@ class ColumnsForm(forms.Form):
         for name in ("sku", "quantity"):
             if any(columns_named(pattern, table.headings) for pattern in HEADINGS[name]):
                 initial.setdefault(name, "")
+        if links := columns_named(HEADINGS["tracking_url"][0], table.headings):
+            initial.setdefault("tracking_url", str(links[0]))
         super().__init__(data, initial=initial, prefix="column")
         self.table = table
         choices = [(str(index), self._label(index)) for index in range(table.width)]
         for name, field in self.fields.items():
             if isinstance(field, forms.ChoiceField):
-                field.required = field.required or name in initial
+                field.required |= name in initial and name != "tracking_url"
                 optional = [] if name == "order" else [(NO_COLUMN, "None")]
                 field.choices = [("", "Choose a column"), *choices, *optional]
                 field.error_messages["required"] = "Choose a column."
@@ -132,6 +135,7 @@ class ColumnsForm(forms.Form):
             carrier=position("carrier"),
             sku=position("sku"),
             quantity=position("quantity"),
+            tracking_url=position("tracking_url"),
         )
 
     def _label(self, index: int) -> str:

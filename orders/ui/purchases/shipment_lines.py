@@ -6,6 +6,8 @@ import csv
 import re
 from dataclasses import dataclass, replace
 
+from django.core.exceptions import ValidationError
+
 from orders.base import storable
 from orders.base.spreadsheets.spreadsheet import (
     DELIMITERS,
@@ -14,9 +16,11 @@ from orders.base.spreadsheets.spreadsheet import (
     UnreadableFile,
     read_sheet,
 )
-from orders.base.spreadsheets.spreadsheet_damage import formula_error
+from orders.base.spreadsheets.spreadsheet_damage import formula_error, restored_number
 from orders.base.spreadsheets.workbook import open_worksheet
+from orders.base.tracking_links import LINK
 from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
+from orders.ui.forms.parcel_form import link_field
 from orders.ui.purchases.shipment_columns import (
     MORE_TRACKING,
     VOID,
@@ -52,11 +56,29 @@ class ParsedLine:
     sku: str = ""
     quantity: int | None = None
     is_void: bool = False
+    links: tuple[str, ...] = ()  # an invalid one is empty
+
+    @property
+    def boxes(self) -> list[tuple[str, str]]:
+        """Each box's number and link. A link goes with the number in it, or else by position."""
+        if not self.tracking_number:
+            return [("", link) for link in self.links or [""]]
+        numbers = (self.tracking_number, *self.more_numbers)
+        own = {each: link for link in self.links for each in numbers if each in link}
+        others = (link for link in self.links if link not in own.values())
+        return [(each, own.get(each) or next(others, "")) for each in numbers]
+
+    @property
+    def tracking(self) -> str:
+        """The number that identifies the row's parcel, or else its link."""
+        return self.tracking_number or self.boxes[0][1]
 
     @property
     def warning(self) -> str:
         """Why the user should check the tracking number."""
         numbers = list(filter(None, (self.tracking_number, *self.more_numbers)))
+        if not all(self.links):
+            return "The tracking link is not valid, and is left out."
         if not all(map(may_be_tracking_number, numbers)):
             return "This does not look like a tracking number."
         return next(filter(None, map(tracking_warning, numbers)), "")
@@ -97,7 +119,9 @@ class ShipmentTable:
         number, cells = row
         order, carrier = _cell(cells, columns.order), _cell(cells, columns.carrier)
         sku, quantity = _cell(cells, columns.sku), _cell(cells, columns.quantity)
-        numbers = [each for index in tracking for each in _tracking_numbers(_cell(cells, index))]
+        texts = [_cell(cells, index) for index in tracking]
+        numbers = [each for text in texts for each in _tracking_numbers(text)]
+        texts.insert(0, _cell(cells, columns.tracking_url))
         errors = [
             _cell_error("order number", order, MAX_LINE_LENGTH),
             *(_cell_error("tracking number", each, MAX_TRACKING_LENGTH) for each in numbers),
@@ -124,6 +148,7 @@ class ShipmentTable:
             order=order[:MAX_LINE_LENGTH].removeprefix("…"),
             tracking_number=numbers[0] if numbers else "",
             more_numbers=tuple(numbers[1:]),
+            links=tuple(_link(each) for text in texts for each in _links(text)),
             sku=sku,
             quantity=int(count[1]) if count else None,
             is_void=any(_cell(cells, index).casefold() in _YES for index in void),
@@ -191,6 +216,10 @@ def plain_number(tracking_number: str | None) -> str:
 
 def _tracking_numbers(cell: str) -> list[str]:
     """Split a cell that lists several numbers. The groups of one number are too short for that."""
+    if LINK.match(cell):
+        return []
+    if tracking_error(cell):
+        cell = restored_number(cell)
     for separator, min_length in ((r"[,;|\n]", 4), (r"[/+&\s]", 10)):
         parts = [part.strip() for part in re.split(separator, cell) if part.strip()]
         if (
@@ -200,6 +229,19 @@ def _tracking_numbers(cell: str) -> list[str]:
         ):
             return parts
     return [cell] if cell else []
+
+
+def _links(cell: str) -> list[str]:
+    """Text such as "n/a" is no link. A comma ends a link only if another one follows."""
+    return re.split(r"(?<![\s,;|])[\s,;|]+(?=https?://|www\.)", cell) if LINK.match(cell) else []
+
+
+def _link(text: str) -> str:
+    url = text if "://" in text else f"https://{text}"
+    try:
+        return str(link_field().clean(url.replace(" ", "%20")))
+    except ValidationError:
+        return ""
 
 
 def _heading_score(cells: list[str]) -> int:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from orders.accounting.order_units import parcels_of
 from orders.base.order_items import ItemQuantity, Parcel, PlannedParcel
+from orders.base.spreadsheets.spreadsheet_damage import restored_number
 from orders.fulfilment.parcel_contents import left_to_ship
 from orders.models import Order
 from orders.ui.purchases.shipment_lines import ParsedLine, plain_number
@@ -49,19 +50,21 @@ def plan_parcels(order: Order, rows: Rows, recorded: Mapping[str, Parcel]) -> Pl
             _require_recorded(order, groups[number], recorded[number])
         for group in (each for each in new if any(row.sku or row.quantity for row in each)):
             items = _take(order, group, left)
-            parcels.append(_parcel(group[0].tracking_number, group, items))
+            parcels.append(_parcel(*group[0].boxes[0], group, items))
             warnings += _item_warnings(order, group, items)
     else:
         if not new:
             new, warnings = list(groups.values()), [*warnings, EARLIER_PARCEL]
-        parcels.append(_parcel(new[0][0].tracking_number, new[0], _items(left)))
+        parcels.append(_parcel(*new[0][0].boxes[0], new[0], _items(left)))
         stated = sum(row.quantity or 0 for group in new for row in group)
         if 0 < stated < left.total():
             warnings.append(
                 f"The quantity is {stated}, but no SKU says of which item."
                 f" “Ship anyway” ships all {left.total()}."
             )
-    parcels += _boxes(rows, {*recorded, *(plain_number(p["tracking_number"]) for p in parcels)})
+    planned = (parcel["tracking_number"] or parcel.get("tracking_url") for parcel in parcels)
+    parcels += _boxes(rows, {*recorded, *map(plain_number, planned)})
+    _drop_earlier_links(parcels, recorded)
     if not parcels:
         raise CannotShip(ALREADY_SHIPPED)
     if len(parcels) > MAX_PARCELS:
@@ -70,17 +73,26 @@ def plan_parcels(order: Order, rows: Rows, recorded: Mapping[str, Parcel]) -> Pl
     return Plan(parcels, list(dict.fromkeys(warnings)))
 
 
+def _drop_earlier_links(parcels: list[PlannedParcel], recorded: Mapping[str, Parcel]) -> None:
+    """An orders export keeps the last parcel's link when a new number is typed into its row."""
+    for parcel in parcels:
+        link = plain_number(parcel.get("tracking_url"))
+        is_own = plain_number(parcel["tracking_number"]) in link
+        if not is_own and any(number in link for number in recorded.keys() - {link}):
+            parcel["tracking_url"] = None
+
+
 def _by_number(rows: Rows) -> dict[str, list[ParsedLine]]:
     groups = defaultdict(list)
     for row in rows:
-        groups[plain_number(row.tracking_number)].append(row)
+        groups[plain_number(row.tracking)].append(row)
     return groups
 
 
 def _shipped_rows(rows: Rows) -> tuple[Rows, list[str]]:
     """Leave out voided labels and back orders. Return the other rows, and warnings."""
-    voided = {row.tracking_number for row in rows if row.is_void}
-    rows = [row for row in rows if row.tracking_number not in voided]
+    voided = {row.tracking for row in rows if row.is_void}
+    rows = [row for row in rows if row.tracking not in voided]
     if not rows:
         raise CannotShip("The label is voided.")
     if not any(row.sku for row in rows) and len({row.quantity == 0 for row in rows}) > 1:
@@ -88,11 +100,12 @@ def _shipped_rows(rows: Rows) -> tuple[Rows, list[str]]:
     rows = [row for row in rows if row.quantity != 0]
     if not rows:
         raise CannotShip("The order's rows have the quantity 0.")
-    tracked = [row for row in rows if row.tracking_number]
+    # Beside rows with numbers, a link alone may be a formula's result for an unshipped item.
+    tracked = [row for row in rows if row.tracking_number] or [row for row in rows if row.tracking]
     return tracked or rows, [
         f"Row {row.number} has no tracking number, and is left out."
         for row in rows
-        if tracked and not row.tracking_number
+        if tracked and row not in tracked
     ]
 
 
@@ -125,6 +138,8 @@ def _lines_of(order: Order, row: ParsedLine) -> list[int]:
     folded = row.sku.casefold()
     exact = [index for index, pair in enumerate(skus) if row.sku in pair]
     similar = [index for index, pair in enumerate(skus) if folded in map(str.casefold, pair)]
+    if not similar and (digits := plain_number(restored_number(row.sku))).isdecimal():
+        similar = [index for index, pair in enumerate(skus) if digits in map(plain_number, pair)]
     if not similar:
         raise CannotShip(f"Row {row.number}: The order has no item with the SKU {row.sku}.")
     return sorted(exact or similar, key=lambda index: skus[index][0].casefold() != folded)
@@ -169,15 +184,18 @@ def _ambiguous_sku(order: Order, sku: str, counts: Mapping[int, int]) -> str:
 def _boxes(rows: Rows, known: set[str]) -> Iterator[PlannedParcel]:
     """Yield a parcel without items for each other number: the file does not say what is in it."""
     for row in rows:
-        for number in (row.tracking_number, *row.more_numbers):
-            if number and plain_number(number) not in known:
-                known.add(plain_number(number))
-                yield _parcel(number, [row, *rows], [])
+        for number, link in row.boxes:
+            if (key := plain_number(number or link)) and key not in known:
+                known.add(key)
+                yield _parcel(number, link, [row, *rows], [])
 
 
-def _parcel(number: str, rows: Rows, items: list[ItemQuantity]) -> PlannedParcel:
+def _parcel(number: str, link: str, rows: Rows, items: list[ItemQuantity]) -> PlannedParcel:
     carrier = next((row.carrier for row in rows if row.carrier), None)
-    return PlannedParcel(carrier=carrier, tracking_number=number or None, line_items=items)
+    link = link or next(filter(None, (dict(row.boxes).get(number) for row in rows)), "")
+    return PlannedParcel(
+        carrier=carrier, tracking_number=number or None, tracking_url=link or None, line_items=items
+    )
 
 
 def _items(counts: Mapping[int, int]) -> list[ItemQuantity]:

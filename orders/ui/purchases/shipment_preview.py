@@ -12,7 +12,7 @@ from orders.accounting.order_units import parcels_of
 from orders.accounting.shipments import item_names, paid_option
 from orders.accounting.shipping_holds import Code
 from orders.base.order_items import ItemQuantity, Parcel
-from orders.base.spreadsheets.spreadsheet_damage import damage
+from orders.base.spreadsheets.spreadsheet_damage import damage, restored_number
 from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.states import PurchaseState
@@ -32,6 +32,7 @@ from orders.ui.purchases.shipment_plans import CannotShip, plan_parcels
 from orders.ui.viewer import Viewer
 
 Status = ShipmentLine.Status
+MAX_PADDED_LENGTH = 10  # of an order number with leading zeros
 # A batch offers to override these holds. The others need the order's own form.
 REVIEWABLE = {
     Code.REFUND_FAILED,
@@ -44,9 +45,23 @@ REVIEWABLE = {
 
 
 def find_orders(viewer: Viewer, names: set[str]) -> dict[str, list[Order]]:
-    """Return the viewer's orders by name."""
+    """Return the viewer's orders by name, or else by the number that a spreadsheet rewrote."""
     merchants = [viewer.merchant.id] if viewer.merchant else None
-    return orders_by_name(names, merchants=merchants)
+    orders = orders_by_name(names, merchants=merchants)
+    numbers = {name: restored_number(name.removeprefix("#")) for name in names - orders.keys()}
+    spellings = {
+        name: {number.zfill(width) for width in range(MAX_PADDED_LENGTH + 1)}
+        for name, number in numbers.items()
+        if number.isdecimal()
+    }
+    found = orders_by_name(set().union(*spellings.values()), merchants=merchants)
+    for name, padded in spellings.items():
+        # A padded number could be the end of an unrelated order's id.
+        others = {
+            row for each in padded for row in found.get(each, ()) if not row.id.endswith(each)
+        }
+        orders[name] = found.get(numbers[name], list(others))
+    return orders
 
 
 @transaction.atomic
@@ -97,7 +112,8 @@ def _line(
     first, holds = plan.parcels[0], states[order.id].holds
     line.carrier, line.tracking_number = first["carrier"] or "", first["tracking_number"] or ""
     is_remainder = first["line_items"] and quantities_of(first["line_items"]) == left_to_ship(order)
-    line.parcels = None if is_remainder and len(plan.parcels) == 1 else plan.parcels
+    is_plain = is_remainder and len(plan.parcels) == 1 and not first.get("tracking_url")
+    line.parcels = None if is_plain else plan.parcels
     line.holds = [hold.code for hold in holds]
     line.warning = " ".join([*map(str, holds), *plan.warnings])
     line.status = Status.LEFT_OUT if line.warning else Status.READY
@@ -148,6 +164,7 @@ def packing_notes(line: ShipmentLine) -> list[str]:
         for parcel in line.parcels:
             contents = ", ".join(item_names(order, parcel["line_items"])) or "additional box"
             notes.append(f"{parcel['tracking_number'] or 'Parcel'}: {contents}")
+            notes += filter(None, [parcel.get("tracking_url")])
         return notes
     left = left_to_ship(order)
     is_part = sum(left.values()) < sum(item["quantity"] for item in order.line_items)
@@ -164,6 +181,7 @@ def _parcels_by_number(order: Order) -> dict[str, Parcel]:
     for correction in order.shipping_corrections.all() if parcels else ():
         old = correction.previous
         by_number[old.get("tracking_number")] = by_id.get(old.get("shipment_id"), parcels[0])
+    by_number |= {parcel["tracking_url"]: parcel for parcel in parcels}
     by_number |= {parcel["tracking_number"]: parcel for parcel in parcels}
     return {plain_number(number): parcel for number, parcel in by_number.items() if number}
 

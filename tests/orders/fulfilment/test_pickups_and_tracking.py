@@ -2,7 +2,7 @@
 
 import pytest
 
-from orders.base.tracking_links import carrier_link
+from orders.base.tracking_links import carrier_link, custom_link
 from orders.core.buyers.buyer_links import buyer_url
 from orders.models import Order, ShippingOption
 from tests.orders.fulfilment.test_parcels import UPS, UPS_LINK, now_text, ship
@@ -84,8 +84,41 @@ def test_a_corrected_tracking_number_is_mailed_once(acme, mails):  # noqa: F811
         ("DPD (UK)", "https://track.dpd.co.uk/search?reference=0123"),
         ("GLS Germany", "https://gls-group.com/EU/en/parcel-tracking?match=0123"),
         ("GLS US", None),
-        ("DPD Local", None),
+        ("DPD Local", "https://track.dpdlocal.co.uk/search?reference=0123"),
     ],
 )
 def test_dpd_and_gls_have_links(carrier, link):
     assert carrier_link(carrier, "0123") == link
+
+
+@pytest.mark.fast
+@pytest.mark.parametrize(
+    ("carrier", "country", "ending"),
+    [
+        ("PostNL", "NL", "jouw.postnl.nl/track-and-trace/0123-NL-1012AB"),
+        ("Post NL", "", "jouw.postnl.nl/track-and-trace/0123"),
+        ("Hermes", "DE", "myhermes.de/empfangen/sendungsverfolgung/sendungsinformation#0123"),
+        ("myHermes", "GB", "evri.com/track/parcel/0123"),
+        ("Deutsche Post", "DE", "deutschepost.de/de/s/sendungsverfolgung.html?piececode=0123"),
+        ("mondial-relay", "FR", "/suivi-de-colis/?numeroExpedition=0123&codePostal=1012AB"),
+        ("Correos", "ES", "/localizador/envios/detalle?tracking-number=0123"),
+        ("Poste Italiane", "IT", "poste.it/cerca/index.html#/risultati-spedizioni/0123"),
+        ("DPD Next Day", "GB", "track.dpd.co.uk/search?reference=0123"),
+        ("DPD UK", "FR", "track.dpd.co.uk/search?reference=0123"),
+        ("DPD Germany", "GB", "tracking.dpd.de/status/en_US/parcel/0123"),
+        ("DPD", "FR", "dpd.fr/trace/0123"),
+        ("Correos", "MX", None),
+        ("Correos Express", "ES", None),
+        ("GLS", "US", None),
+    ],
+)
+def test_a_link_depends_on_the_destination(carrier, country, ending):
+    link = carrier_link(carrier, "0123", {"country": country, "postal_code": "1012 ab"})
+
+    assert link.endswith(ending) if ending else link is None
+
+
+def test_a_link_that_an_earlier_release_built_is_not_the_merchants():
+    parcel = {"carrier": "DPD", "tracking_number": "1", "tracking_url": carrier_link("DPD", "1")}
+
+    assert custom_link(parcel, {"country": "GB"}) is None

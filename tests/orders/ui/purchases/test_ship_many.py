@@ -9,6 +9,8 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 
 from orders.models import Order, ShipmentLine
 from orders.sandbox.client import SandboxControl
+from orders.ui.purchases.shipment_lines import parse_lines
+from orders.ui.purchases.shipment_plans import plan_parcels
 from tests.orders.admin.conftest import order_of, refund_request_by
 from tests.orders.reconciliation.test_lagging_reads import lagging
 from tests.support.database.threads import at_once
@@ -277,3 +279,36 @@ class TestLikelyDuplicates:
 
         assert "Possible duplicate of" in manager.do(preview_path)
         assert acme.order(order_id)["status"] == "confirmed"
+
+
+@pytest.mark.slow
+def test_rewritten_order_numbers_ship_once_with_their_links(acme, manager):
+    orders = [acme.bought()]
+    orders += [acme.bought(metadata={"merchant_order_id": name}) for name in ("00417", "7.0", "7")]
+    links = [f"https://carrier.example/{number}" for number in range(4)]
+    rows = "Order,Tracking link\n1001.0,{}\n1001,{}\n417,{}\n7.0,{}".format(*links)
+
+    manager.do(preview_batch(manager, rows)[0])
+
+    shipped = [[box["tracking_url"] for box in acme.order(each)["shipments"]] for each in orders]
+    assert shipped == [links[:2], [links[2]], [links[3]], []]
+    assert "No orders to ship" in preview_batch(manager, rows)[1]
+
+
+@pytest.mark.slow
+def test_a_rewritten_sku_finds_its_item(acme, manager):
+    order = Order.objects.get(id=acme.bought())
+    order.line_items[0]["sku"] = "00417"
+
+    [parcel] = plan_parcels(order, parse_lines("Order,SKU,Qty\n1001,417.0,1.0"), {}).parcels
+
+    assert parcel["line_items"] == [{"index": 0, "quantity": 1}]
+
+
+@pytest.mark.slow
+def test_a_new_number_does_not_get_an_earlier_parcels_link(acme):
+    rows = parse_lines("Order,Tracking,Tracking URL\n1001,2222,https://carrier.example/1111")
+
+    [parcel] = plan_parcels(Order.objects.get(id=acme.bought()), rows, {"1111": {}}).parcels
+
+    assert parcel["tracking_url"] is None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from orders.base.spreadsheets.spreadsheet import UnreadableFile
+from orders.base.spreadsheets.spreadsheet_damage import restored_number
 from orders.ui.purchases.shipment_columns import UnclearColumns
 from orders.ui.purchases.shipment_lines import ParsedLine, parse_lines, read_table
 
@@ -127,3 +128,40 @@ class TestBadRows:
             read('Order,Tracking\nA-1001,"1\n1002,2')
 
         assert error.value.problem.row == 2
+
+
+@pytest.mark.parametrize("cell", ["1001.0", "1001,00", "1,001", "1.001,00", "1 001", "1.001E+03"])
+def test_a_formatted_number_is_restored(cell):
+    assert restored_number(cell) == "1001"
+
+
+@pytest.mark.parametrize("cell", ["1001.5", "1.00E+03", "10.01", "A-1.0", "9400111899223100.0"])
+def test_a_number_is_not_guessed(cell):
+    assert restored_number(cell) == cell
+
+
+@pytest.mark.parametrize(
+    ("headings", "cells", "boxes"),
+    [
+        ("Tracking", "794613123456.0", [("794613123456", "")]),
+        ("Tracking,Tracking URL", '1111,"https://a.test/?a,b"', [("1111", "https://a.test/?a,b")]),
+        ("Tracking link", "www.a.test/1", [("", "https://www.a.test/1")]),
+        ("Tracking", "https://a.test/1", [("", "https://a.test/1")]),
+        ("Tracking,Track & Trace link", "1111,n/a", [("1111", "")]),
+        (
+            "Tracking numbers,Fulfillment: Tracking URLs",
+            '"1111, 2222","https://a.test/2222, https://a.test/x"',
+            [("1111", "https://a.test/x"), ("2222", "https://a.test/2222")],
+        ),
+    ],
+)
+def test_numbers_and_links_are_paired(headings, cells, boxes):
+    [line] = read(f"Order,{headings}\n1002,{cells}")
+
+    assert (line.boxes, line.error, line.warning) == (boxes, "", "")
+
+
+def test_an_invalid_link_needs_review():
+    [line] = read("Order,Tracking,Tracking URL\n1002,1111,https://")
+
+    assert (line.boxes, "link is not valid" in line.warning) == ([("1111", "")], True)
