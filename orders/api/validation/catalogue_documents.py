@@ -25,7 +25,7 @@ from orders.base.json_documents import GIVEN, OPTIONAL, Document, source
 from orders.core.api_objects import documents
 from orders.models import DiscountCode
 from orders.stores.catalogue.code_uses import times_used
-from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, MAX_STOCK
+from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, MAX_STOCK, MAX_TAG_LENGTH
 from orders.stores.catalogue.sales import current_price, has_sale
 
 PICKUP_ADDRESS = "Where a pickup is collected. It decides the tax, so the buyer needs no address."
@@ -75,6 +75,9 @@ class ProductChangeInput(StrictSerializer):
     url = _optional_text(2000)
     brand = _optional_text(200)
     gtin = _optional_text(20)
+    tags = serializers.ListField(
+        child=Text(max_length=MAX_TAG_LENGTH), required=False, error_messages=LIST_MESSAGES
+    )
 
 
 class ProductInput(ProductChangeInput):
@@ -221,6 +224,7 @@ class ProductDocument(Document):
     url: PageUrl
     brand: str
     gtin: str
+    tags: Annotated[list[str], "Further words that find the product in a search."]
 
 
 class ShippingOptionDocument(Document):

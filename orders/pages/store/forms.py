@@ -16,7 +16,7 @@ from orders.currencies import decimal_text, format_amount, get_currency
 from orders.models import Product
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.entries import Entry
-from orders.stores.catalogue.fields import pickup_address_errors
+from orders.stores.catalogue.fields import pickup_address_errors, split_tags
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, current_price, has_sale
 from orders.stores.catalogue.tax_warnings import rated_classes
 from orders.ui.forms.action_forms import ActionForm
@@ -60,6 +60,11 @@ class StatesField(forms.CharField):
 
     def clean(self, value: Any) -> list[str]:
         return [state.strip() for state in re.findall(r"[^\s,;][^,;]*", super().clean(value))]
+
+
+class TagsField(forms.CharField):
+    def clean(self, value: Any) -> list[str]:
+        return split_tags(super().clean(value))
 
 
 class OptionsField(forms.CharField):
@@ -203,6 +208,9 @@ class ProductForm(EntryForm):
     )
     category = forms.CharField(
         label="Category", required=False, help_text="Such as Clothing > T-shirts."
+    )
+    tags = TagsField(
+        label="Tags", required=False, help_text="Words that buyers search for, separated by commas."
     )
     url = forms.CharField(
         label="Page URL", required=False, help_text="The product's page on your website."

@@ -23,6 +23,7 @@ from orders.base.geography.countries import NEEDS_STATE, countries, state_code
 MAX_STOCK = 1_000_000_000
 MAX_DESCRIPTION_LENGTH = 5000
 MAX_OPTIONS = 10
+MAX_TAGS, MAX_TAG_LENGTH = 300, 255
 AMOUNTS = frozenset(
     {
         "unit_amount",
@@ -144,6 +145,19 @@ def _options(options: Mapping[str, str]) -> dict[str, str]:
     return cleaned
 
 
+def _tags(texts: Iterable[str]) -> list[str]:
+    """Drop empty and repeated tags."""
+    lines = (_line(text, max_length=MAX_TAG_LENGTH) for text in texts)
+    tags = {tag.casefold(): tag for tag in lines if tag}
+    if len(tags) > MAX_TAGS:
+        raise ValueError(f"Must have at most {MAX_TAGS} tags.")
+    return list(tags.values())
+
+
+def split_tags(text: str) -> list[str]:
+    return re.split(r"[,;|\n，、،]", text)
+
+
 def _gtin(text: str) -> str:
     digits = re.sub(r"[\s-]", "", text)
     if not re.fullmatch("|[0-9]{8}|[0-9]{12,14}", digits):
@@ -207,6 +221,7 @@ _CLEANERS: dict[str, Callable[[Any], Any]] = {
     "category": partial(_line, max_length=500),
     "brand": partial(_line, max_length=200),
     "gtin": _gtin,
+    "tags": _tags,
     "tax_class": _tax_class,
     "stock": _stock,
     "sale_starts_at": _sale_time,

@@ -40,6 +40,7 @@ LABELS = {
     "image_url": "Image",
     "url": "Page URL",
     "category": "Category",
+    "tags": "Tags",
     "brand": "Brand",
     "gtin": "Barcode",
     "group": "Variant group",
@@ -81,6 +82,8 @@ class ColumnQuestions:
             if column in safe - found.keys() and self._samples.could_be(index, column):
                 found[column] = [index]
                 self._shown.add(column)
+            elif column == "tags":
+                found.setdefault(column, [index])
         if "sku" not in found:
             self._open.add("sku")
         self._ask_about_missing(_STATUS, is_unfamiliar=is_unfamiliar)

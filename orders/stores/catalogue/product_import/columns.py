@@ -44,11 +44,12 @@ SYNONYMS = {
     "options": "variant options",
     "category": "categories, product category",
     "url": "product url, page url, permalink",
+    "tags": "tag, product tags, keywords, search terms",
     "brand": "brands",
     "gtin": "barcode, ean, upc, isbn",
 }
 # Descriptive columns that do not affect a purchase. An invalid value does not reject the row.
-DETAILS = frozenset({"group", "options", "category", "url", "brand", "gtin"})
+DETAILS = frozenset({"group", "options", "category", "url", "brand", "gtin", "tags"})
 
 
 def heading_key(heading: str) -> str:

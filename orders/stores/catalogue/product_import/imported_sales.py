@@ -8,7 +8,7 @@ from typing import Any
 from orders.models import Product
 from orders.stores.catalogue.price_changes import NO_SALE, new_price
 from orders.stores.catalogue.product_import.product_file import ProductFile
-from orders.stores.catalogue.product_import.questions import MAX_DETAILS, Questions
+from orders.stores.catalogue.product_import.questions import Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
 from orders.stores.catalogue.product_import.row_values import ENDED_SALE, IGNORED_SALE
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, has_sale, is_running
@@ -36,7 +36,6 @@ class ImportedSales:
     ) -> None:
         self._columns, self._questions, self._notes, self._now = file.labels, questions, notes, now
         self._open_sale_default = "keep" if file.has_regular_prices else "end"
-        self._asked_about: dict[str, list[str]] = {key: [] for key in QUESTIONS}
 
     def complete(self, number: int, values: Values, stored: Values) -> None:
         """Add the resulting sale to a row's `values`, and put all times in the merchant's zone."""
@@ -101,10 +100,7 @@ class ImportedSales:
         return self._ask("open_sale", values["sku"], self._open_sale_default) == "keep"
 
     def _ask(self, key: str, sku: str, default: str) -> str:
-        (text, choices), skus = QUESTIONS[key], self._asked_about[key]
-        if len(skus) < MAX_DETAILS:
-            skus.append(sku)  # the question keeps this list
-        return self._questions.ask(key, text, choices, default=default, details=skus)
+        return self._questions.ask_about(sku, key, *QUESTIONS[key], default=default)
 
 
 def _prices(values: Values) -> Product:

@@ -32,6 +32,7 @@ from orders.stores.catalogue.product_import.row_notes import RowNotes
 from orders.stores.catalogue.product_import.spool import SpooledList
 from orders.stores.catalogue.product_import.stored_products import stored_products
 from orders.stores.catalogue.product_import.unlisted import resolve_unlisted
+from orders.stores.catalogue.product_import.zero_prices import decide_zero_price
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES
 from orders.stores.catalogue.shop_formats.woocommerce_updates import update_variations
 from orders.stores.catalogue.tax_warnings import rated_classes
@@ -44,7 +45,7 @@ MAX_SAMPLES = 5  # each, of new and of changed products
 PRODUCT_FIELDS = (
     *("sku", "name", "unit_amount", "stock", "description", "image_url", "is_active"),
     *("requires_shipping", "taxable", "group", "options", "category", "url", "brand", "gtin"),
-    "tax_class",
+    *("tax_class", "tags"),
     *SALE_FIELDS,
     *("shop_sku", "shop_variant", "always_in_stock", "is_hidden"),
 )
@@ -174,7 +175,10 @@ def _compare(
                 _deactivate(report, writes, stored.get(sku), merchant.currency)
                 continue
             number, values = file.rows[sku]
-            sales.complete(number, values, stored.get(file.predecessors.get(sku, sku), {}))
+            before = stored.get(file.predecessors.get(sku, sku), {})
+            sales.complete(number, values, before)
+            decide_zero_price(values, before, questions)
+            values |= _kept_tags(file, before)
             values = stored.get(file.predecessors.get(sku, ""), {}) | values
             file.missing_counts.complete(number, values, stored.get(sku, {}), questions, notes)
             if sku in stored:
@@ -202,6 +206,11 @@ def _compare(
     return report
 
 
+def _kept_tags(file: ProductFile, stored: dict[str, Any]) -> dict[str, Any]:
+    """Without their column, a row's tags are only its type or further categories."""
+    return {"tags": stored["tags"]} if stored.get("tags") and "tags" not in file.labels else {}
+
+
 def _lost_options(file: ProductFile, values: dict[str, Any]) -> dict[str, Any]:
     """The key of a Shopify product without options is its handle alone."""
     is_single = "handle" in file.labels and ":" not in values.get("shop_variant", ":")
@@ -211,6 +220,8 @@ def _lost_options(file: ProductFile, values: dict[str, Any]) -> dict[str, Any]:
 def _price_notes(product: dict[str, Any], rated: set[str]) -> Iterator[str]:
     """`rated` are the tax classes that have a rate in any region."""
     if not product.get("is_active", True):
+        if product.get("unit_amount") == 0:
+            yield "Products with a price of 0, which are not for sale"
         return
     if 0 in (product.get("unit_amount"), product.get("sale_amount")):
         yield "Products with a price of 0, which agents can buy for nothing"
@@ -287,7 +298,7 @@ def _kept_columns(file: ProductFile, values: dict[str, Any], stored: dict[str, A
         column
         for column in file.labels
         if (name := FIELDS.get(column, column)) not in values
-        and stored.get(name) not in ("", None, {})
+        and stored.get(name) not in ("", None, {}, [])
     ]
 
 
@@ -312,6 +323,8 @@ def _display(name: str, value: Any, currency: str) -> str:
         return "unlimited" if value is None else f"{value:,}"
     if isinstance(value, bool):
         return "yes" if value else "no"
+    if name == "tags":
+        return excerpt(", ".join(value))
     if name == "options":
         return excerpt("; ".join(map(": ".join, value.items())))
     return "standard" if name == "tax_class" and not value else excerpt(value)

@@ -30,6 +30,7 @@ class Questions:
     ) -> None:
         self._answers, self._unattended = answers or {}, unattended
         self.asked: dict[str, Question] = {}
+        self._products: dict[str, list[str]] = {}
 
     def ask(
         self,
@@ -61,6 +62,15 @@ class Questions:
                 is_remembered=is_remembered,
             )
         return self.asked[key].answer
+
+    def ask_about(
+        self, product: str, key: str, text: str, choices: dict[str, str], *, default: str
+    ) -> str:
+        """Add a product to the question's details, and return the answer."""
+        products = self._products.setdefault(key, [])
+        if len(products) < MAX_DETAILS:
+            products.append(product)  # the question keeps this list
+        return self.ask(key, text, choices, default=default, details=products)
 
     def given(self, key: str) -> str:
         """Return the unchecked answer, whether or not its question is asked."""

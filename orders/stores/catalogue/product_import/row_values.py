@@ -9,7 +9,7 @@ from math import inf
 from typing import Any
 
 from orders.base.spreadsheets.spreadsheet import SAVE_AS_CSV, UNDECODABLE
-from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, clean
+from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, clean, split_tags
 from orders.stores.catalogue.product_import import cells
 from orders.stores.catalogue.product_import.columns import (
     DETAILS,
@@ -181,6 +181,7 @@ def _readers(
         "gtin": reader(
             "gtin", lambda text: cells.read_sku(text).removeprefix("'").removesuffix(".0")
         ),
+        "tags": recent(reader("tags", lambda text: split_tags(cells.read_text(text)))),
         "tax_class": cached(reader("tax_class")),
         "currency": cached(check_currency),
         **dict.fromkeys(

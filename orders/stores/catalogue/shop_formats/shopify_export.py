@@ -28,6 +28,7 @@ HEADINGS = {
     "brand": "Vendor",
     "category": "Product category|Standardized Product Type|Standard Product Type",
     "type": "Type|Custom Product Type",
+    "tags": "Tags",
     "active": "Published on online store|Published",
     "status": "Status",
     "sku": "SKU|Variant SKU",
@@ -156,6 +157,7 @@ class ShopifyExport(Layout):
             or self._tax_classes.get(handle)
             or texts.get("tax_code", ""),
             "category": category or parent["type"],
+            "tags": ",".join(filter(None, (parent["tags"], category and parent["type"]))),
             # Several barcodes are written as `ean:…; upc:…`.
             "gtin": re.sub(r"^'?(?:[A-Za-z]+:)?", "", texts.get("gtin", "").partition(";")[0]),
         }
@@ -205,6 +207,6 @@ def _path(handle: str) -> str:
 
 
 def _product_texts(texts: Texts) -> Texts:
-    columns = (*_INHERITED, "gift_card", *(name for name, _ in OPTIONS))
+    columns = (*_INHERITED, "tags", "gift_card", *(name for name, _ in OPTIONS))
     product = {column: texts.get(column, "") for column in columns}
     return product | {"description": plain_text(product["description"])}

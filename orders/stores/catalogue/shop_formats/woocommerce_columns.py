@@ -29,7 +29,7 @@ _TYPE = re.compile(
 _ORDER = (
     "id type sku gtin name active - visibility summary description sale_starts sale_ends tax_status"
     " tax_class in_stock stock low_stock backorders - weight - - - - - sale_price price category"
-    " - - image_url - - parent - - - - - -"
+    " tags - image_url - - parent - - - - - -"
 )
 _UNIT = re.compile(r".*[(（](.+)[)）]")
 
@@ -81,7 +81,7 @@ def _is_selection(headings: list[str], named: dict[str, int], samples: ColumnSam
     if len(named) < 2 or not all(map(column_of, filter(None, headings))):
         return False
     inherited = (named[column] for column in ("stock", "tax_class") if column in named)
-    return bool(unusual - {"type"} or "price" in named) or any(
+    return bool(unusual - {"type", "tags"} or "price" in named) or any(
         "parent" in samples.cells(index) for index in inherited
     )
 

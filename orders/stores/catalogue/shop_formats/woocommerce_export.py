@@ -52,7 +52,7 @@ NO_PARENTS = (
 NO_TYPES = "Products without a type, which are sold even if they are external or subscriptions"
 _INHERITED = (
     *("id", "sku", "name", "active", "visibility", "tax_status", "tax_class"),
-    *("stock", "backorders", "category", "image_url", "brand"),
+    *("stock", "backorders", "category", "image_url", "brand", "tags"),
 )
 
 
@@ -188,6 +188,7 @@ class WooCommerceExport(Layout):
             "description": _description(texts) or parent.get("description", ""),
             "image_url": texts.get("image_url") or parent.get("image_url", ""),
             "category": _deepest(texts.get("category") or parent.get("category", "")),
+            "tags": _tags(texts, parent),
             "brand": _deepest(texts.get("brand") or parent.get("brand", "")),
         }
 
@@ -331,6 +332,14 @@ def _description(texts: Texts) -> str:
         if text := plain_text("\\n".join(part.replace("\\n", "\n") for part in parts)):
             return text
     return ""
+
+
+def _tags(texts: Texts, parent: Texts) -> str:
+    """A product has one category here, so its other categories become tags."""
+    tags, paths = (texts.get(name) or parent.get(name, "") for name in ("tags", "category"))
+    known = {"", "Uncategorized", *map(str.strip, re.split("[,>]", _deepest(paths)))}
+    names = re.split(r"\\?,|>", unescaped(f"{tags},{paths}"))
+    return ",".join(name for name in names if name.strip() not in known)
 
 
 def _deepest(terms: str) -> str:

@@ -21,6 +21,7 @@ M = "merchants/<merchant:merchant_id>"
 BODIES = {
     "products": (
         {"sku": "TEE / M 100%?", "name": "Tee", "unit_amount": 1500, "options": {"Size": "M"}}
+        | {"tags": ["summer", "gift"]}
         | {"group": "tee", "url": "https://shop.example/tee", "brand": "Acme", "gtin": "96385074"},
         {"requires_shipping": False, "taxable": False, "category": "Tops", "active": False}
         | {"hidden": True},
@@ -222,6 +223,7 @@ class TestListProducts:
         ("shipping-options", {"countries": ["CA"]}, "states"),
         ("tax-rates", {"state": "CY"}, "state"),
         ("tax-rates", {"country": "ZZ"}, "country"),
+        ("products", {"tags": "gift"}, "tags"),
         ("products", {"gtin": "96385075"}, "gtin"),
         ("products", {"options": {"Size": " "}}, "options"),
         ("products", {"url": "javascript:alert(1)"}, "url"),

@@ -30,11 +30,12 @@ class TestProduct:
     def test_saves_and_lists_its_details(self, acme, manager):
         fields = {"options": "Size: M\r\n\r\nRatio:16:9", "requires_shipping": "", "taxable": ""}
 
-        page = submit(manager, f"{PRODUCTS}/new", **TEE, **DETAILS, **fields)
+        page = submit(manager, f"{PRODUCTS}/new", **TEE, **DETAILS, **fields, tags="gift, red top,")
 
         product = stored(Product, acme)
         assert {name: getattr(product, name) for name in DETAILS} == DETAILS
         assert product.options == {"Size": "M", "Ratio": "16:9"}
+        assert product.tags == ["gift", "red top"]
         assert (product.requires_shipping, product.taxable) == (False, False)
         for detail in ("Size: M", "Nordljus", "Clothing > Tops", "No shipping", "Not taxed"):
             assert detail in text(page.text)

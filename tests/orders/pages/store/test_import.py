@@ -80,7 +80,7 @@ def test_skips_invalid_rows_and_links_products_on_request(acme, manager):
 
     page = manager.see(url)
     assert "Row 3, column D (Price): '<b>1'" in text(page)
-    assert "for nothing: 1 (row 2)" in text(page)
+    assert "price of 0, which are not for sale: 1 (row 2)" in text(page)
     assert "Skipped rows 1" in text(manager.send(url, {}).text)
     assert list(products(acme).values_list("sku", "url")) == [
         ("A", "https://bugs.test/products/ant")

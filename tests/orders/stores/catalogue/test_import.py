@@ -18,6 +18,7 @@ from orders.stores.catalogue.product_import import importer
 from orders.stores.catalogue.product_import.importer import apply_import, save_import
 from orders.stores.catalogue.product_import.preview import preview_import
 from orders.stores.catalogue.storefront import search_products
+from orders.stores.registry import storefront_for
 from tests.support.database.threads import Threads, at_once
 from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.support.shops.shop import new_key
@@ -141,7 +142,7 @@ class TestCommand:
         for_sale = merchant.products.filter(is_active=True).values_list("sku", flat=True)
         assert sorted(for_sale) == ["CAP", "MUG", "PEN"]
         assert "for nothing" not in output
-        assert "for nothing: 1 (row 2)" in run("sku,active\nHAT,yes")
+        assert "for nothing: 1 (row 2)" in run("sku,active\nHAT,yes", "--answer", "free=sell")
         assert "lack a name or a price: 1 (row 4)" in output
 
     def test_stores_the_details_of_an_export(self, run, merchant):
@@ -352,3 +353,66 @@ def wait_until_blocking():
             if cursor.fetchone():
                 return
     pytest.fail("nothing waited for the lock")
+
+
+def for_sale(merchant):
+    return set(merchant.products.filter(is_active=True).values_list("sku", flat=True))
+
+
+class TestZeroPrices:
+    @pytest.mark.parametrize(
+        "text",
+        [
+            pytest.param("sku,name,price\nWRAP,Wrap,0.00", marks=pytest.mark.fast),
+            "Handle,Title,Status,Variant SKU,Variant Price\nwrap,Wrap,active,WRAP,0.00",
+            "ID,Type,SKU,Name,Published,Regular price\n1,simple,WRAP,Wrap,1,0",
+        ],
+    )
+    def test_are_for_sale_only_once_the_merchant_agrees(self, run, merchant, text):
+        for _ in range(2):
+            assert "WRAP: Wrap" in run(text)
+            assert for_sale(merchant) == set()
+        run(text, "--answer", "free=sell")
+        run(text)
+        assert for_sale(merchant) == {"WRAP"}
+        run(text, "--answer", "free=withdraw")
+        assert for_sale(merchant) == set()
+
+    def test_withdraw_a_product_that_had_a_price(self, run, merchant):
+        run(FILE)
+
+        run("sku,price\nTEE,0")
+        run("sku,active\nTEE,yes")
+        assert for_sale(merchant) == {"MUG", "CAP"}
+
+        run(FILE, "--answer", "priced=sell")
+        assert for_sale(merchant) == {"MUG", "CAP", "TEE"}
+
+
+class TestTags:
+    SHOPIFY = "Handle,Title,Variant SKU,Variant Price,Product Category,Type"
+
+    @pytest.mark.parametrize(
+        "text",
+        [
+            "sku,name,price,Keywords\nA,Ada,5,funeral; Padlock;;funeral",
+            f"{SHOPIFY},Tags\na,Ada,B,5,Hardware,Padlock,funeral\na,,A,6,,,",
+            (
+                "ID,Typ,Artikelnummer,Name,Regulärer Preis,Schlagwörter,Übergeordnetes Produkt\n"
+                '1,variable,P,Ada,,"funeral, Padlock",\n2,variation,A,Ada,5,,P'
+            ),
+            'Type,SKU,Name,Regular price,Tags,Categories\nsimple,A,Ada,5,funeral,"B > C, Padlock"',
+        ],
+    )
+    def test_are_imported_and_found(self, run, merchant, text):
+        run(text)
+
+        assert merchant.products.get(sku="A").tags == ["funeral", "Padlock"]
+        for word in ("funeral", "padlocks"):
+            page = storefront_for(merchant).find_products(query=word, limit=5)
+            assert "A" in {product.sku for product in page.products}
+
+    def test_stay_if_the_file_has_no_such_column(self, run, merchant):
+        run(f"{self.SHOPIFY},Tags\na,Ada,A,5,Hardware,Padlock,funeral")
+
+        assert "1 unchanged" in run(f"{self.SHOPIFY}\na,Ada,A,5,Hardware,Padlock")
