@@ -60,6 +60,7 @@ TASKS = {
         _due("orders_cardauthorization", "next_sync_at"),
     ],
     "orders.sync_saved_methods": [_due("orders_consent", "next_sync_at")],
+    "orders.refresh_feeds": [_due("orders_publishedfeed", "due_at")],
     "orders.index_orders": _UNINDEXED,
     "orders.catch_up_index": _UNINDEXED,
     "orders.book_orders": ["orders_unbookedorder ORDER BY order_id"],

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import timedelta
 
 import structlog
 from celery import shared_task
 from celery.exceptions import Ignore
 from django.utils import timezone
+from redis.exceptions import LockError
 
+from idempotency.redis_client import redis_client
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.buyers import saved_methods
 from orders.cards.sync import sync_due
+from orders.clock import Stopwatch
 from orders.core.revocation_log import copy_entries
 from orders.fulfilment.announce_holds import announce_holds
 from orders.journal.book import book
@@ -23,13 +27,14 @@ from orders.prune import PruneCounts, prune
 from orders.reconciliation.provider_schedule import reconcile_due_providers
 from orders.reconciliation.read_balances import read_due_balances
 from orders.reconciliation.receive_event import recover_due_events
-from orders.reconciliation.store_schedule import reconcile_due_stores
+from orders.reconciliation.store_schedule import LOCK, reconcile_due_stores
 from orders.reconciliation.unread_periods import read_skipped
 from orders.reports.attempt_rollups import roll_up_due
 from orders.reports.rollups import roll_up
 from orders.revocations.replay import apply_pending
 from orders.search.index_orders import index_orders
 from orders.search.unindexed import is_index_behind
+from orders.stores.feeds.publish import BUILD_TIMEOUT, refresh_due_feed
 
 log = structlog.get_logger(__name__)
 
@@ -74,6 +79,16 @@ def reconcile_providers() -> None:
 def reconcile_stores() -> None:
     """Reconcile the stores that are due; `orders.reconciliation.store_schedule` decides when."""
     reconcile_due_stores(time_limit=TIME_LIMIT)
+
+
+@shared_task(name="orders.refresh_feeds", ignore_result=True)
+def refresh_feeds() -> None:
+    """Share the lock of store reconciliation, so that slow stores occupy only one worker."""
+    lock = redis_client().lock(LOCK, timeout=(TIME_LIMIT + BUILD_TIMEOUT).seconds, blocking=False)
+    with suppress(LockError), lock:
+        stopwatch = Stopwatch.now()
+        while stopwatch.ago() < TIME_LIMIT and refresh_due_feed():
+            pass
 
 
 @shared_task(name="orders.read_balances", ignore_result=True)

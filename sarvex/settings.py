@@ -206,6 +206,7 @@ _PERIODIC_TASKS: dict[str, dict[str, Any]] = {
     "roll up payment attempts": {"task": "orders.roll_up_attempts", "schedule": 60.0},
     "reconcile stores": {"task": "orders.reconcile_stores", "schedule": 30.0},
     "close obsolete requests": {"task": "orders.close_requests", "schedule": 60.0},
+    "refresh feeds": {"task": "orders.refresh_feeds", "schedule": 10.0},
     "copy revocations": {"task": "orders.copy_revocations", "schedule": 30.0},
     "finish a restore": {"task": "orders.finish_restore", "schedule": crontab(minute="*/5")},
     "announce shipping holds": {"task": "orders.announce_holds", "schedule": 30.0},

@@ -10,6 +10,7 @@ from drf_spectacular.views import SpectacularSwaggerSplitView
 from orders.admin.registry import back_office
 from orders.api import urls as api_urls
 from orders.api.buyer.payment.hand_offs import hand_off
+from orders.api.feeds import fetch_feed
 from orders.api.mcp import urls as mcp_urls
 from orders.api.problems import response_for_code
 from orders.pages import errors as pages
@@ -42,6 +43,11 @@ urlpatterns = [
     re_path(r"^pay/(?P<link>\w+)(?P<returning>/return)?$", hand_off),
     path("", include("orders.api.buyer.urls")),
     path("", include("orders.api.buyer.account.urls")),
+    re_path(
+        r"^feeds/(?P<feed_id>[0-9]{1,18})_secret_(?P<secret>\w+)/(?P<name>[\w.]+)$",
+        fetch_feed,
+        name="feed",
+    ),
     path("healthz", health.healthz),
     path("readyz", health.readyz),
     path("metrics", metrics),

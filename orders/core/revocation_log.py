@@ -43,6 +43,7 @@ class Kind(StrEnum):
     END_PLATFORM = auto()
     DELETE_ENDPOINT = auto()
     DISABLE_ENDPOINT = auto()
+    REVOKE_FEED = auto()
     END_INVITATION = auto()
     CLOSE_ACCOUNT = auto()
     LIMIT_ROLE = auto()

@@ -44,6 +44,7 @@ from orders.models.provider_accounts import ProviderAccount
 from orders.models.provider_comparisons import ProviderComparison
 from orders.models.provider_credentials import ProviderCredential
 from orders.models.provider_events import ProviderEvent
+from orders.models.published_feeds import FeedPart, PublishedFeed
 from orders.models.refund_requests import RefundRequest
 from orders.models.refund_waivers import RefundWaiver
 from orders.models.reservations import MandateDay, Reservation
@@ -80,6 +81,7 @@ __all__ = [
     "DiscountCode",
     "ExternalMovement",
     "FeedId",
+    "FeedPart",
     "Finding",
     "IntendedRepeat",
     "Invitation",
@@ -117,6 +119,7 @@ __all__ = [
     "ProviderComparison",
     "ProviderCredential",
     "ProviderEvent",
+    "PublishedFeed",
     "RefundRequest",
     "RefundWaiver",
     "Reservation",

@@ -19,6 +19,7 @@ from orders.models import (
     Invitation,
     Member,
     Platform,
+    PublishedFeed,
     Revocation,
     WebhookEndpoint,
 )
@@ -62,6 +63,11 @@ def disable_endpoint(entry: Revocation, now: datetime) -> Iterator[str]:
     enabled = _endpoints(entry).filter(disabled_at=None)
     if enabled.update(disabled_at=now, disabled_reason=entry.details["reason"]):
         yield f"disabled the webhook endpoint {entry.details['endpoint']}"
+
+
+def revoke_feed(entry: Revocation, now: datetime) -> Iterator[str]:
+    if PublishedFeed.objects.filter(**entry.details["feed"]).delete()[0]:
+        yield "revoked a feed URL"
 
 
 def end_invitation(entry: Revocation, now: datetime) -> Iterator[str]:

@@ -26,6 +26,7 @@ ACTIONS: dict[str, Callable[[Revocation, datetime], Iterator[str]]] = {
     Kind.END_PLATFORM: access.end_platform,
     Kind.DELETE_ENDPOINT: access.delete_endpoint,
     Kind.DISABLE_ENDPOINT: access.disable_endpoint,
+    Kind.REVOKE_FEED: access.revoke_feed,
     Kind.END_INVITATION: access.end_invitation,
     Kind.CLOSE_ACCOUNT: access.close_account,
     Kind.LIMIT_ROLE: access.limit_role,

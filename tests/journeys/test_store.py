@@ -7,6 +7,7 @@ import pytest
 
 from orders.models import StoreOrder
 from orders.stores.sender import sync_due
+from orders.tasks import refresh_feeds
 from tests.journeys.browser import WIDTHS
 from tests.orders.ui.spending.pages import ASYNC
 from tests.support.shops.http_store import http_store  # noqa: F401
@@ -142,6 +143,10 @@ class TestEveryPage:
             browser.press("Download for OpenAI")
         row = json.loads(gzip.decompress(download.value.path().read_bytes()))
         assert (row["variant_dict"], row["is_eligible_checkout"]) == (OPTIONS, False)
+        browser.press("Publish at a URL")
+        refresh_feeds()
+        browser.page.reload()
+        inspect(browser, "feed-url", "1 product, updated")
 
         http_store.connect(shop)
         order_id = shop.bought(buyer={"name": "Åsa Lindqvist", "email": "asa@example.com"})

@@ -60,6 +60,7 @@ class TestQueues:
             "orders.announce_holds": "long",
             "orders.book_orders": "long",
             "orders.prune": "long",
+            "orders.refresh_feeds": "long",
         }
 
     def test_have_a_worker_each(self) -> None:

@@ -25,6 +25,7 @@ HANG_UP = {"Hang-Up": "1"}
 SECRET = "s3cr3t"
 SECRET_URLS = [
     f"/pay/{SECRET}",
+    f"/feeds/{SECRET}/google.xml.gz",
     f"/pay/{SECRET}/return?payment_intent={SECRET}",
     f"/buyer/pay/cs_1/visit_secret_{SECRET}",
     f"/orders/password/reset?token={SECRET}",

@@ -1,4 +1,4 @@
-"""Check and download a product feed."""
+"""Check, download and publish a product feed."""
 
 from __future__ import annotations
 
@@ -9,14 +9,19 @@ from threading import BoundedSemaphore
 from typing import IO, Any
 
 from django import forms
+from django.conf import settings
 from django.http import FileResponse, HttpRequest, HttpResponseBase
+from django.shortcuts import redirect
+from django.urls import reverse
+from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
 from orders.errors import Invalid, ServiceUnavailable
-from orders.models import Merchant
+from orders.models import Merchant, PublishedFeed
 from orders.pages.store.tabs import PERMISSION, SECTION
 from orders.stores.base import StoreUnavailable
-from orders.stores.feeds.export import FeedReport, export_feed, feed_for
+from orders.stores.feeds.export import FEEDS, FeedReport, export_feed, feed_for
+from orders.stores.feeds.publish import publish_feed, revoke_feed
 from orders.stores.feeds.rows import Feed
 from orders.stores.feeds.seller import seller_of
 from orders.stores.transport import time_limit
@@ -59,16 +64,27 @@ class FeedForm(forms.Form):
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def product_feed(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
-    """Report the products that a feed omits, or send the feed if `download` is set."""
+    """Report the products that a feed omits, send the feed, or change its URL."""
     merchant = own_merchant(viewer)
     viewer.require(PERMISSION)
-    form = FeedForm(request.POST if request.method == "POST" else None)
+    feeds = {str(feed.id): feed for feed in merchant.feeds.order_by("platform")}
+    change: dict[str, Any] = {"merchant": merchant, "actor": viewer.actor, "now": timezone.now()}
+    if "revoke" in request.POST:
+        if revoked := feeds.get(request.POST["revoke"]):
+            revoke_feed(feed_id=revoked.id, replace="replace" in request.POST, **change)
+        return redirect(request.path)
+    edited = feeds.get(request.GET.get("edit", next(iter(feeds), "")))
+    initial = {"platform": edited.platform, **edited.options} if edited else {}
+    form = FeedForm(request.POST if request.method == "POST" else None, initial=initial)
     report, problem, status = None, "", 200
     try:
         if form.is_valid():
             options = dict(form.cleaned_data)
             platform = options.pop("platform")
             feed = feed_for(platform, seller_of(merchant, **options))
+            if "publish" in request.POST:
+                publish_feed(platform=platform, options=options, **change)
+                return redirect(request.path)
             with ExitStack() as cleanup:
                 file = cleanup.enter_context(TemporaryFile())
                 report = _write(merchant, feed, file)
@@ -86,10 +102,17 @@ def product_feed(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
         "report": report,
         "problem": problem,
         "timeout": TIMEOUT,
+        "feeds": [(each, PLATFORMS[each.platform], _url(request, each)) for each in feeds.values()],
     }
     context["platform"] = PLATFORMS.get(request.POST.get("platform", ""))
     status = 422 if form.errors else status
     return viewer.page(request, "pages/store/feed.html", context, section=SECTION, status=status)
+
+
+def _url(request: HttpRequest, feed: PublishedFeed) -> str:
+    name = f"{feed.platform}.{FEEDS[feed.platform].extension}.gz"
+    base_url: str = settings.SARVEX_URL or request.build_absolute_uri("/")
+    return base_url.rstrip("/") + reverse("feed", args=[feed.id, feed.secret, name])
 
 
 def _write(merchant: Merchant, feed: Feed, file: IO[bytes]) -> FeedReport:
