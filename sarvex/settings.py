@@ -292,6 +292,8 @@ OUTBOX_SUBSCRIBERS = {
     "budget.declined": ["orders.buyers.automatic_pauses.pause_after_decline"],
     "budget.disputed": ["orders.buyers.automatic_pauses.pause_after_dispute"],
     "payment.wrong_mode": ["orders.anomalies.wrong_mode.report_wrong_mode"],
+    "store.address_changed": ["orders.subscribers.store_changes.accept_entered_address"],
+    "store.shipped_unpaid": ["orders.subscribers.store_changes.capture_or_report"],
     "mail.due": ["orders.mails.automatic.write_due_mail"],
     "mail.queued": ["orders.subscribers.mailer.deliver_mail"],
 }

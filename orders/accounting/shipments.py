@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from orders.accounting.line_items import line_name, product_of
 from orders.accounting.order_units import parcels_of, units_of
+from orders.accounting.store_lines import goods_in, named_lines
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.base.tracking_links import with_link
 from orders.models import CheckoutSession, Order
@@ -63,5 +65,17 @@ def removed_names(order: Order) -> list[str]:
 
 def item_names(order: Order, items: Iterable[ItemQuantity], *, times: str = "×") -> list[str]:
     """Return each item's quantity and name."""
-    lines = order.line_items
+    return _names(named_lines(order), items, times)
+
+
+def parcel_names(order: Order, parcel: Parcel, *, times: str = "×") -> list[str]:
+    """Name a parcel's contents, as its store listed them."""
+    if "replaces" in parcel:
+        return item_names(order, parcel["line_items"], times=times)
+    return _names(order.store_lines or order.line_items, goods_in(parcel), times)
+
+
+def _names(
+    lines: Sequence[Mapping[str, Any]], items: Iterable[ItemQuantity], times: str
+) -> list[str]:
     return [f"{item['quantity']} {times} {line_name(product_of(lines, item))}" for item in items]

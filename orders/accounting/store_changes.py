@@ -1,4 +1,4 @@
-"""Refunds, removals and cancellations by a store's staff, which move no money. Makes no query."""
+"""The money that a store's staff have left owed, to the buyer or by them. Makes no query."""
 
 from __future__ import annotations
 
@@ -17,6 +17,8 @@ CANCELLED = gettext_noop("The shop has cancelled this order.")
 ON_LINE = " on line "
 # The part of Sarvex's own records in the store that no longer counts, as after a bounced refund.
 BOUNCED = "bounced"
+# Stands for the `surcharge` among the refunds in `matches`: goods were given instead of money.
+SURCHARGE = "surcharge"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,6 +32,8 @@ class StoreChanges:
     Each entry has a part for each of its lines, under a `part_key`. A part's amount is shared
     between `matches`, by the reference of the refund that paid it, `unpaid`, and the `mistakes`
     that a manager declined to pay. `mistaken_units` has the units of those by line.
+
+    `surcharge` is what staff added to the total, beyond what the shop has `collected` itself.
     """
 
     is_cancelled: bool = False
@@ -41,6 +45,8 @@ class StoreChanges:
     is_cancelled_by_mistake: bool = False
     mistakes: dict[str, int] = field(default_factory=dict)
     mistaken_units: dict[int, int] = field(default_factory=dict)
+    surcharge: int = 0
+    collected: int = 0
 
     @classmethod
     def of(cls, order: Order) -> StoreChanges:
@@ -52,12 +58,16 @@ class StoreChanges:
 
     def dump(self) -> dict[str, Any] | None:
         """Mappings become lists, because PostgreSQL reorders an object's keys."""
-        if not (self.is_cancelled or self.entries):
+        if not (self.is_cancelled or self.entries or self.surcharge or self.collected):
             return None
         return {
             name: [*map(list, value.items())] if isinstance(value, dict) else value
             for name, value in asdict(self).items()
+            if value or name not in ("surcharge", "collected")  # which 0.5.0 cannot load
         }
+
+    def paid_by(self, reference: str) -> int:
+        return sum(self.matches.get(reference, {}).values())
 
     @property
     def cancels_payment(self) -> bool:
@@ -133,11 +143,19 @@ def amount_unpaid(order: Order, *, covered: int = 0) -> int:
     changes, charged = StoreChanges.of(order), max(amount_charged(order) - covered, 0)
     if changes.cancels_payment:
         return charged
-    mistaken = sum(changes.mistakes.values())
-    excess = changes.deducted + changes.unlisted - mistaken - max(order.amount_total - charged, 0)
-    unpaid = min(excess, sum(changes.entries.values()) - mistaken, charged)
+    not_owed = sum(changes.mistakes.values()) + changes.paid_by(SURCHARGE)
+    excess = changes.deducted + changes.unlisted - not_owed - max(order.amount_total - charged, 0)
+    unpaid = min(excess, sum(changes.entries.values()) - not_owed, charged)
     is_rounding = unpaid <= rounding_of(order.currency, len(order.line_items))
     return 0 if is_rounding and unpaid not in changes.entries.values() else unpaid
+
+
+def amount_due(order: Order) -> int:
+    """Return what the buyer owes for the staff's additions. Sarvex never collects it."""
+    if not order.store_changes or order.status in (Order.Status.CANCELLED, Order.Status.REFUNDED):
+        return 0
+    changes = StoreChanges.of(order)
+    return 0 if changes.is_cancelled else max(changes.surcharge - changes.paid_by(SURCHARGE), 0)
 
 
 def is_cancelled_in_store(order: Order) -> bool:

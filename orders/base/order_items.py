@@ -31,6 +31,22 @@ class ParcelItem(ItemQuantity):
     substitute: NotRequired[Substitute]
 
 
+class StoreLine(TypedDict):
+    """A line of a store's order, less its refunds. `amount` is `subtotal` with its tax.
+
+    `id` is the store's key. `index` is that of the paid line under which it is returned and
+    refunded, or None if staff have added or deleted it.
+    """
+
+    id: str
+    index: int | None
+    sku: str
+    name: str
+    quantity: int
+    subtotal: int
+    amount: int
+
+
 class Restock(ItemQuantity):
     """Units that were put back in stock. `unshipped` of them had never left."""
 
@@ -63,6 +79,8 @@ class Parcel(TypedDict):
     replaces: NotRequired[str]
     # The replaced units came back, so a connected store's stock stays as it is.
     came_back: NotRequired[bool]
+    # The contents by their positions in `Order.store_lines`, if the order had those when it left.
+    store_items: NotRequired[list[ItemQuantity]]
 
 
 class PlannedParcel(TypedDict):

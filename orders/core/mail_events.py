@@ -111,6 +111,17 @@ def refund_succeeded(refund: Operation, order: Order) -> Rows:
     return _update(Mail.Kind.REFUND, order, details, traceparent=refund.traceparent)
 
 
+def refund_unannounced(order: Order, reference: str) -> Rows:
+    """Queue the notice of a refund that the order's store sends no email about."""
+    own = order.operations.filter(root_id=reference, status=Operation.Status.SUCCEEDED)
+    external = order.external_movements.filter(reference=reference)
+    for name, refunds in (("operation_id", own), ("movement_id", external)):
+        if refund := refunds.first():
+            details = {name: refund.pk, "is_unannounced": True}
+            return _update(Mail.Kind.REFUND, order, details, traceparent="")
+    return []
+
+
 def refund_reversed(
     refund: Operation | ExternalMovement, order: Order, *, traceparent: str
 ) -> Rows:

@@ -105,7 +105,7 @@ def _receipt_or_refund(payload: dict[str, Any], order: Order) -> DueMail | None:
     kind = payload["kind"]
     if payload.get("is_reversed"):
         return _reversal(payload, order)
-    if store_emails_buyer(order):
+    if store_emails_buyer(order) and not payload.get("is_unannounced"):
         return _withdrawal_link(order) if kind == Kind.RECEIPT else None
     if kind == Kind.RECEIPT:
         return receipt(order), f"receipt:{order.id}"

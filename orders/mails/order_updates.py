@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop
 from orders.accounting.fees import shipping_rows
 from orders.accounting.order_units import digital_lines, parcels_of, units_of
 from orders.accounting.owed_units import owed_units
-from orders.accounting.shipments import is_pickup, item_names
+from orders.accounting.shipments import is_pickup, item_names, parcel_names
 from orders.base.order_items import RELEASED, ItemQuantity, ItemRefund, Parcel, price_of
 from orders.currencies import local_amount
 from orders.mails.receipts import receipt
@@ -133,7 +133,7 @@ def _parcel_email(order: Order, parcel: Parcel, subject: str, summary: str) -> M
         order,
         subject,
         summary=summary,
-        items=item_names(order, parcel["line_items"]),
+        items=parcel_names(order, parcel),
         paragraphs=[f"{label}: {value}" for label, value in details.items() if value],
         tracking_url=parcel["tracking_url"],
     )

@@ -1,11 +1,11 @@
-"""Tell managers that a store's staff have cancelled an order or taken an amount off it."""
+"""Tell managers that a store's staff have left money owed, to the buyer or by them."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
 from idempotency.rows import Rows
-from orders.accounting.store_changes import StoreChanges, amount_unpaid
+from orders.accounting.store_changes import SURCHARGE, StoreChanges, amount_due, amount_unpaid
 from orders.core.rules.item_rules import ItemChoice
 from orders.currencies import format_amount
 from orders.mails.notices import manager_emails
@@ -21,12 +21,43 @@ def changed_in_store(order: Order, waiting: RefundRequest | None) -> Rows:
         money = format_amount(amount_unpaid(order), order.currency)
         subject = f"{money} was taken off order {order.name} in your store"
     paragraphs = [f"{subject}. That returned no money to the buyer.", _advice(order, waiting)]
+    if added := StoreChanges.of(order).paid_by(SURCHARGE):
+        paragraphs.append(
+            f"The amount is net of {format_amount(added, order.currency)} that staff added to the"
+            " order. If the buyer has paid for that, record the payment first."
+        )
+    return _write(Mail.Kind.REFUND_REQUESTED, order, subject, paragraphs)
+
+
+def added_in_store(order: Order) -> Rows:
+    money = format_amount(amount_due(order), order.currency)
+    subject = f"The buyer owes {money} for order {order.name}"
+    advice = (
+        "Staff have raised its total in your store, and Sarvex does not charge the difference."
+        " Collect it and record that on the order's page, or lower the price in the store."
+    )
+    return _write(Mail.Kind.PAYMENT_DUE, order, subject, [f"{subject}.", advice])
+
+
+def shipped_without_payment(order: Order, *, was_tried: bool) -> Rows:
+    subject = f"Order {order.name} has shipped, but its payment is not captured"
+    advice = "Capture it on the order's page before the authorisation expires."
+    if was_tried:
+        advice = "Its capture has failed or is not confirmed yet. Check the order's page."
+    key = f"unpaid:{order.id}:{was_tried}"
+    return _write(Mail.Kind.PAYMENT_DUE, order, subject, [f"{subject}.", advice], key)
+
+
+def _write(
+    kind: Mail.Kind, order: Order, subject: str, paragraphs: list[str], dedupe_key: str = ""
+) -> Rows:
     return write_mail(
-        order_notice(Mail.Kind.REFUND_REQUESTED, order, subject, paragraphs),
+        order_notice(kind, order, subject, paragraphs),
         recipients=manager_emails(order.merchant_id),
         merchant=order.merchant,
         checkout_id=order.checkout_id,
         requested_by=STORE,
+        dedupe_key=dedupe_key,
     )
 
 

@@ -57,6 +57,7 @@ class Mail(QuickInit):
         WITHDRAWAL = "withdrawal"
         ORDER_CANCELLED = "order_cancelled"
         ORDER_EXPIRED = "order_expired"
+        PAYMENT_DUE = "payment_due"
 
     # These come from the shop's name, and replies go to the shop.
     TO_BUYERS = (

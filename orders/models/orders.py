@@ -170,6 +170,8 @@ class Order(QuickTransitions, QuickInit):
     noted_holds = models.JSONField(null=True)
     # The refunds and cancellation of its store's staff: see `orders.accounting.store_changes`.
     store_changes = models.JSONField(null=True)
+    # The store's lines, once its staff have changed them: see `orders.accounting.store_lines`.
+    store_lines = models.JSONField(null=True)
     # Those of the newest parcel.
     carrier = models.CharField(max_length=100, null=True)  # noqa: DJ001 (null in the API)
     tracking_number = models.CharField(max_length=200, null=True)  # noqa: DJ001 (null in the API)

@@ -37,6 +37,8 @@ class Store(models.Model):
     last_error = models.TextField(blank=True, default="")
     # The keys of the custom order statuses that the merchant counts as shipped.
     shipped_statuses = models.JSONField(null=True)
+    # Whether an authorised payment is captured when the store ships its order.
+    captures_shipped = models.BooleanField(default=False, db_default=False)
     poll_cursor = models.TextField(blank=True, default="")
     poll_due_at = models.DateTimeField(db_default=Now())
     # When the last complete reconciliation started, and when the next may start.

@@ -13,7 +13,8 @@ from orders.accounting.line_items import line_name
 from orders.accounting.order_account import SplitRefund
 from orders.accounting.refund_records import read_account
 from orders.accounting.replacements import parcel_note
-from orders.accounting.shipments import is_pickup, item_names, shipments_of
+from orders.accounting.shipments import is_pickup, parcel_names, shipments_of
+from orders.accounting.store_lines import named_lines
 from orders.base.locales import local_date
 from orders.base.order_items import Parcel
 from orders.core.messages.operation_messages import local_method_name
@@ -74,7 +75,7 @@ def parcel_rows(order: Order, dates: Dates) -> list[ParcelRow]:
 
 def _parcel_row(order: Order, parcel: Parcel, dates: Dates) -> ParcelRow:
     return ParcelRow(
-        items=item_names(order, parcel["line_items"]),
+        items=parcel_names(order, parcel),
         carrier=parcel["carrier"] or "",
         tracking_number=parcel["tracking_number"] or "",
         tracking_url=parcel["tracking_url"] or "",
@@ -106,7 +107,7 @@ def _refunded_items(order: Order, refund: SplitRefund) -> list[str]:
     *lines, shipping = refund.parts
     items = [
         (f"{part.quantity} × {line_name(item)}", part.amount)
-        for item, part in zip(order.line_items, lines, strict=True)
+        for item, part in zip(named_lines(order), lines, strict=True)
         if part.quantity
     ]
     if shipping.amount and (items or shipping.amount == refund.amount):

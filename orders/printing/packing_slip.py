@@ -9,8 +9,9 @@ from django.utils.translation import gettext_noop
 from orders.accounting.line_items import line_name, product_of, shop_sku
 from orders.accounting.order_units import digital_lines, parcels_of
 from orders.accounting.shipments import paid_option
+from orders.accounting.store_lines import goods_for, goods_in, named_lines
 from orders.base.locales import active_locale
-from orders.base.order_items import ParcelItem
+from orders.base.order_items import ItemQuantity
 from orders.core.messages.destinations import destinations
 from orders.errors import NotFound
 from orders.fulfilment.parcel_contents import left_to_ship
@@ -30,11 +31,16 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
     if parcel and parcel not in positions:
         raise NotFound("No such parcel.")
     unshipped = _goods(left_to_ship(order), order) if order.status in Order.UNSHIPPED else {}
-    packed_at = [number for number, each in enumerate(parcels, start=1) if each["line_items"]]
+    packed_at = [number for number, each in enumerate(parcels, start=1) if goods_in(each)]
     position = int(parcel) if parcel else 0 if unshipped else max(packed_at, default=0)
-    items: list[ParcelItem] = [{"index": i, "quantity": n} for i, n in unshipped.items()]
+    lines = order.store_lines or order.line_items
+    if order.store_lines:
+        unshipped = _goods(goods_for(order, unshipped), order)
+    items: list[ItemQuantity] = [{"index": i, "quantity": n} for i, n in unshipped.items()]
     if position:
-        packed = parcels[position - 1]["line_items"]
+        packed = goods_in(parcels[position - 1])
+        if "replaces" in parcels[position - 1]:
+            lines = named_lines(order)
         items = [item for item in packed if item["index"] not in digital_lines(order)]
     option = paid_option(order.checkout)
     return {
@@ -51,10 +57,10 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
         "has_rest": bool(unshipped),
         "lines": [
             {
-                "name": line_name(product_of(order.line_items, item)),
-                "sku": shop_sku(product_of(order.line_items, item)),
+                "name": line_name(product_of(lines, item)),
+                "sku": shop_sku(product_of(lines, item)),
                 "quantity": item["quantity"],
-                "ordered": order.line_items[item["index"]]["quantity"],
+                "ordered": max(lines[item["index"]].get("quantity", 0), item["quantity"]),
             }
             for item in items
         ],

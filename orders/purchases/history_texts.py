@@ -89,6 +89,7 @@ DECISIONS = {
     "request_refund": "Refund of {money} requested, awaiting approval",
     "approve_refund": "Refund of {money} approved",
     "refuse_refund": "Refund of {money} rejected",
+    "store_payment": "{money} paid to the shop another way",
     "waive_refund": "Failed refund of {money} waived",
 }
 FRAUD_WARNINGS = {

@@ -6,7 +6,7 @@ from datetime import datetime
 from zoneinfo import ZoneInfo
 
 from orders.accounting.replacements import deliveries, parcel_purpose
-from orders.accounting.shipments import item_names, paid_option, shipments_of
+from orders.accounting.shipments import paid_option, parcel_names, shipments_of
 from orders.base.order_items import Parcel
 from orders.models import Order
 from orders.purchases.purchase_lists import ListedPurchase
@@ -33,7 +33,7 @@ def _describe(order: Order, parcel: Parcel, zone: ZoneInfo) -> str:
     details = [parcel["carrier"], parcel["tracking_number"], parcel["tracking_url"]]
     if at := parcel["delivered_at"]:
         details.append(f"delivered {_local(at, zone):%Y-%m-%d}")
-    items = "; ".join(item_names(order, parcel["line_items"], times="x"))
+    items = "; ".join(parcel_names(order, parcel, times="x"))
     items = ": ".join(filter(None, [parcel_purpose(parcel), items]))
     return f"{items} ({', '.join(filter(None, details))})" if any(details) else items
 

@@ -14,6 +14,10 @@ SHIPPED_SHORT = (
     "The order is shipped in the store, but some of its items are in no parcel. If they were sent,"
     " ship them in Sarvex. Otherwise, refund or remove them."
 )
+NOT_RECALCULATED = (
+    "The store's total lacks a new item or its tax, so Sarvex cannot tell what is owed. Set the"
+    " order On hold in the store, and press Recalculate."
+)
 
 
 def is_closed(order: OrderSnapshot) -> bool:
@@ -30,8 +34,16 @@ def is_repaid(order: OrderSnapshot) -> bool:
 
 
 def is_edited(order: OrderSnapshot, stored: StoredOrder) -> bool:
-    """Whether the store's staff have entered a refund or changed the total."""
+    """Whether the store's staff have entered a refund, or changed the total or the lines."""
+    if order.known_lines or order.known_changes.entries or order.known_changes.collected:
+        return True
     return stored.total != order.total or not all(refund.reference for refund in stored.refunds)
+
+
+def is_shipped_unpaid(order: OrderSnapshot, stored: StoredOrder) -> bool:
+    """Whether goods have left the store while their payment can still be captured."""
+    has_left = stored.status == StoredStatus.SHIPPED or bool(stored.parcels)
+    return has_left and not (order.is_paid or order.is_cancelled or order.kept)
 
 
 def find_discrepancies(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
@@ -39,7 +51,9 @@ def find_discrepancies(order: OrderSnapshot, stored: StoredOrder | None) -> list
     if stored is None or stored.status == StoredStatus.DELETED:
         where = "is in the store's trash" if stored else "was deleted in the store"
         return [] if is_closed(order) else [f"The order {where}."]
-    is_settled = _is_lowered_and_refunded(order, stored)
+    if stored.edits and stored.edits.needs_recalculation and not is_closed(order):
+        return [NOT_RECALCULATED]
+    is_settled = _is_edited_and_settled(order, stored)
     amounts = [] if is_settled else _amount_discrepancies(order, stored)
     messages = [*amounts, _status_discrepancy(order, stored)]
     if not is_closed(order):
@@ -78,21 +92,31 @@ def digest(stored: StoredOrder) -> str:
     return digest_of((*facts, *details), length=32)
 
 
-def _is_lowered_and_refunded(order: OrderSnapshot, stored: StoredOrder) -> bool:
-    """Whether the store's total is lower, but only by money that the buyer has got back."""
-    if stored.total is None or stored.currency != order.currency or stored.total >= order.total:
+def _is_edited_and_settled(order: OrderSnapshot, stored: StoredOrder) -> bool:
+    """Whether the store's figures differ only by edits that leave nothing owed to the buyer."""
+    if stored.total is None or stored.currency != order.currency:
         return False
     if order.is_cancelled:
-        return True
-    unwritten = order.refunded + order.refunded_offline - stored.refunded
-    shortfall = order.kept - (stored.total - stored.refunded)
+        return stored.total != order.total
+    matching, collected = Matching(order, stored), order.known_changes.collected
+    paid = (order.kept if order.is_paid else order.total) + collected
+    shortfall = paid + matching.surcharge.rest - (stored.total - stored.refunded)
     rounding = rounding_of(order.currency, len(order.line_items))
-    return unwritten > 0 and 0 <= shortfall <= listed_offline(order, stored) + rounding
+    limit = matching.offline.matched.total() + rounding
+    if matching.surcharge.refund.amount or collected or order.known_lines:
+        # A refunded order that still has unpaid goods must not wait for the packers.
+        is_left = (
+            is_closed(order) and stored.status == StoredStatus.OPEN and matching.surcharge.rest
+        )
+        return not is_left and -rounding <= shortfall <= limit
+    unwritten = order.refunded + order.refunded_offline - stored.refunded
+    return stored.total < order.total and unwritten > 0 and 0 <= shortfall <= limit
 
 
 def shipping_digest(stored: StoredOrder) -> str:
     """Hash more fields. In `digest`, they would make every earlier release's order sync again."""
-    return digest_of((stored.recipient, stored.parcels_status), length=8)
+    goods = filter(None, [stored.lines_version, *(box.version for box in stored.boxes)])
+    return digest_of((stored.recipient, stored.parcels_status, *goods), length=8)
 
 
 def _amount_discrepancies(order: OrderSnapshot, stored: StoredOrder) -> list[str]:

@@ -59,7 +59,9 @@ def packed_units(order: Order, row: StoreOrder, stored: StoredOrder) -> dict[int
 
 
 def _current(order: Order) -> HoldsUpdate:
-    return HoldsUpdate(holds=holds_for_store(order), limits=_limits(order))
+    limits, lines = _limits(order), units_of(order)
+    omitted = {i: lines[i].ordered - lines[i].shipped - count for i, count in limits.items()}
+    return HoldsUpdate(holds=holds_for_store(order), limits=limits, omitted=omitted)
 
 
 def _facts(update: HoldsUpdate) -> dict[str, object]:

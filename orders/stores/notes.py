@@ -6,10 +6,11 @@ from collections.abc import Iterable, Iterator
 
 from orders.accounting.line_items import line_name
 from orders.accounting.replacements import parcel_purpose
+from orders.accounting.store_lines import with_store_names
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.currencies import format_amount, get_currency
 from orders.stores import adjustments
-from orders.stores.compare import is_repaid
+from orders.stores.compare import NOT_RECALCULATED, is_closed, is_repaid, is_shipped_unpaid
 from orders.stores.records import (
     HoldsUpdate,
     Note,
@@ -19,7 +20,7 @@ from orders.stores.records import (
     StoredOrder,
     StoredStatus,
 )
-from orders.stores.refund_matching import excess_deducted
+from orders.stores.refund_matching import Matching, excess_deducted
 from orders.stores.staff_entries import lowered_by, staff_entries
 
 
@@ -30,6 +31,7 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
     restocks = adjustments.unrecorded_restocks(order, stored)
     notes = (
         note_for(order, stored),
+        _payment_due(order, stored),
         *_replaced_refunds(order, stored),
         _refunded_removal(order, stored),
         *(item_notes(order, restocks) if stored.items_reference is None else ()),
@@ -48,13 +50,10 @@ def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
     def refund(amount: int) -> str:
         money = format_amount(amount, order.currency)
         # A refund made at the provider may not have reached Sarvex yet.
-        return (
-            f"Unless the buyer has been refunded already, refund {money} of order"
-            f" {order.order_id} in Sarvex."
-        )
+        return f"Unless the buyer has been refunded already, refund {money} through Sarvex."
 
     if stored.status == StoredStatus.CANCELLED:
-        void = f"To release the buyer's money, void order {order.order_id} in Sarvex."
+        void = "To release the buyer's money, void the order in Sarvex."
         advice = (
             refund(order.kept - order.refunded_offline - order.disputed) if order.is_paid else void
         )
@@ -65,7 +64,7 @@ def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
     if unpaid <= 0:
         return None
     capture = (
-        f"The payment is not captured yet. In Sarvex, void order {order.order_id} or capture"
+        "The payment is not captured yet. In Sarvex, void the order or capture"
         f" {format_amount(unpaid, order.currency)} less."
     )
     advice = refund(unpaid) if order.is_paid else capture
@@ -76,15 +75,36 @@ def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
     )
 
 
+def _payment_due(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
+    if is_shipped_unpaid(order, stored):
+        text = (
+            "This order has shipped, but the payment is only authorised. Capture it in Sarvex"
+            " before the authorisation expires, unless Sarvex is set to capture shipped orders."
+        )
+        return Note(reference="shipped unpaid", text=text, url=order.url)
+    if stored.edits and stored.edits.needs_recalculation:
+        return Note(reference=f"recalculate {stored.lines_version}", text=NOT_RECALCULATED)
+    if is_closed(order) or not (stored.edits and (due := Matching(order, stored).surcharge.rest)):
+        return None
+    money = format_amount(due, order.currency)
+    text = (
+        f"The buyer owes {money} for the changes made here, which Sarvex does not charge. Collect"
+        " it and record that in Sarvex, or lower the price."
+    )
+    return Note(reference=f"due {money}", text=text, url=order.url)
+
+
 def holds_note(order: OrderSnapshot, update: HoldsUpdate) -> Note:
     """Describe all current holds, so that staff need to read only the newest note."""
     limits = []
     for index, count in update.limits.items():
-        name = line_name(order.line_items[index])
-        limits.append(f"Pack only {count} × {name}." if count else f"Do not pack {name}.")
+        ordered = order.line_items[index]["quantity"]
+        if omitted := update.omitted.get(index, ordered - count):
+            units = _items(order, [{"index": index, "quantity": omitted}])
+            limits.append(f"Leave out {units}{f' of the {ordered} ordered' * (omitted < ordered)}.")
     if update.holds:
         sentences = ["On hold in Sarvex: do not ship.", *(hold.message for hold in update.holds)]
-    elif len(limits) == len(order.line_items) and not any(update.limits.values()):
+    elif len(update.limits) == len(order.line_items) and not any(update.limits.values()):
         sentences = ["Nothing is left to ship."]
     elif limits:
         sentences = ["The order can ship without the items whose refund is pending or has failed."]
@@ -208,6 +228,5 @@ def _describe(order: OrderSnapshot, parcel: Parcel) -> str:
 
 
 def _items(order: OrderSnapshot, units: Iterable[ItemQuantity]) -> str:
-    return ", ".join(
-        f"{item['quantity']} × {line_name(order.line_items[item['index']])}" for item in units
-    )
+    lines = with_store_names(order.line_items, order.known_lines)
+    return ", ".join(f"{item['quantity']} × {line_name(lines[item['index']])}" for item in units)

@@ -11,7 +11,7 @@ from orders.accounting.order_account import RefundPart
 from orders.accounting.shipping_holds import Hold
 from orders.accounting.store_changes import StoreChanges
 from orders.base.digests import digest_of
-from orders.base.order_items import Parcel
+from orders.base.order_items import Parcel, StoreLine
 from orders.stores.quotes import Quote
 
 # Stores have their own codes for states and territories, so those are not compared.
@@ -79,12 +79,14 @@ class ItemsUpdate:
 class HoldsUpdate:
     """Nothing may ship while there are `holds`. Every change has a new `reference`.
 
-    `limits` maps a line's index to the maximum number of units left to pack.
+    `limits` maps a line's index to the maximum number of units left to pack, and `omitted` to the
+    number of its ordered units that must stay out.
     """
 
     reference: str = ""
     holds: tuple[Hold, ...]
     limits: dict[int, int]
+    omitted: dict[int, int] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -157,6 +159,7 @@ class OrderSnapshot:
     offline_parts: tuple[RefundPart, ...] = ()
     # The staff's changes as of the last sync.
     known_changes: StoreChanges = field(default_factory=StoreChanges)
+    known_lines: tuple[StoreLine, ...] = ()
     # Whether the store's final parcel left out units that the buyer is still owed.
     is_shipped_short: bool = False
     shipping: ShippingUpdate | None = None
@@ -203,7 +206,8 @@ class StaffEdits:
 
     `shipping` is the amount that they took off the shipping and fees in either way, with its tax.
     `amounts` has what they took off each line and then the shipping, with tax: under the store's
-    key for each of their refunds, and under "total" for their edits.
+    key for each of their refunds, and under "total" for their edits. Units that they exchanged
+    for other goods are not `removed`, since their money stays.
     """
 
     removed: dict[int, int] = field(default_factory=dict)
@@ -211,6 +215,10 @@ class StaffEdits:
     shipping: int = 0
     fees: dict[str, int] = field(default_factory=dict)  # the fees in `shipping`, by name
     amounts: dict[str, list[int]] = field(default_factory=dict)
+    has_additions: bool = False  # of goods or charges
+    needs_recalculation: bool = False  # the total lacks an added item or its tax
+    lines: tuple[StoreLine, ...] = ()  # in the form of `Order.store_lines`
+    has_other_lines: bool = False  # whether staff changed a product or a quantity
 
     def units(self, index: int) -> int:
         return self.removed.get(index, 0) + self.refunded.get(index, 0)
@@ -225,6 +233,7 @@ class StoredParcel:
     carrier: str | None = None
     tracking_number: str | None = None
     tracking_url: str | None = None
+    goods: dict[str, int] = field(default_factory=dict)  # its units by the store's key of each line
 
     @property
     def tracking(self) -> dict[str, str | None]:
@@ -275,6 +284,10 @@ class StoredOrder:
     refunds: tuple[Refund, ...] = ()
     carrier: str | None = None
     tracking_number: str | None = None
+    # Every tracking number on the order itself, oldest first, if the store can have several.
+    boxes: tuple[StoredParcel, ...] = field(default=(), compare=False, repr=False)
+    # Changes with the store's lines, if it lists them.
+    lines_version: str = field(default="", compare=False, repr=False)
     # The key of a status whose meaning the connector does not know. `status` is then `OPEN`.
     custom_status: str = ""
     # The id of Sarvex's parcel that the store has emailed the buyer about, with its tracking.

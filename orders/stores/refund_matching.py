@@ -14,6 +14,7 @@ from itertools import accumulate
 from orders.accounting.order_account import OFFLINE, RefundPart
 from orders.accounting.store_changes import (
     BOUNCED,
+    SURCHARGE,
     entry_of,
     line_of,
     on_line,
@@ -21,7 +22,7 @@ from orders.accounting.store_changes import (
     rounding_of,
 )
 from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
-from orders.stores.staff_entries import TOTAL, entry_parts, lowered_by
+from orders.stores.staff_entries import TOTAL, entry_parts, total_change
 
 
 @dataclass(slots=True)
@@ -74,13 +75,16 @@ class Matching:
         unrequested = [each for each in self.repayments if not each.refund.is_store_request]
         self._match_exactly(self.repayments, self.unpaid)
         self._match_exactly(unrequested, self.mistakes)
+        added = total_change(order, stored).surcharge
+        self.surcharge = Repayment(Refund(reference=SURCHARGE, amount=added), added)
+        self.surcharge.take(self.unpaid, [key for key in self.unpaid if key != BOUNCED])
         self._match_loosely(self.unpaid)
         self._match_loosely(self.mistakes)
 
     def lost(self, repayment: Repayment) -> int:
         """Return the amount whose match has gone from the store since the last sync."""
-        earlier = self._order.known_changes.matches.get(repayment.refund.reference, {})
-        return max(min(sum(earlier.values()) - repayment.matched.total(), repayment.rest), 0)
+        earlier = self._order.known_changes.paid_by(repayment.refund.reference)
+        return max(min(earlier - repayment.matched.total(), repayment.rest), 0)
 
     def _keep_known(self) -> Counter[str]:
         """Repeat the earlier matches, and return the mistakes."""
@@ -157,7 +161,7 @@ class Matching:
         refund, known = repayment.refund, self._order.known_changes
         if repayment is self.offline:  # only money that was paid after the entries were made
             is_later = known.entries and not _lines(refund)
-            earlier = known.unlisted + sum(known.matches.get(OFFLINE, {}).values())
+            earlier = known.unlisted + known.paid_by(OFFLINE)
             return refund.amount - max(earlier, repayment.matched.total()) if is_later else 0
         if repayment.matched and repayment.rest <= self._rounding:
             return repayment.rest
@@ -190,7 +194,8 @@ def listed_offline(order: OrderSnapshot, stored: StoredOrder) -> int:
 def excess_deducted(order: OrderSnapshot, stored: StoredOrder) -> int:
     """Return how much the store has taken off the order that the buyer has not got back."""
     repaid = order.refunded + listed_offline(order, stored)
-    return stored.refunded + lowered_by(order, stored) - repaid
+    lowered, surcharge = total_change(order, stored)
+    return stored.refunded + lowered - surcharge - repaid
 
 
 def outdated_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
@@ -201,7 +206,8 @@ def outdated_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
     if order.kept <= 0:
         return []
     matching, rounding = Matching(order, stored), rounding_of(order.currency, len(order.line_items))
-    lowered = Counter({key: n for key, n in matching.unpaid.items() if entry_of(key) == TOTAL})
+    unpaid = matching.unpaid + matching.surcharge.matched
+    lowered = Counter({key: n for key, n in unpaid.items() if entry_of(key) == TOTAL})
     outdated = []
     for each in matching.refunds:
         if matching.recorded[each.refund.reference]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 from datetime import timedelta
 
@@ -30,6 +31,7 @@ from orders.stores.retry_schedule import AFTER_REJECTION, backoff
 from orders.stores.shipments import apply_shipment
 from orders.stores.snapshots import is_shipped_short, snapshot_of
 from orders.stores.staff_changes import sync_staff_changes
+from orders.stores.staff_events import address_changed, report_if_shipped_unpaid
 
 State = StoreOrder.State
 
@@ -41,11 +43,17 @@ WAITING = "The store did not confirm a write. Sarvex is checking for it before i
 
 @transaction.atomic(durable=True)
 def record_copy(
-    lease: Lease, snapshot: OrderSnapshot, stored: StoredOrder | None, *, lacks_note: bool = False
+    lease: Lease,
+    snapshot: OrderSnapshot,
+    stored: StoredOrder | None,
+    *,
+    lacks_note: bool = False,
+    announced: Collection[str] = (),
 ) -> None:
     """End a sync that wrote everything, except perhaps a note for the store's staff.
 
-    The order stays due if it changed meanwhile, or `lacks_note`.
+    The order stays due if it changed meanwhile, or `lacks_note`. The store has told the buyer of
+    the `announced` refunds.
     """
     order = locks.order(lease.row.order_id)
     row = lease.own_row.select_for_update(no_key=True).first()
@@ -56,7 +64,8 @@ def record_copy(
         _apply_store_changes(order, row, stored)
         if row.holds and order.shipping_address != snapshot.shipping_address:
             is_current = False  # the store's address may have ended a hold
-    sync_staff_changes(order, snapshot, stored, origin=_origin())
+    sync_staff_changes(order, snapshot, stored, announced=announced, origin=_origin())
+    report_if_shipped_unpaid(order, snapshot, stored)
     if stored is None or stored.is_paid or stored.status != StoredStatus.OPEN:
         _end_holds(order)
     if stored is not None:
@@ -65,7 +74,11 @@ def record_copy(
         row.lacks_items = snapshot.items is not None and stored.items_reference is None
     now = timezone.now()
     if is_current:
-        snapshot = replace(snapshot, is_shipped_short=is_shipped_short(order))
+        snapshot = replace(
+            snapshot,
+            is_shipped_short=is_shipped_short(order),
+            known_lines=tuple(order.store_lines or ()),
+        )
         row.state, row.detail = verdict(snapshot, stored)
         row.synced_sequence, row.synced_at, row.pending_since = order.event_sequence, now, None
     elif row.state in (State.SYNCED, State.PENDING):
@@ -154,7 +167,19 @@ def _apply_store_changes(order: Order, row: StoreOrder, stored: StoredOrder) -> 
     _apply_order_number(order, stored)
     sync_stored_address(order, stored.address, now=timezone.now())
     apply_address(order, stored, origin=_origin())
+    _apply_lines(order, stored)
     apply_shipment(order, row, stored, origin=_origin())
+
+
+def _apply_lines(order: Order, stored: StoredOrder) -> None:
+    """Lines that a parcel refers to stay, also if staff have undone their changes."""
+    if stored.edits is None:
+        return
+    is_needed = stored.edits.has_other_lines or any("store_items" in p for p in order.parcels or ())
+    lines = list(stored.edits.lines) if is_needed else None
+    if lines != order.store_lines:
+        order.store_lines = lines
+        write(events.order_updated(order, origin=_origin()))
 
 
 def _apply_order_number(order: Order, stored: StoredOrder) -> None:
@@ -178,7 +203,7 @@ def apply_address(order: Order, stored: StoredOrder, *, origin: Origin) -> None:
         return
     order.shipping_address = edit.address
     previous, changed = {"shipping_address": address}, {"shipping_address": edit.address}
-    write(record_correction(order, previous, changed, origin=origin))
+    write([*record_correction(order, previous, changed, origin=origin), address_changed(order)])
 
 
 def _lacks_correction(order: Order, stored: StoredOrder, origin: Origin) -> bool:

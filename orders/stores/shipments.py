@@ -8,9 +8,12 @@ from dataclasses import replace
 from typing import Any, cast
 
 from idempotency.rows import Rows, write
+from orders.accounting.order_account import account_of
 from orders.accounting.order_units import digital_lines, parcels_of, units_of
 from orders.accounting.owed_units import owed_units
 from orders.accounting.shipping_holds import shipping_holds
+from orders.accounting.store_changes import rounding_of
+from orders.accounting.store_lines import goods_in, unpacked_goods
 from orders.base import storable
 from orders.base.erased import may_be_erased
 from orders.base.order_items import Parcel
@@ -25,7 +28,8 @@ from orders.payments.effects.shipping_corrections import record_correction, set_
 from orders.search.searchable_fields import shipping_search
 from orders.stores.holds import packed_units
 from orders.stores.records import StoredOrder, StoredParcel, StoredStatus
-from orders.stores.snapshots import has_final_parcel
+from orders.stores.refund_matching import excess_deducted
+from orders.stores.snapshots import has_final_parcel, snapshot_of
 from orders.stores.staff_requests import returned_units
 
 
@@ -63,8 +67,12 @@ def _apply_parcel(
     units &= Counter({line.index: line.unshipped for line in units_of(order)})
     number = stored.tracking_number
     is_extra_box = not known and parcels_of(order) and number and _is_new(order, number)
-    if units or is_extra_box:
-        rows = _ship(order, units, origin, **stored.tracking)
+    positions = {line["id"]: position for position, line in enumerate(order.store_lines or ())}
+    goods = Counter({positions[key]: n for key, n in stored.goods.items() if key in positions})
+    goods -= Counter(quantities_of(item for parcel in known for item in goods_in(parcel)))
+    goods &= unpacked_goods(order)
+    if units or goods or is_extra_box:
+        rows = _ship(order, units, origin, stored, goods)
         set_parcel(order, cast("Parcel", {**parcels_of(order)[-1], **link}))
         write(rows)
 
@@ -90,7 +98,7 @@ def _correct(
     changed = {
         name: value
         for name, value in stored.tracking.items()
-        if value != old[name] and (value or "stored_id" in parcel)
+        if value != old[name] and (value or "stored_id" in parcel or not link)
     }
     set_parcel(order, cast("Parcel", {**old, **changed, **link}))
     if not changed:
@@ -103,27 +111,48 @@ def _correct(
 
 
 def _apply_remainder(order: Order, row: StoreOrder, stored: StoredOrder, origin: Origin) -> None:
+    """The store does not say which box has what, so the first has the items."""
     carrier = storable.text(stored.carrier, max_length=100) or None
     number = storable.text(stored.tracking_number, max_length=200) or None
-    if number and not _is_new(order, number):  # it belongs to an earlier parcel
-        carrier = number = None
+    boxes = stored.boxes or [
+        StoredParcel(id="", quantities={}, carrier=carrier, tracking_number=number)
+    ]
+    if may_be_erased(order.buyer, order.shipping_address):
+        boxes = [replace(box, tracking_url=None) for box in boxes]
+    new = [box for box in boxes if not box.tracking_number or _is_new(order, box.tracking_number)]
     from_store = [parcel for parcel in parcels_of(order) if parcel.get("source") == "store"]
     if not has_final_parcel(order):
-        if units := _remaining_units(order, row, stored):
-            write(_ship(order, units, origin, carrier=carrier, tracking_number=number))
-            return
-        if from_store and order.status != Order.Status.SHIPPED:
+        units, goods = _remaining_units(order, row, stored), unpacked_goods(order)
+        if units or (goods and not parcels_of(order)):
+            box = new.pop(0) if new else StoredParcel(id="", quantities={})
+            write(_ship(order, units, origin, box, goods))
+        elif from_store and order.status != Order.Status.SHIPPED:
             # The units that were left out have not shipped, even if staff delete their refund.
             set_parcel(order, {**from_store[-1], "is_final": True})
             write(events.order_updated(order, origin=origin))
-    if number and (from_store or order.status == Order.Status.SHIPPED):
-        _add_tracking(order, carrier, number, origin)
+    if has_final_parcel(order) or order.status == Order.Status.SHIPPED:
+        for box in new:
+            if box.tracking_number and _is_new(order, box.tracking_number):
+                _add_box(order, box, stored, origin)
+
+
+def _add_box(order: Order, box: StoredParcel, stored: StoredOrder, origin: Origin) -> None:
+    """A new number takes the place of a missing one, or of one that the store no longer lists."""
+    parcels, listed = parcels_of(order), [each.tracking_number for each in stored.boxes]
+    unlinked = (each for each in parcels if "source" in each and "stored_id" not in each)
+    mistyped = next((each for each in unlinked if each["tracking_number"] not in listed), None)
+    if not (parcels[-1]["tracking_number"] or "replaces" in parcels[-1]):
+        _add_tracking(order, box, origin)
+    elif mistyped and 0 < len(listed) <= len(parcels):
+        _correct(order, mistyped, box, {}, origin)
+    elif listed:
+        write(_ship(order, {}, origin, box, {}))
 
 
 def _remaining_units(order: Order, row: StoreOrder, stored: StoredOrder) -> Mapping[int, int]:
     """Leave out the units that the store's order no longer has."""
     units, lines = Counter(packed_units(order, row, stored)), units_of(order)
-    if stored.quantities is not None:
+    if stored.quantities is not None and not _is_even_exchange(order, stored):
         kept = Counter(stored.quantities) + returned_units(order, stored)
         units &= Counter({line.index: kept[line.index] - line.fulfilled for line in lines})
     if stored.parcels:  # staff listed what they packed, and left out any units being refunded
@@ -134,35 +163,44 @@ def _remaining_units(order: Order, row: StoreOrder, stored: StoredOrder) -> Mapp
     return units
 
 
+def _is_even_exchange(order: Order, stored: StoredOrder) -> bool:
+    """Whether the money for any missing units has bought other goods, so that none goes back."""
+    account = account_of(order)
+    if not order.store_lines or account.may_ship_unpaid or account.has_free_units:
+        return False
+    rounding = rounding_of(order.currency, len(order.line_items))
+    return (
+        excess_deducted(snapshot_of(order), stored) <= rounding and not order.amount_refund_pending
+    )
+
+
 def _ship(
     order: Order,
     units: Mapping[int, int],
     origin: Origin,
-    *,
-    carrier: str | None,
-    tracking_number: str | None,
-    tracking_url: str | None = None,
+    box: StoredParcel,
+    goods: Mapping[int, int],
 ) -> Rows:
     holds = shipping_holds(order)
     rows = override_entries(order, holds, despite=[hold.code for hold in holds], origin=origin)
     return rows + balance.ship(
         order,
-        carrier,
-        tracking_number,
+        box.carrier,
+        box.tracking_number,
         quantities=units,
-        tracking_url=tracking_url,
+        tracking_url=box.tracking_url,
+        goods=goods,
         is_from_store=True,
         origin=origin,
     )
 
 
-def _add_tracking(order: Order, carrier: str | None, number: str, origin: Origin) -> None:
-    last = parcels_of(order)[-1]
-    if last["tracking_number"] or "replaces" in last:
-        return
-    order.carrier, order.tracking_number = carrier or last["carrier"], number
+def _add_tracking(order: Order, box: StoredParcel, origin: Origin) -> None:
+    last, number = parcels_of(order)[-1], box.tracking_number
+    order.carrier, order.tracking_number = box.carrier or last["carrier"], number
     if order.parcels:
-        set_parcel(order, {**last, "carrier": order.carrier, "tracking_number": number})
+        given = {name: value for name, value in box.tracking.items() if value}
+        set_parcel(order, cast("Parcel", {**last, **given}))
     order.search = shipping_search(order)
     facts = {"carrier": order.carrier, "tracking_number": number}
     entry = audit_entries.of_order(order, "add_tracking", origin=origin, handler_response=facts)

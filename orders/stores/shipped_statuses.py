@@ -22,16 +22,18 @@ def with_shipped_status(store: Store, stored: StoredOrder) -> StoredOrder:
 
 
 def set_shipped_statuses(
-    store: Store, statuses: Collection[str], *, actor: str, now: datetime
+    store: Store, statuses: Collection[str], *, captures: bool = False, actor: str, now: datetime
 ) -> None:
-    """Replace the statuses, and read the unshipped orders again. No transaction may be open."""
+    """Replace the settings, and read the unshipped orders again. No transaction may be open."""
     rows, after = Store.objects.filter(id=store.id), sorted(statuses)
     with transaction.atomic(durable=True):
-        before = rows.select_for_update(no_key=True).get().shipped_statuses or []
-        if before == after:
+        saved = rows.select_for_update(no_key=True).get()
+        before = saved.shipped_statuses or []
+        if (before, saved.captures_shipped) == (after, captures):
             return
-        rows.update(shipped_statuses=after)
-        facts, action = {"before": before, "after": after}, "set_shipped_statuses"
+        rows.update(shipped_statuses=after, captures_shipped=captures)
+        action = "set_shipped_statuses"
+        facts = {"before": before, "after": after, "captures_shipped": captures}
         record(
             [change_entry(action, actor=actor, now=now, facts=facts, merchant_id=store.merchant_id)]
         )

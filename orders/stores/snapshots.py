@@ -62,6 +62,7 @@ def snapshot_of(
         refunded_offline=order.amount_refunded_offline,
         offline_parts=offline_parts(order),
         known_changes=StoreChanges.of(order),
+        known_lines=tuple(order.store_lines or ()),
         is_shipped=order.status == Order.Status.SHIPPED,
         is_shipped_short=is_shipped_short(order),
         shipping=shipping,

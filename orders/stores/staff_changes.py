@@ -1,19 +1,21 @@
-"""Follow the refunds, removals and cancellations of a store's staff. Nothing here moves money."""
+"""Keep the amount that is owed after the changes of a store's staff. Nothing here moves money."""
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 from datetime import timedelta
 
 from django.db.models.functions import Now
 
 from idempotency.rows import write
-from orders.accounting.store_changes import StoreChanges, amount_unpaid, on_line
+from orders.accounting.store_changes import StoreChanges, amount_due, amount_unpaid, on_line
 from orders.base.shares import prorate
+from orders.core import mail_events
 from orders.core.audit_entries import Origin
 from orders.core.events import order_updated
 from orders.core.noted_holds import update_refund_request_holds
-from orders.mails.store_notices import changed_in_store
+from orders.mails.store_notices import added_in_store, changed_in_store
 from orders.models import Order, RefundRequest, Store, StoreOrder
 from orders.models.refund_requests import MAX_UNSENT_AGE
 from orders.stores.adjustments import CODES
@@ -23,20 +25,26 @@ from orders.stores.records import OrderSnapshot, Progress, StoredOrder, StoredSt
 from orders.stores.refund_matching import Matching, outdated_refunds
 from orders.stores.registry import connector_for
 from orders.stores.snapshots import snapshot_of
-from orders.stores.staff_entries import lowered_by, staff_entries
+from orders.stores.staff_entries import paid_for_total, staff_entries, total_change
 from orders.stores.staff_requests import update_request
 
 RESYNC_AFTER = timedelta(minutes=5)
 
 
 def sync_staff_changes(
-    order: Order, snapshot: OrderSnapshot, stored: StoredOrder | None, *, origin: Origin
+    order: Order,
+    snapshot: OrderSnapshot,
+    stored: StoredOrder | None,
+    *,
+    announced: Collection[str] = (),
+    origin: Origin,
 ) -> None:
     """Update the locked order's changes, request and holds, and tell its managers of new ones.
 
     Without a copy, the changes stand as last read: staff often delete an order that they cancelled.
     """
     before = changes = StoreChanges.of(order)
+    due = amount_due(order)
     if stored and stored.status != StoredStatus.DELETED:
         # A manager may have closed the request during the sync.
         paid = order.amount_refunded_offline
@@ -55,6 +63,11 @@ def sync_staff_changes(
     is_new = has_grown or (changes.is_cancelled and not before.is_cancelled)
     if (waiting and not earlier) or (is_new and (amount_unpaid(order) or order.is_free)):
         rows += changed_in_store(order, waiting)
+    if amount_due(order) > due:
+        rows += added_in_store(order)
+    for reference in changes.matches.keys() - {*before.matches, *announced}:
+        if paid_for_total(changes.matches[reference]):  # so the store lists no refund for it
+            rows += mail_events.refund_unannounced(order, reference)
     write(rows)
 
 
@@ -85,7 +98,7 @@ def resync_unsettled(store: Store) -> None:
 
 def _changes_in(order: OrderSnapshot, stored: StoredOrder) -> StoreChanges:
     known, entries = order.known_changes, staff_entries(order, stored)
-    deducted = stored.refunded + lowered_by(order, stored)
+    lowered, surcharge = total_change(order, stored)
     # A store may set Refunded without listing a refund. Sarvex itself cancels to return codes.
     is_marked = stored.status == StoredStatus.REFUNDED and stored.refunded < (stored.total or 0)
     # Deleting a full refund leaves that status behind, and takes the refund back.
@@ -95,14 +108,16 @@ def _changes_in(order: OrderSnapshot, stored: StoredOrder) -> StoreChanges:
         and stored.adjustments.get(CODES) != Progress.STARTED
         and not is_closed(order)
     )
-    if not (is_cancelled or entries):
+    if not (is_cancelled or entries or surcharge or known.collected):
         return StoreChanges()
     matching = Matching(order, stored)
-    matched = (each for each in matching.repayments if each.matched)
+    matched = (each for each in (*matching.repayments, matching.surcharge) if each.matched)
     return StoreChanges(
         is_cancelled=is_cancelled,
         entries=entries,
-        deducted=deducted,
+        deducted=stored.refunded + lowered,
+        surcharge=surcharge,
+        collected=known.collected,
         unlisted=matching.offline.rest if entries else 0,
         matches={each.refund.reference: dict(each.matched) for each in matched},
         unpaid=dict(+matching.unpaid),

@@ -1,33 +1,79 @@
-"""The amounts that a store's staff took off an order. Pure functions."""
+"""The amounts that a store's staff took off an order, or added to it. Pure functions."""
 
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Mapping
+from typing import NamedTuple
 
-from orders.accounting.store_changes import part_key, rounding_of
+from orders.accounting.order_account import OFFLINE
+from orders.accounting.store_changes import entry_of, part_key, rounding_of
 from orders.currencies import get_currency
-from orders.stores.records import OrderSnapshot, StoredOrder
+from orders.stores.records import OrderSnapshot, StaffEdits, StoredOrder
 
 TOTAL = "total"
 
 
-def lowered_by(order: OrderSnapshot, stored: StoredOrder) -> int:
-    """Return the amount by which staff lowered the total.
+class TotalChange(NamedTuple):
+    lowered: int = 0
+    surcharge: int = 0
 
-    A lower total alone is no proof: a store may round it, or not have added the order up yet.
+
+def total_change(order: OrderSnapshot, stored: StoredOrder) -> TotalChange:
+    """Return the amounts by which staff lowered and raised the total.
+
+    Another total alone is no proof: a store may round it, or not have added the order up yet.
+    A reduction that the buyer has got back stands, so whatever staff add later is a surcharge.
     """
     if stored.total is None or stored.currency != order.currency:
-        return 0
-    lowered = max(order.total - stored.total, 0)
-    if stored.edits is None:
-        return lowered if lowered == order.known_changes.entries.get(TOTAL) else 0
+        return TotalChange()
+    known, edits = order.known_changes, stored.edits
+    gap = order.total + known.collected - stored.total
+    if edits is None:
+        last = TotalChange(known.entries.get(TOTAL, 0), known.surcharge)
+        return last if gap == last.lowered - last.surcharge else TotalChange()
+    repaid = _repaid_reduction(order, edits)
+    if edits.needs_recalculation:
+        return TotalChange(repaid)
     rounding = rounding_of(order.currency, len(order.line_items))
     if order.quote is None:  # the store may have no decimals
         rounding = max(
             rounding, (len(order.line_items) + 2) * 10 ** get_currency(order.currency).exponent // 2
         )
-    is_repriced = lowered > rounding and (stored.is_paid or stored.edits.shipping)
-    return lowered if is_repriced or any(stored.edits.removed.values()) else 0
+    is_repriced = gap > rounding and (stored.is_paid or edits.shipping or edits.has_additions)
+    if not (edits.has_additions if gap < 0 else is_repriced or any(edits.removed.values())):
+        gap = 0
+    if repaid - gap > rounding:
+        return TotalChange(repaid, repaid - gap)
+    return TotalChange(max(gap, 0))
+
+
+def lowered_by(order: OrderSnapshot, stored: StoredOrder) -> int:
+    return total_change(order, stored).lowered
+
+
+def paid_for_total(parts: Mapping[str, int]) -> int:
+    """Return how much of a refund's match is for a lowered total."""
+    return sum(amount for key, amount in parts.items() if entry_of(key) == TOTAL)
+
+
+def refunded_lines(order: OrderSnapshot) -> list[int]:
+    """Return the indexes of the lines whose units are all paid back, while the order goes on."""
+    refunds = order.items.refunds if order.items else order.refunds
+    splits = list(filter(None, [order.offline_parts, *(refund.parts for refund in refunds)]))
+    return [
+        index
+        for index, item in enumerate(order.line_items)
+        if order.kept > 0 and sum(parts[index].quantity for parts in splits) >= item["quantity"]
+    ]
+
+
+def _repaid_reduction(order: OrderSnapshot, edits: StaffEdits) -> int:
+    matches = order.known_changes.matches
+    references = {OFFLINE, *(refund.reference for refund in order.refunds)}
+    matched = sum(paid_for_total(matches.get(reference, {})) for reference in references)
+    deleted = refunded_lines(order) if edits.has_additions else ()
+    return max(matched, sum(edits.amounts[TOTAL][index] for index in deleted))
 
 
 def staff_entries(order: OrderSnapshot, stored: StoredOrder) -> dict[str, int]:

@@ -9,22 +9,25 @@ from math import ceil
 from idempotency.rows import track_changes, write
 from orders.accounting.order_account import account_of
 from orders.accounting.order_units import parcels_of, units_of
+from orders.accounting.refund_records import read_account
 from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.shipping_holds import Code, Hold, shipping_holds
 from orders.accounting.store_changes import (
     StoreChanges,
     amount_unpaid,
     on_line,
+    part_key,
     rounding_of,
 )
 from orders.core import audit_entries
 from orders.core.audit_entries import Origin
 from orders.core.request_results import units_in_open_return
 from orders.core.rules.fee_rules import allocate_fees
-from orders.core.rules.item_rules import ItemChoice, plan_item_refund, value_of
+from orders.core.rules.item_rules import ItemChoice, plan_item_refund, total_of
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import STORE, new_refund_request_id
 from orders.stores.records import StaffEdits, StoredOrder
+from orders.stores.staff_entries import TOTAL
 
 OUTDATED = "The order or its refunds have changed."
 
@@ -36,7 +39,17 @@ def holds_for_store(order: Order) -> tuple[Hold, ...]:
         waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING)
         if not waiting.exclude(asked_by=STORE).exists():
             own.add(Code.REFUND_TO_APPROVE)
+        if _store_shows_unassigned(order):
+            own.add(Code.AMOUNT_UNASSIGNED)
     return tuple(hold for hold in shipping_holds(order) if hold.code not in own)
+
+
+def _store_shows_unassigned(order: Order) -> bool:
+    """Whether all money without items pays for the staff's changes, or will once it is matched."""
+    account, changes = read_account(order), StoreChanges.of(order)
+    matched = sum(min(changes.paid_by(r.reference), r.unassigned) for r in account.unassigned)
+    unsynced = max(sum(changes.unpaid.values()) - amount_unpaid(order), 0)
+    return account.amount_unassigned <= matched + unsynced
 
 
 def returned_units(order: Order, stored: StoredOrder) -> Counter[int]:
@@ -132,12 +145,26 @@ def _items(order: Order, stored: StoredOrder | None, amount: int) -> ItemChoice 
     shipping = min(on_line(changes.unpaid, len(account.lines)), account.left[-1], rest)
     if shipping > rounding:
         items = allocate_fees(order, replace(items, shipping=shipping), stored.edits.fees)
+    items = _with_lower_prices(order, items, amount)
     value = _value(order, items)
     return replace(items, is_goodwill=amount > value) if value else None
 
 
+def _with_lower_prices(order: Order, items: ItemChoice, amount: int) -> ItemChoice:
+    """Add the money off lines that staff made cheaper, or exchanged for something cheaper."""
+    unpaid, left = StoreChanges.of(order).unpaid, account_of(order).left
+    lines = plan_item_refund(order, items)["lines"] if items.quantities else []
+    prices, rest = {line["index"]: line["amount"] for line in lines}, amount - _value(order, items)
+    amounts = {}
+    for index in range(len(order.line_items)):
+        lowered = min(unpaid.get(part_key(TOTAL, index), 0), left[index]) - prices.get(index, 0)
+        if (share := min(lowered, rest)) > rounding_of(order.currency, len(order.line_items)):
+            amounts[index], rest = share, rest - share
+    return replace(items, amounts=amounts)
+
+
 def _value(order: Order, items: ItemChoice) -> int:
-    return 0 if items.is_everything else value_of(order, plan_item_refund(order, items))
+    return 0 if items.is_everything else total_of(order, items)
 
 
 def _save(request: RefundRequest, action: str, reason: str, origin: Origin) -> None:

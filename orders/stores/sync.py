@@ -35,7 +35,7 @@ from orders.stores.base import (
     WriteRejected,
     WriteUnconfirmed,
 )
-from orders.stores.compare import is_edited, unrecorded_refunds
+from orders.stores.compare import is_edited, shipping_digest, unrecorded_refunds
 from orders.stores.holds import holds_update
 from orders.stores.leases import Lease
 from orders.stores.notes import holds_note, notes_for, restock_note
@@ -50,7 +50,7 @@ from orders.stores.records import (
 )
 from orders.stores.refund_matching import outdated_refunds
 from orders.stores.registry import connector_for
-from orders.stores.return_notes import return_notes
+from orders.stores.request_notes import request_notes
 from orders.stores.shipped_statuses import with_shipped_status
 from orders.stores.transport import time_limit
 
@@ -76,7 +76,8 @@ def sync_order(lease: Lease, database: Database) -> None:
         stored = sync.run(connector_for(lease.row.store))
         stored = stored and sync.with_details(stored)
         lacks_note = stored is not None and not sync.write_notes(stored)
-        database(partial(results.record_copy, lease, sync.order, stored, lacks_note=lacks_note))
+        record = partial(results.record_copy, lease, sync.order, stored, lacks_note=lacks_note)
+        database(partial(record, announced=sync.recorded_refunds))
     except writes.LeaseLost:
         log.warning("store_lease_lost", order=lease.row.order_id)
     except WriteMayBeRunning:
@@ -98,6 +99,7 @@ class _Sync:
         self.order = database(lease.snapshot)
         self.stored: StoredOrder | None = None
         self._has_holds_note = True
+        self.recorded_refunds: set[str] = set()  # as the sync found them
 
     def run(self, connector: Connector) -> StoredOrder | None:
         """Return the updated copy, or None if the store has permanently deleted it."""
@@ -105,6 +107,7 @@ class _Sync:
         stored = self.stored = self._find_or_create()
         if stored is None or stored.status == StoredStatus.DELETED:
             return stored
+        self.recorded_refunds = {refund.reference for refund in stored.refunds}
         if stored.hold_status == HoldStatus.RELEASED and isinstance(connector, HoldReleases):
             stored = self._write("release", partial(connector.record_release, self.order, stored))
         stored = with_shipped_status(self._lease.row.store, stored)
@@ -131,9 +134,13 @@ class _Sync:
             return None
 
     def with_lines(self, stored: StoredOrder) -> StoredOrder:
-        """Read the lines of a copy that has shipped, or that the store's staff have edited."""
+        """Read the lines of a copy that has shipped, or that the store's staff may have edited."""
         is_needed = stored.status == StoredStatus.SHIPPED or is_edited(self.order, stored)
         is_needed = is_needed or adjustments.may_repeat_restock(self.order)
+        row = self._lease.row
+        is_needed = is_needed or bool(
+            row.stored_id and row.shipping_digest != shipping_digest(stored)
+        )
         if is_needed and stored.edits is None and isinstance(self._connector, OrderLines):
             stored = self.stored = self._connector.read_lines(self.order, stored)
         return stored
@@ -145,8 +152,7 @@ class _Sync:
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
             stored = self._write(writes.PAY, partial(connector.record_payment, order, stored))
-        has_entries = is_edited(order, stored) or order.known_changes.entries
-        if has_entries or adjustments.may_repeat_restock(order):
+        if is_edited(order, stored) or adjustments.may_repeat_restock(order):
             stored = self._without_outdated_refunds(self.with_lines(stored))
         # Restocks come first, since a fully refunded copy accepts none.
         refunds = [*self._due_restocks(stored), *unrecorded_refunds(order, stored)]
@@ -226,7 +232,7 @@ class _Sync:
         """Return False if a note is unwritten. A note's failure must not hide the sync's result."""
         notes = notes_for(self.order, stored)
         if stored.status != StoredStatus.DELETED and isinstance(self._connector, OrderNotes):
-            notes += self._database(partial(return_notes, self._lease.row.order, self.order.url))
+            notes += self._database(partial(request_notes, self._lease.row.order, self.order.url))
         return self._has_holds_note and all(self._write_note(stored, note) for note in notes)
 
     def _write_note(self, stored: StoredOrder, note: Note) -> bool:

@@ -34,6 +34,7 @@ from orders.ui.snapshots import writes_on_get
 from orders.ui.spending.urls import SPENDING
 from orders.ui.stores.request_actions import STORE_REQUEST_ACTIONS
 from orders.ui.stores.retry_action import RetryStoreOrder, find_store_order
+from orders.ui.stores.surcharge_action import SurchargePaid
 from orders.ui.totals import totals
 from orders.ui.viewer import Guard, SharedView, Viewer
 
@@ -77,6 +78,7 @@ ACTIONS: list[type[OrderAction]] = [
     RecordOfflineRefund,
     WaiveRefund,
     *STORE_REQUEST_ACTIONS,
+    SurchargePaid,
 ]
 OPERATION = "payments/<operation-id:operation_id>"
 PURCHASE = "<checkout-id:checkout_id>"

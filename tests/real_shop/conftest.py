@@ -6,7 +6,7 @@ from django.utils import timezone
 from orders.models import Store
 from orders.stores.connect import set_store
 from tests.real_shop.sales import sell
-from tests.real_shop.staff import Staff, fill_simulator, variable
+from tests.real_shop.staff import STOCK, Staff, fill_simulator, variable
 from tests.support.shops.stores import stop_calling
 
 TEST_SHOP_URL = os.environ.get("TEST_SHOP_URL")
@@ -30,6 +30,28 @@ def staff(request):
     woo = request.getfixturevalue("woo")
     fill_simulator(woo)
     return Staff(**woo.credentials())
+
+
+@pytest.fixture
+def more_goods(request, staff):
+    """Add a cap at 9.00, and a polo at 20.00 in the sizes M and L."""
+    sizes, counted = ["M", "L"], {"manage_stock": True, "stock_quantity": STOCK}
+    if not TEST_SHOP_URL:
+        woo = request.getfixturevalue("woo")
+        woo.add_product("CAP", "9.00", name="Cap", stock=STOCK)
+        parent = woo.add_product("POLO", "", name="Polo", type="variable")
+        for size in sizes:
+            fields = {"name": f"Polo - {size}", "attributes": {"Size": size}, "stock": STOCK}
+            woo.add_product(f"POLO-{size}", "20.00", parent=parent, **fields)
+        return
+    attribute = {"name": "Size", "options": sizes, "variation": True}
+    polo = {"sku": "POLO", "name": "Polo", "type": "variable", "attributes": [attribute]}
+    cap = {"sku": "CAP", "name": "Cap", "regular_price": "9.00", **counted}
+    _, parent = staff.replace("products", [cap, polo], sku="CAP,POLO")
+    for size in sizes:
+        fields = {"sku": f"POLO-{size}", "attributes": [{"name": "Size", "option": size}]}
+        variation = {"regular_price": "20.00", **fields, **counted}
+        staff.rest("POST", f"products/{parent['id']}/variations", variation)
 
 
 @pytest.fixture

@@ -50,6 +50,20 @@ class Sale:
         self.staff.rest("PUT", self.route, fields)
         self.sync()
 
+    def set_quantities(self, **quantities):
+        """Edit, add or delete the shop's lines by SKU, in one save."""
+        lines, edits = {line["sku"]: line for line in self.in_shop()["line_items"]}, []
+        for name, quantity in quantities.items():
+            sku = name.replace("_", "-")
+            if line := lines.get(sku):
+                net = f"{line['price'] * quantity:.2f}"
+                edits.append(
+                    {"id": line["id"], "quantity": quantity, "subtotal": net, "total": net}
+                )
+            else:
+                edits.append({"sku": sku, "quantity": quantity})
+        self.edit_in_shop(line_items=edits)
+
     def sync(self):
         """Do a worker's jobs until the order has no sync due."""
         for _ in range(4):

@@ -51,7 +51,7 @@ class Staff:
         """Leave a real shop with one tax rate and one shipping method."""
         for group, settings in SETTINGS.items():
             self.configure(group, **settings)
-        self._replace("taxes", [{"rate": TAX_RATE, "name": "Tax"}])
+        self.replace("taxes", [{"rate": TAX_RATE, "name": "Tax"}])
         for zone in self.rest("GET", "shipping/zones"):
             if zone["id"]:  # zone 0 is the rest of the world, and cannot be deleted
                 self.rest("DELETE", f"shipping/zones/{zone['id']}", force="true")
@@ -65,13 +65,12 @@ class Staff:
             {"sku": sku, "name": name, "regular_price": price, **counted}
             for sku, (name, price) in PRODUCTS.items()
         ]
-        self._replace("products", products, sku=",".join(PRODUCTS))
+        self.replace("products", products, sku=",".join(PRODUCTS))
 
-    def _replace(self, route, records, **query):
+    def replace(self, route, records, **query):
         if old := [record["id"] for record in self.rest("GET", route, per_page=100, **query)]:
             self.rest("POST", f"{route}/batch", {"delete": old})
-        for record in records:
-            self.rest("POST", route, record)
+        return [self.rest("POST", route, record) for record in records]
 
 
 def fill_simulator(woo):

@@ -23,11 +23,25 @@ def test_a_dispute_holds_the_order_when_staff_lift_their_own_hold(sale, merchant
     merchant.post_events(stripe)
     sale.sync()
 
-    for status in ("on-hold", "processing"):
-        sale.edit_in_shop(status="processing")
-        assert sale.in_shop()["status"] == status
+    sale.edit_in_shop(status="processing")
 
+    assert sale.in_shop()["status"] == "on-hold"
     assert sum("bank disputes this payment" in note for note in sale.notes()) == 2
+
+
+def test_saving_a_page_from_before_the_hold_does_not_end_it(sale, merchant, stripe):
+    dispute = stripe.dispute(sale.in_sarvex()["payment"]["reference"], account=merchant.account)
+    merchant.post_events(stripe)
+    sale.sync()
+
+    for _ in range(2):
+        sale.edit_in_shop(status="processing")
+        assert sale.in_shop()["status"] == "on-hold"
+
+    stripe.move_dispute(dispute["id"], "won")
+    merchant.post_events(stripe)
+    sale.sync()
+    assert (sale.in_shop()["status"], sale.staff.stock("MUG")) == ("processing", 7)
 
 
 def test_a_partial_capture_is_on_hold_until_the_rest_is_assigned(merchant, staff):

@@ -32,7 +32,7 @@ def render_order(order: Order, *, base_url: str) -> dict[str, Any]:
         "checkout_session_id": order.checkout_id,
         "permalink_url": placed.permalink_url,
         "status": _status(placed),
-        "line_items": [_line(placed, *entry) for entry in enumerate(placed.quote.lines)],
+        "line_items": [_line(placed, *entry) for entry in enumerate(placed.goods)],
         "fulfillments": _fulfillments(placed),
         "adjustments": [_adjustment(placed, adjustment) for adjustment in placed.adjustments],
         "totals": _totals(placed),

@@ -10,6 +10,9 @@ from django.views.decorators.http import require_safe
 
 from audit.snapshot import consistent_snapshot
 from orders.accounting.shipments import removed_names
+from orders.accounting.store_lines import (
+    goods_notice,
+)
 from orders.api.buyer.budgets.budget_confirmation import budget_confirmation
 from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
 from orders.api.buyer.buyer_responses import failure_page, page, shop_context
@@ -118,6 +121,7 @@ def _order_details(order: Order, link: BuyerLink) -> dict[str, Any]:
         **receipt(order).context,
         "granted_budget": budget_confirmation(order),
         "parcels": parcel_rows(order, dates),
+        "goods_notice": goods_notice(order),
         "removed": removed_names(order),
         "refunds": refund_rows(order, dates),
         "receipt_path": f"{link.path}/receipt",

@@ -7,7 +7,7 @@ from typing import Any
 from django.db.models import Q, QuerySet
 
 from orders.api.mcp.arguments import Arguments, Caller, OrderListQuery
-from orders.api.mcp.order_details import DETAILS, with_requests
+from orders.api.mcp.order_details import DETAILS, EDITED, with_requests
 from orders.api.mcp.order_status import order_link, status_of
 from orders.api.mcp.prices import order_prices
 from orders.api.mcp.shared_orders import UNVERIFIED, as_shown_to, shared_with
@@ -31,6 +31,7 @@ FIELDS = (
     "currency",
     "amount_total",
     "line_items",
+    "store_line_items",
     "shipping_address",
     "shipping",
     "shipments",
@@ -78,7 +79,8 @@ def list_orders(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     summaries = []
     for order in orders:
         document, status = order_document(order), status_of(principal, order, facts[order.id])
-        summary = {name: document[name] for name in FIELDS} | {"checkout_id": order.checkout_id}
+        summary = {name: document[name] for name in FIELDS if name in document}
+        summary["checkout_id"] = order.checkout_id
         summary = with_requests(summary, requests[order.id]) | order_prices(order)
         summary |= {"number": order.public_number} | status.fields | order_link(caller, order)
         summaries.append(as_shown_to(caller, order, summary))
@@ -86,6 +88,7 @@ def list_orders(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     steps = [
         PENDING if pending else "",
         LISTED if orders else "" if has_others else EMPTY,
+        EDITED if any(order.store_lines for order in orders) else "",
         UNVERIFIED if any("shared" in summary for summary in summaries) else "",
         OTHERS if has_others else "",
         SHARED if orders and not connection_id_of(principal.actor) else "",

@@ -7,9 +7,12 @@ from zoneinfo import ZoneInfo
 
 from orders.accounting.shipments import removed_names
 from orders.accounting.store_changes import store_notice
+from orders.accounting.store_lines import (
+    goods_notice,
+)
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
-from orders.api.mcp.order_details import number_step
+from orders.api.mcp.order_details import EDITED, number_step
 from orders.api.protocols.shops import shop_of
 from orders.api.public_url import optional_public_url
 from orders.core.access import Principal
@@ -46,7 +49,8 @@ def status_of(principal: Principal, order: Order, facts: PurchaseFacts) -> Order
     if principal.is_agent:
         status = order_status(facts, zone)
         removed = ", ".join(removed_names(order)) if status.code not in ENDED else ""
-        sentences = status.message, removed and f"Will not be sent: {removed}.", status.advice
+        removed = removed and f"Will not be sent: {removed}."
+        sentences = status.message, goods_notice(order), removed, status.advice
         return OrderStatus(status.code, status.title, " ".join(filter(None, sentences)))
     state = state_of(facts, zone=zone)
     return OrderStatus(state.code, state.label, state.headline.strip())
@@ -60,6 +64,8 @@ def status_fields(
     is_complete = status.code in COMPLETE and not store_notice(order)
     next_step = advice.PAID if is_complete else f"{status.title}. {_advice(status.code, order)}"
     next_step += f" {number_step(order.public_number)}"
+    if order.store_lines:
+        next_step += f" {EDITED}"
     return status.fields | order_link(caller, order) | {"next_step": next_step}
 
 

@@ -19,13 +19,17 @@ from orders.accounting.order_units import units_of
 from orders.accounting.refund_records import read_account
 from orders.accounting.replacements import parcel_purpose
 from orders.accounting.shipments import item_names, shipments_of
+from orders.accounting.store_lines import (
+    goods_in,
+    unpacked_goods,
+)
 from orders.api.protocols.sessions import Session
 from orders.base.json_documents import time_text
-from orders.base.order_items import ItemQuantity, Parcel
+from orders.base.order_items import ItemQuantity, Parcel, StoreLine
 from orders.base.tracking_links import custom_link
 from orders.core.buyers.buyer_links import buyer_url
 from orders.models import ExternalMovement, Operation, Order
-from orders.stores.quotes import Quote
+from orders.stores.quotes import Quote, QuotedLine
 
 PENDING, COMPLETED, FAILED = "pending", "completed", "failed"
 REFUND, DISPUTE, CANCELLATION = "refund", "dispute", "cancellation"
@@ -86,7 +90,11 @@ class Shipment:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PlacedOrder:
-    """The input of a protocol's order renderer. `quote` has the amounts at the time of sale."""
+    """The input of a protocol's order renderer.
+
+    `quote` has the amounts at the time of sale. The lines that a store has `added` since follow the
+    quote's, and `lines` has the progress of both.
+    """
 
     order: Order
     quote: Quote
@@ -94,6 +102,11 @@ class PlacedOrder:
     lines: list[LineProgress]
     shipments: list[Shipment]
     adjustments: list[Adjustment]
+    added: tuple[QuotedLine, ...] = ()
+
+    @property
+    def goods(self) -> tuple[QuotedLine, ...]:
+        return (*self.quote.lines, *self.added)
 
     @property
     def is_cancelled(self) -> bool:
@@ -149,18 +162,41 @@ def placed_order(order_id: str, *, base_url: str, reader: str = "") -> PlacedOrd
         ]
         shipments = [_shipment(order, *entry) for entry in enumerate(shipments_of(order))]
     url = buyer_url(order.checkout_id, actor=reader or order.actor, base_url=base_url)
-    checkout, is_open = order.checkout, order.status in Order.UNSHIPPED
+    checkout = order.checkout
     session = Session(checkout=checkout, status=checkout.status, buyer=order.buyer, buyer_url=url)
     return PlacedOrder(
         order=order,
         quote=session.quote,  # a checkout cannot be changed once it has had an order
         permalink_url=url,
-        lines=[
-            LineProgress(units.fulfilled + units.unshipped * is_open, units.fulfilled)
-            for units in account.lines
-        ],
+        lines=_progress(order, account),
+        added=tuple(map(_added_line, (order.store_lines or [])[len(order.line_items) :])),
         shipments=shipments,
         adjustments=sorted(adjustments, key=lambda change: (change.occurred_at, change.id)),
+    )
+
+
+def _progress(order: Order, account: Account) -> list[LineProgress]:
+    is_open = order.status in Order.UNSHIPPED
+    counts = [(units.fulfilled, units.unshipped) for units in account.lines]
+    if order.store_lines:
+        unpacked = unpacked_goods(order)
+        counts = [
+            (max(line["quantity"] - unpacked[position], 0), unpacked[position])
+            for position, line in enumerate(order.store_lines)
+        ]
+        is_open = is_open or order.status == Order.Status.SHIPPED
+    return [LineProgress(sent + rest * is_open, sent) for sent, rest in counts]
+
+
+def _added_line(line: StoreLine) -> QuotedLine:
+    """Both protocols need an original quantity of at least one."""
+    quantity, subtotal = line["quantity"] or 1, line["subtotal"]
+    return QuotedLine(
+        sku=line["sku"],
+        name=line["name"],
+        quantity=quantity,
+        unit_amount=subtotal // quantity,
+        subtotal=subtotal,
     )
 
 
@@ -193,7 +229,7 @@ def _shipment(order: Order, position: int, parcel: Parcel) -> Shipment:
     shipped_id = _opaque_id("shp", *filter(None, parts))
     others = item_names(order, (item for item in parcel["line_items"] if "substitute" in item))
     return Shipment(
-        quantities=_quantities(parcel["line_items"]),
+        quantities=_quantities(goods_in(parcel)),
         tracking={name: value for name, value in details.items() if value},
         shipped_at=parcel["shipped_at"] or time_text(_shipped_at(order)),
         delivered_at=parcel["delivered_at"],

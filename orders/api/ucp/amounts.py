@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import count
 from typing import Any
 
@@ -11,7 +11,7 @@ from django.utils.translation import gettext as _
 from orders.accounting.fees import credited
 from orders.models import CheckoutSession
 from orders.stores.feeds.short_ids import feed_id
-from orders.stores.quotes import Quote
+from orders.stores.quotes import Quote, QuotedLine
 
 
 def stored_fields(checkout: CheckoutSession) -> dict[str, Any]:
@@ -32,12 +32,14 @@ def item_id(sku: str, known: Mapping[str, str]) -> str:
     return published if (published := feed_id(sku)) in known else sku
 
 
-def line_items(checkout: CheckoutSession, quote: Quote) -> list[dict[str, Any]]:
+def line_items(
+    checkout: CheckoutSession, quote: Quote, added: Sequence[QuotedLine] = ()
+) -> list[dict[str, Any]]:
     known = stored_fields(checkout).get("line_ids", {})
-    ids = line_ids((item_id(line.sku, known) for line in quote.lines), known)
+    ids = line_ids([item_id(line.sku, known) for line in quote.lines] + [""] * len(added), known)
     is_itemised = bool(_items_discount(quote))
     items = []
-    for line_id, line in zip(ids, quote.lines, strict=True):
+    for line_id, line in zip(ids, (*quote.lines, *added), strict=True):
         discount = line.discount if is_itemised else 0
         items.append(
             {

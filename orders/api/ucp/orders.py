@@ -24,7 +24,7 @@ CAPTURE_FAILED = {
 
 def render_order(order: Order, *, version: str, base_url: str, reader: str = "") -> dict[str, Any]:
     placed = placed_order(order.id, base_url=base_url, reader=reader)
-    lines = line_items(placed.order.checkout, placed.quote)
+    lines = line_items(placed.order.checkout, placed.quote, placed.added)
     document = {
         "ucp": {
             "version": version,

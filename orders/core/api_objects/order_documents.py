@@ -9,8 +9,10 @@ from orders.accounting.line_stock import stock_of
 from orders.accounting.order_account import Account, account_of
 from orders.accounting.shipments import paid_option, shipments_of
 from orders.accounting.shipping_holds import Code, Hold, shipping_holds
+from orders.accounting.store_changes import amount_due, amount_unpaid
+from orders.accounting.store_lines import current_lines
 from orders.base.json_documents import GIVEN, OPTIONAL, SAME_ROW, Document, source
-from orders.base.order_items import Parcel
+from orders.base.order_items import Parcel, StoreLine
 from orders.core.api_objects.documents import (
     Address,
     Amount,
@@ -54,6 +56,23 @@ class ShipmentItemDocument(ItemQuantityDocument):
     name: Annotated[str, "The name of that product."] = OPTIONAL
 
 
+class StoreItemDocument(Document):
+    """Some units of a product, as a connected store lists them."""
+
+    sku: str
+    name: str
+    quantity: int
+
+
+class StoreLineDocument(StoreItemDocument):
+    """A current line of the order in a connected store, less any refunds."""
+
+    index: Annotated[
+        int | None, "The paid line to name in a request or refund. Null if the store added it."
+    ]
+    amount_total: Amount
+
+
 class ShipmentDocument(Document):
     """One parcel of an order."""
 
@@ -65,6 +84,9 @@ class ShipmentDocument(Document):
     shipped_at: Annotated[datetime | None, "Null if an earlier release shipped the order."]
     delivered_at: datetime | None
     replaces: Annotated[str, "The lost or broken shipment whose units this one repeats."] = OPTIONAL
+    store_line_items: Annotated[
+        list[StoreItemDocument], "The parcel's contents, if the store had changed the order."
+    ] = OPTIONAL
 
 
 class PaidShippingOptionDocument(Document):
@@ -139,6 +161,16 @@ class OrderDocument(Document):
     amount_refunded_offline: Annotated[
         int, "Present if refunds were paid to the buyer another way, in minor units."
     ] = OPTIONAL
+    store_line_items: Annotated[
+        list[StoreLineDocument],
+        "Present if a store's staff have changed the items. The buyer gets these, and line_items"
+        " has what was paid for.",
+    ] = OPTIONAL
+    store_balance: Annotated[
+        int,
+        "Present if a store's changes leave money owed: by the buyer if positive, and to them if"
+        " negative. In minor units.",
+    ] = OPTIONAL
     status_detail: StatusDetail = OPTIONAL
     status_message: Annotated[str, "A description of the state that you can show to the buyer."] = (
         OPTIONAL
@@ -157,6 +189,14 @@ def order_document(
         given["mandate_id"] = order.mandate_id
     if order.amount_refunded_offline:
         given["amount_refunded_offline"] = order.amount_refunded_offline
+    if order.store_lines:
+        given["store_line_items"] = [
+            _store_item(line, line["quantity"])
+            | {"index": line["index"], "amount_total": line["amount"]}
+            for line in current_lines(order)
+        ]
+    if balance := amount_due(order) - amount_unpaid(order, covered=order.amount_disputed):
+        given["store_balance"] = balance
     account = account_of(order)
     if account.amount_unassigned:
         given["amount_unassigned"] = account.amount_unassigned
@@ -166,7 +206,7 @@ def order_document(
         line_items=_order_lines(order, account),
         livemode=order.livemode,
         number=order.number,
-        shipments=list(map(_shipment, shipments_of(order))),
+        shipments=[_shipment(order, parcel) for parcel in shipments_of(order)],
         shipping_holds=[{"code": hold.code.value, "message": hold.message} for hold in holds],
         shipping_option=option and PaidShippingOptionDocument.of(option),
         **fee_fields(order.checkout),
@@ -174,13 +214,21 @@ def order_document(
     )
 
 
-def _shipment(parcel: Parcel) -> dict[str, Any]:
+def _store_item(line: StoreLine, quantity: int) -> dict[str, Any]:
+    return {"sku": line["sku"], "name": line["name"], "quantity": quantity}
+
+
+def _shipment(order: Order, parcel: Parcel) -> dict[str, Any]:
     hidden = ("source", "despite_refund", "stored_id", "stored_version", "is_final", "came_back")
     items: list[dict[str, Any]] = [dict(item) for item in parcel["line_items"]]
     for item in items:
         if product := item.pop("substitute", None):
             item.update(sku=product["sku"], name=product["name"])
     shown = {name: value for name, value in parcel.items() if name not in hidden}
+    if shown.pop("store_items", None) and (lines := order.store_lines):
+        shown["store_line_items"] = [
+            _store_item(lines[item["index"]], item["quantity"]) for item in parcel["store_items"]
+        ]
     return shown | {"line_items": items}
 
 

@@ -16,6 +16,7 @@ from orders.accounting.line_items import line_name
 from orders.accounting.order_account import Account, account_of
 from orders.accounting.order_units import Units, parcels_of, units_of
 from orders.accounting.paid_amounts import Paid, paid_amounts, shipping_parts
+from orders.accounting.store_lines import is_exchanged, named_lines
 from orders.base.order_items import PENDING, ItemRefund, RefundedLine, price_of
 from orders.base.shares import prorate
 from orders.core.rules.order_rules import InvalidTransition, RefundExceedsCaptured
@@ -93,7 +94,7 @@ class ItemChoice:
         if self.is_everything:
             return "everything that is left"
         names = [
-            f"{quantity} × {line_name(order.line_items[index])}"
+            f"{quantity} × {line_name(named_lines(order)[index])}"
             for index, quantity in sorted(self.quantities.items())
         ]
         names += amount_names(order, self.amounts)
@@ -182,7 +183,9 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
         if not is_made:
             _require_units(order, units, wanted, choice.unshipped.get(units.index, 0))
         if quantity := min(wanted, units.refundable):
-            whole = left[units.index] + account.goodwill[units.index]
+            whole = left[units.index]
+            if not is_exchanged(order, units.index):  # otherwise, each unit has become cheaper
+                whole += account.goodwill[units.index]
             amount = min(_price(whole, quantity, units.refundable, step), left[units.index])
             lines.append(_line(units, quantity, amount, choice))
     if not is_made:

@@ -1,4 +1,4 @@
-"""Choose which of a store's custom order statuses count as shipped."""
+"""Choose which of a store's custom order statuses count as shipped, and whether that captures."""
 
 from __future__ import annotations
 
@@ -29,6 +29,9 @@ TIMEOUT = 10.0  # seconds
 
 class StatusesForm(ActionForm):
     action: ChooseShippedStatuses
+    captures = forms.BooleanField(
+        label="Capture an authorised payment when the store ships the whole order", required=False
+    )
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -43,20 +46,20 @@ class StatusesForm(ActionForm):
 
 class ChooseShippedStatuses(Action[Merchant]):
     route, permission, section, subject_label = "set_shipped_statuses", PERMISSION, SECTION, "Store"
-    title, submit_label, back_name = "Shipped statuses", "Save", "store"
+    title, submit_label, back_name = "Shipped orders", "Save", "store"
     form_class = StatusesForm
     template = "pages/store/statuses.html"
     effects = (
         (
             "Sarvex marks an order as shipped when your store sets it to Completed, or to a common"
-            " custom status such as Shipped or Delivered. Choose any others here."
+            " custom status such as Shipped or Delivered."
         ),
-        "Orders that already have a chosen status are marked as shipped. That cannot be undone.",
+        "The settings also apply to orders that already have such a status. That cannot be undone.",
     )
 
     @cached_property
     def listing(self) -> tuple[dict[str, str], str]:
-        """The statuses' names by key, or why there are none."""
+        """The statuses' names by key, or why they are unknown."""
         if self.row.store is None:
             return {}, "No store is connected."
         names: dict[str, str] = {}
@@ -67,21 +70,32 @@ class ChooseShippedStatuses(Action[Merchant]):
                     names = connector.list_custom_statuses()
         except StoreError as error:
             return {}, f"The store's statuses could not be read. {error}"
-        return names, "" if names else "Sarvex already recognises all of your store's statuses."
+        return names, ""
 
     def get_violations(self) -> list[str]:
         _, problem = self.listing
         return [problem] if problem else []
 
     def initial(self) -> dict[str, Any]:
-        return {"statuses": self.row.store.shipped_statuses} if self.row.store else {}
+        store = self.row.store
+        return (
+            {"statuses": store.shipped_statuses, "captures": store.captures_shipped}
+            if store
+            else {}
+        )
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         if self.get_violations() or self.row.store is None:
             raise Invalid(" ".join(self.get_violations()))
         statuses = set(form_data["statuses"])
-        set_shipped_statuses(self.row.store, statuses, actor=claim.actor, now=timezone.now())
-        return "The shipped statuses are saved."
+        set_shipped_statuses(
+            self.row.store,
+            statuses,
+            captures=form_data["captures"],
+            actor=claim.actor,
+            now=timezone.now(),
+        )
+        return "The settings are saved."
 
 
 @writes_on_get

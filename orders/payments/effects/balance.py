@@ -17,6 +17,7 @@ from idempotency.rows import Rows, write
 from orders.accounting.order_account import uncaptured_reference
 from orders.accounting.order_units import is_fully_shipped, parcel_id, parcels_of, units_of
 from orders.accounting.shipped_refunds import ships_despite_refund
+from orders.accounting.store_lines import goods_for
 from orders.base.json_documents import time_text
 from orders.base.order_items import Parcel, Substitute
 from orders.core import audit_entries, mail_events
@@ -107,12 +108,14 @@ def ship(
     replaces: str | None = None,
     substitutes: Mapping[int, Substitute] | None = None,
     is_from_store: bool = False,
+    goods: Mapping[int, int] | None = None,
     origin: Origin,
 ) -> Rows:
     """Add a parcel with these units of each line, or with all that are unshipped.
 
     The order is marked as shipped once nothing is left to ship. A parcel that `replaces` another
-    can have `substitutes`, by line. The caller takes its units from the stock.
+    can have `substitutes`, by line. The caller takes its units from the stock. `goods` are the
+    contents by the store's lines, if the store has listed them.
     """
     if quantities is None:
         quantities = {line.index: line.unshipped for line in units_of(order) if line.unshipped}
@@ -135,6 +138,9 @@ def ship(
                 item["substitute"] = substitute
     elif ships_despite_refund(order, quantities):
         parcel["despite_refund"] = True
+    if order.store_lines and not replaces:
+        packed = sorted((goods or goods_for(order, quantities)).items())
+        parcel["store_items"] = [{"index": i, "quantity": count} for i, count in packed]
     order.parcels = [*parcels, parcel]
     order.carrier, order.tracking_number = carrier, tracking_number
     if order.status != Order.Status.SHIPPED and is_fully_shipped(order):

@@ -6,9 +6,13 @@ import html
 import re
 from decimal import ROUND_HALF_UP, Decimal
 
+from django.core.exceptions import ValidationError
+from django.core.validators import URLValidator
+from django.utils.encoding import iri_to_uri
 from django.utils.html import strip_tags
 
 from orders.base import storable
+from orders.base.tracking_links import MAX_URL_LENGTH
 from orders.currencies import get_currency
 
 NUMBER = re.compile(r"-?(\d{1,18}(\.\d{0,20})?|\.\d{1,20})")
@@ -42,3 +46,14 @@ def plain_name(markup: object, *, max_length: int = 200) -> str:
 
 def plain_text(markup: object, *, max_length: int = 500) -> str:
     return plain_name(strip_tags(str(markup or "")[:10_000]), max_length=max_length)
+
+
+def tracking_link(value: object) -> str | None:
+    """WooCommerce saves any text as the link."""
+    text = str(value or "").strip()
+    try:
+        URLValidator(schemes=["https", "http"])(text)
+    except ValidationError:
+        return None
+    url = iri_to_uri(text)
+    return url if len(url) <= MAX_URL_LENGTH else None

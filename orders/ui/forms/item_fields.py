@@ -13,6 +13,7 @@ from orders.accounting.order_account import Account, account_of
 from orders.accounting.order_units import Units, digital_lines
 from orders.accounting.paid_amounts import shipping_parts
 from orders.accounting.shipments import shipped_label
+from orders.accounting.store_lines import named_lines
 from orders.base.order_items import money_off
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.currencies import decimal_text, format_amount
@@ -57,7 +58,7 @@ class ItemFields(ActionForm):
         left = [format_amount(amount, order.currency) for amount in self.account.left]
         self.lines = [
             LineFields(
-                name=line_name(order.line_items[units.index]),
+                name=line_name(named_lines(order)[units.index]),
                 price=f"{left[units.index]} for {units.refundable}",
                 fields=fields,
             )

@@ -11,7 +11,7 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
-from orders.accounting.shipments import item_names, shipments_of
+from orders.accounting.shipments import parcel_names, shipments_of
 from orders.base.order_items import Parcel
 from orders.base.tracking_links import custom_link
 from orders.errors import NotFound
@@ -87,7 +87,7 @@ class ParcelAction(OrderAction):
         return ""
 
     def summary_rows(self) -> list[tuple[str, Any]]:
-        items = ", ".join(item_names(self.row, self.parcel["line_items"]))
+        items = ", ".join(parcel_names(self.row, self.parcel))
         return [*self.identity(), (f"Parcel {self.position}", items)]
 
     def changes(self, form_data: dict[str, Any]) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from orders.accounting.line_stock import unclear_restocks
 from orders.accounting.replacements import resendable_units
 from orders.accounting.shipments import shipped_label
 from orders.accounting.shipping_holds import Hold
+from orders.accounting.store_lines import named_lines
 from orders.base.order_items import ParcelItem
 from orders.core.messages.destinations import destinations
 from orders.core.purchase_status.labels import EXCLUDED
@@ -58,7 +59,7 @@ class ResendForm(ParcelForm):
         for item in self.action.parcel["line_items"]:
             name, maximum = QUANTITY.format(item["index"]), allowed.get(item["index"], 0)
             self.fields[name] = forms.IntegerField(
-                label=line_name(product_of(self.action.row.line_items, item)),
+                label=line_name(product_of(named_lines(self.action.row), item)),
                 help_text=f"{maximum} of {item['quantity']} can be sent again.",
                 min_value=0,
                 max_value=MAX_QUANTITY,

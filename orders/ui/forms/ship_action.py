@@ -14,6 +14,7 @@ from orders.accounting.order_units import Units, digital_lines, units_of
 from orders.accounting.owed_units import is_only_owed, owed_units
 from orders.accounting.shipments import is_pickup, paid_option, shipped_label
 from orders.accounting.shipping_holds import HOLDS, NOT_OVERRIDABLE, Code, Hold
+from orders.accounting.store_lines import named_lines
 from orders.anomalies.current_holds import holds_of
 from orders.base.digests import digest_of
 from orders.fulfilment.parcel_contents import NOTHING_LEFT, left_to_ship
@@ -56,7 +57,7 @@ def _quantity_field(order: Order, units: Units) -> forms.IntegerField:
     if units.index in digital_lines(order):
         notes.append("This item needs no parcel.")
     return forms.IntegerField(
-        label=line_name(order.line_items[units.index]),
+        label=line_name(named_lines(order)[units.index]),
         help_text=" ".join(notes),
         min_value=0,
         max_value=MAX_QUANTITY,

@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from orders.accounting.replacements import parcel_note, resendable_units
-from orders.accounting.shipments import is_pickup, item_names, shipments_of
+from orders.accounting.shipments import is_pickup, parcel_names, shipments_of
 from orders.models import Order
 from orders.ui.forms.parcel_actions import ParcelAction
 from orders.ui.viewer import Viewer
@@ -20,7 +20,7 @@ def parcel_rows(viewer: Viewer, order: Order | None) -> list[dict[str, Any]]:
         {
             **parcel,
             "position": str(position),
-            "names": item_names(order, parcel["line_items"]),
+            "names": parcel_names(order, parcel),
             "shipped_on": _day(parcel["shipped_at"], viewer),
             "delivered_on": _day(parcel["delivered_at"], viewer),
             "note": parcel_note(order, parcel),

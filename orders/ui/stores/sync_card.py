@@ -8,6 +8,9 @@ from typing import Any
 from django.utils import timezone
 
 from orders.accounting.store_changes import amount_unpaid
+from orders.accounting.store_lines import (
+    goods_notice,
+)
 from orders.anomalies.anomaly_kinds import STORE_ORDER_DUPLICATED
 from orders.models import Finding, Order
 from orders.stores.adjustments import restocks
@@ -17,7 +20,9 @@ from orders.stores.records import Note
 from orders.stores.registry import connector_class
 from orders.stores.retry import recreates_copy
 from orders.stores.snapshots import snapshot_of
+from orders.stores.surcharges import amount_to_collect
 from orders.ui.stores.retry_action import PERMISSION
+from orders.ui.stores.surcharge_action import SurchargePaid
 from orders.ui.stores.sync_status import store_orders, sync_status
 from orders.ui.viewer import Viewer
 
@@ -35,6 +40,8 @@ def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
     doubled = findings.filter(kind=STORE_ORDER_DUPLICATED).values_list("detail", flat=True).first()
     return {
         "sync": status,
+        "goods_notice": goods_notice(order),
+        "may_collect": amount_to_collect(order) and SurchargePaid(viewer, order).has_permission(),
         "doubled": doubled,
         "item_notes": _item_notes(order, row.store.kind) if row.lacks_items else [],
         "has_store_problem": status.has_problem or bool(doubled),

@@ -53,6 +53,7 @@ ALLOWED_GROUPS: dict[str, set[str]] = {
     "check-payment": {"support", "finance"},
     "resolve-payment": {"finance"},
     "paid-another-way": {"finance"},
+    "store-payment": {"finance"},
     "waive-refund": {"finance"},
     "refund-all": {"support", "finance"},
     "restock": {"support", "finance"},

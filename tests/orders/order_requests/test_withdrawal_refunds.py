@@ -3,7 +3,7 @@
 import pytest
 
 from orders.models import Order, Product, Store
-from orders.stores.return_notes import return_notes
+from orders.stores.request_notes import request_notes
 from orders.stores.sender import sync_due
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_buyer_updates import buy_from_store, new_mails
@@ -91,6 +91,6 @@ def test_a_stores_staff_see_the_decision_before_any_shipment(shop, decision, tex
     order_id = buy_items(shop)
     decide(shop, withdraw(shop, order_id, 1, 0), decision)
 
-    [note] = return_notes(Order.objects.get(id=order_id), "")
+    [note] = request_notes(Order.objects.get(id=order_id), "")
 
     assert text in note.text

@@ -36,7 +36,7 @@ NEEDS_NO_SESSION = """
 ROUTINE_ACTIONS = """
     capture void refund refund-items cancel-order capture-items assign
     refund-all restock waive-refund
-    store-refund store-refund-paid store-refund-mistake
+    store-refund store-refund-paid store-refund-mistake store-payment
     paid-another-way confirm decide ship shipping ship-many shipment receipt
     accept-order-request decline-order-request
     approve-return

@@ -92,6 +92,7 @@ MANAGERS = (POST_ONLY - {"export"}) | {
     "refund-items",
     "refund-all",
     "restock",
+    "store-payment",
     "waive-refund",
     "capture-items",
     "assign",

@@ -32,7 +32,7 @@ PART_REFUNDED = {"kept": 2500, "refunded": 500}
         (PART_REFUNDED, {"refunds": (BY_HAND,)}, None),
         (PART_REFUNDED, CANCELLED | {"refunds": (A,)}, "refund 25.00 USD"),
         (REFUNDED, CANCELLED, None),
-        (AUTHORISED, CANCELLED, "void order o"),
+        (AUTHORISED, CANCELLED, "void the order"),
         (AUTHORISED, {"refunds": (BY_HAND,)}, "capture 5.00 USD less"),
         (VOIDED, CANCELLED, None),
         ({"total": 0, "kept": 0}, CANCELLED, None),

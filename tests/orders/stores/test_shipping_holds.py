@@ -188,7 +188,7 @@ class TestWooCommerce:
         sync(order_id)
         sync(order_id)
 
-        begun, changed, ended, renewed = (note.split(" [Sarvex")[0] for note in notes(woo))
+        begun, changed, ended, renewed = (note.split("<!--")[0] for note in notes(woo))
         assert begun == renewed == f"On hold in Sarvex: do not ship. {CANCEL_ANY}"
         assert "names no items" in changed
         assert ended.startswith("No longer on hold")
@@ -197,7 +197,7 @@ class TestWooCommerce:
         sync(fail_refund(acme, stripe, "pending"))
 
         [note] = notes(woo)
-        assert "Do not pack Mug." in note
+        assert "Leave out 2 × Mug." in note
 
     def test_gets_the_note_again_after_a_restore(self, acme, woo):
         order_id, merchant = buy(acme), Merchant.objects.get(id=acme.id)
@@ -236,9 +236,9 @@ class TestWooCommerce:
         stored_id = sync(order_id).stored_id
         assert [email["type"] for email in woo.emails()] == ["on-hold"]
 
-        woo.edit_order(stored_id, status="processing")
+        woo.set_status(stored_id, "picking")
         sync(order_id)
-        assert woo.order(stored_id)["status"] == "processing"
+        assert woo.order(stored_id)["status"] == "picking"
         woo.edit_order(stored_id, status="on-hold")
         decide(acme, request, "decline")
         sync(order_id)

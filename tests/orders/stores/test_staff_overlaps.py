@@ -182,7 +182,7 @@ def test_a_cheaper_swap_ships_and_requests_the_difference(sale):
     other = {"product_id": tee["product_id"], "quantity": 1, "subtotal": "10.00", "total": "10.00"}
     sale.edit_in_shop(line_items=[two, other], status="completed")
 
-    assert (sale.in_sarvex()["status"], requested(sale.id)) == ("shipped", (550, None))
+    assert (sale.in_sarvex()["status"], requested(sale.id)) == ("shipped", (550, {}))
 
 
 def test_the_api_does_not_ship_what_staff_refunded(acme, sale):

@@ -49,3 +49,30 @@ def test_a_line_that_staff_remove_is_deducted_once(sale, staff, page):
     order = sale.in_shop()
     assert (order["total"], order["refunds"]) == ("55.00", [])
     assert (staff.stock("TEE"), sale.row.state) == (10, "synced")
+
+
+def test_staff_swap_a_tee_for_a_cap(more_goods, sale, page):
+    set_status(page, sale, "on-hold")
+    row = page.locator("tr.item", has_text="Black tee")
+    row.locator(".delete-order-item").dispatch_event("click")
+    expect(row).to_have_count(0, timeout=TIMEOUT)
+    sale.sync()
+    page.click("button.add-line-item")
+    page.click("button.add-order-item")
+    page.click(".wc-backbone-modal .select2-selection")
+    page.locator(".select2-dropdown input").press_sequentially("Cap")
+    page.click(".select2-results__option:has-text('(CAP)')")
+    page.click("#btn-ok")
+    expect(page.locator("tr.item", has_text="Cap")).to_have_count(1, timeout=TIMEOUT)
+    for save in (sale.sync, lambda: set_status(page, sale, "on-hold")):
+        save()
+        assert (requested(sale.id), "press Recalculate" in sale.row.detail) == (None, True)
+    with page.expect_response(
+        lambda response: "calc_line_taxes" in (response.request.post_data or "")
+    ):
+        page.click("button.calculate-action")
+    set_status(page, sale, "processing")
+
+    assert [line["sku"] for line in sale.in_sarvex()["store_line_items"]] == ["MUG", "CAP"]
+    assert requested(sale.id) == (1210, {})
+    expect(page.locator(".order_notes")).not_to_contain_text("[Sarvex")

@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 
 from django.utils.translation import gettext as _
 
-from orders.accounting.line_items import line_name
+from orders.accounting.store_lines import current_names
 from orders.api.protocols.shops import shop_of
 from orders.base.locales import local_date
 from orders.buyers.shared_orders import orders_of_email
@@ -52,7 +52,7 @@ def order_page(buyer: Buyer, merchant: Merchant, cursor: str) -> tuple[list[Orde
     rows = [
         OrderRow(
             name=order.public_name,
-            items=", ".join(f"{item['quantity']} × {line_name(item)}" for item in order.line_items),
+            items=", ".join(current_names(order)),
             total=local_amount(order.amount_total, order.currency),
             placed_on=local_date(order.created_at.astimezone(zone)),
             assistant=names.get(order.actor, _("Paid by link"))

@@ -8,6 +8,10 @@ from typing import Any
 from django.conf import settings
 
 from orders.accounting.store_changes import store_notice
+from orders.accounting.store_lines import (
+    current_lines,
+    goods_notice,
+)
 from orders.base.locales import use_locale
 from orders.core.purchase_status.flags import PurchaseFacts
 from orders.models import Order
@@ -24,7 +28,10 @@ def order_meta(order: Order, facts: PurchaseFacts) -> dict[str, Any]:
             texts[tag.partition("-")[0]] = {
                 "title": status.title,
                 "tone": status.tone,
-                "message": f"{status.message} {status.advice}".strip(),
+                "message": " ".join(
+                    filter(None, [status.message, goods_notice(order), status.advice])
+                ),
+                **({"is_edited": True} if current_lines(order) else {}),
                 "parcels": parcel_rows(order, dates),
             }
     return {"sarvex/order": {"locale": locale, "texts": texts}}

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.stores.records import HoldStatus, Note, Refund, StoredOrder, StoredStatus
+from orders.base.digests import digest_of
+from orders.stores.records import HoldStatus, Note, Refund, StoredOrder, StoredParcel, StoredStatus
 from orders.stores.woocommerce.addresses import recipient_of, stored_address
 from orders.stores.woocommerce.order_sync import statuses
 from orders.stores.woocommerce.refunds.refund_markers import split_reason
-from orders.stores.woocommerce.values import exact_minor, minor, plain_name
+from orders.stores.woocommerce.values import exact_minor, minor, plain_name, tracking_link
 
 CREATED_VIA = "sarvex"
 ORDER_KEY = "_sarvex_order"
@@ -44,9 +45,9 @@ STATUSES = {
 
 FIELDS = (
     "id,number,status,currency,total,total_tax,date_created_gmt,date_paid_gmt,meta_data,refunds,"
-    "coupon_lines,shipping"
+    "coupon_lines,shipping,line_items"
 )
-LINE_FIELDS = "prices_include_tax,needs_processing,line_items,shipping_lines,fee_lines"
+LINE_FIELDS = "prices_include_tax,needs_processing,shipping_lines,fee_lines"
 # Without `dp`, amounts are rounded to the store's current number of decimals.
 SUMMARY = {"dp": "6", "_fields": FIELDS}
 DETAIL = {"dp": "6", "_fields": f"{FIELDS},date_completed_gmt,customer_note,billing,{LINE_FIELDS}"}
@@ -58,7 +59,7 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
     if not (order_id and isinstance(order_id, str)) or status in DRAFTS:
         return None
     currency = record["currency"].lower()
-    carrier, tracking_number = _tracking(record)
+    boxes = _boxes(record)
     parcels_status = str(meta_value(record, "_fulfillment_status") or "")
     ignores_address = meta_value(record, UNAPPLIED_ADDRESS_KEY) or meta_value(record, "_anonymized")
     return StoredOrder(
@@ -73,8 +74,10 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
             _refund(refund, currency)
             for refund in sorted(record["refunds"], key=lambda refund: refund["id"])
         ),
-        carrier=carrier,
-        tracking_number=tracking_number,
+        carrier=boxes[-1].carrier if boxes else None,
+        tracking_number=boxes[-1].tracking_number if boxes else None,
+        boxes=boxes,
+        lines_version=_lines_version(record),
         custom_status=status if statuses.is_unknown(status) else "",
         announced_parcel=plain_name(meta_value(record, ANNOUNCED_KEY), max_length=100),
         parcels_status="" if parcels_status == "unfulfilled" else parcels_status,
@@ -164,14 +167,37 @@ def _meta_entries(record: dict[str, Any]) -> list[dict[str, Any]]:
     return list(entries.values() if isinstance(entries, dict) else entries)
 
 
-def _tracking(record: dict[str, Any]) -> tuple[str | None, str | None]:
-    """Return the latest carrier and number from the Shipment Tracking plugins."""
-    shipments = meta_value(record, TRACKING_KEY)
-    if isinstance(shipments, dict):
-        shipments = list(shipments.values())
-    for shipment in reversed(shipments) if isinstance(shipments, list) else ():
-        if isinstance(shipment, dict) and shipment.get("tracking_number"):
-            carrier = shipment.get("custom_tracking_provider") or shipment.get("tracking_provider")
-            number = plain_name(shipment["tracking_number"], max_length=100)
-            return plain_name(carrier, max_length=100) or None, number
-    return None, None
+def shown_options(line: dict[str, Any]) -> dict[str, str]:
+    """Return a variation's attributes, as the buyer reads them in the store."""
+    entries = _meta_entries(line) if line.get("variation_id") else ()
+    return {
+        plain_name(entry.get("display_key")): plain_name(entry["display_value"])
+        for entry in entries
+        if isinstance(entry.get("display_value"), str) and not entry["key"].startswith("_")
+    }
+
+
+def _lines_version(record: dict[str, Any]) -> str:
+    names = ("id", "product_id", "variation_id", "quantity", "total")
+    lines = record.get("line_items", ())
+    return digest_of([(*map(line.get, names), shown_options(line)) for line in lines], length=8)
+
+
+def _boxes(record: dict[str, Any]) -> tuple[StoredParcel, ...]:
+    """Return the entries of the Shipment Tracking plugins."""
+    entries = meta_value(record, TRACKING_KEY)
+    if isinstance(entries, dict):
+        entries = list(entries.values())
+    boxes = []
+    for entry in entries if isinstance(entries, list) else ():
+        if isinstance(entry, dict) and entry.get("tracking_number"):
+            carrier = entry.get("custom_tracking_provider") or entry.get("tracking_provider")
+            box = StoredParcel(
+                id="",
+                quantities={},
+                carrier=plain_name(carrier, max_length=100) or None,
+                tracking_number=plain_name(entry["tracking_number"], max_length=100),
+                tracking_url=tracking_link(entry.get("custom_tracking_link")),
+            )
+            boxes.append(box)
+    return tuple(boxes)

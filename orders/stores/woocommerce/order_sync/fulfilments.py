@@ -7,16 +7,12 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from django.core.exceptions import ValidationError
-from django.core.validators import URLValidator
-from django.utils.encoding import iri_to_uri
-
-from orders.base.tracking_links import MAX_URL_LENGTH
 from orders.stores.records import OrderSnapshot, StoredOrder, StoredParcel, StoredStatus
 from orders.stores.woocommerce.client import Client, as_list
 from orders.stores.woocommerce.order_sync.copies import DETAIL, meta_value
-from orders.stores.woocommerce.refunds.refund_lines import stored_line
-from orders.stores.woocommerce.values import plain_name
+from orders.stores.woocommerce.refunds.refund_lines import lines_left
+from orders.stores.woocommerce.refunds.staff_edits import paid_indexes
+from orders.stores.woocommerce.values import plain_name, tracking_link
 
 # The API has only a carrier's slug. Its other words are capitalised.
 SPELLINGS = ("DHL", "DPD", "FedEx", "GLS", "InPost", "PostNL", "PostNord", "TNT", "UPS", "USPS")
@@ -47,8 +43,7 @@ def with_parcels(client: Client, order: OrderSnapshot, stored: StoredOrder) -> S
     if not shipped:
         return stored
     record = client.get(f"orders/{stored.id}", DETAIL).body
-    lines = (stored_line(order, record, index) for index in range(len(order.line_items)))
-    indexes = {line["id"]: index for index, line in enumerate(lines) if line}
+    indexes = paid_indexes(order, lines_left(record, ()))
     return replace(stored, parcels=tuple(_parcel(entry, indexes) for entry in shipped))
 
 
@@ -59,16 +54,18 @@ def _has_shipped(fulfilment: Record) -> bool:
 
 def _parcel(fulfilment: Record, indexes: Mapping[int, int]) -> StoredParcel:
     items: Any = meta_value(fulfilment, "_items") or ()
-    quantities = Counter[int]()
+    quantities, goods = Counter[int](), Counter[str]()
     for item in items.values() if isinstance(items, dict) else items:
+        goods[str(item["item_id"])] += int(item["qty"])
         if (index := indexes.get(int(item["item_id"]))) is not None:
             quantities[index] += int(item["qty"])
     return StoredParcel(
         id=str(int(fulfilment["id"])),
         quantities=dict(+quantities),
+        goods=dict(+goods),
         carrier=_carrier(fulfilment) or None,
         tracking_number=plain_name(meta_value(fulfilment, "_tracking_number")) or None,
-        tracking_url=_link(str(meta_value(fulfilment, "_tracking_url") or "").strip()),
+        tracking_url=tracking_link(meta_value(fulfilment, "_tracking_url")),
     )
 
 
@@ -79,13 +76,3 @@ def _carrier(fulfilment: Record) -> str:
     names = {name.lower(): name for name in SPELLINGS}
     words = (names.get(word, word.capitalize()) for word in slug.split("-"))
     return " ".join(words) if slug.islower() else slug
-
-
-def _link(text: str) -> str | None:
-    """WooCommerce saves any text as the link."""
-    try:
-        URLValidator(schemes=["https", "http"])(text)
-    except ValidationError:
-        return None
-    url = iri_to_uri(text)
-    return url if len(url) <= MAX_URL_LENGTH else None

@@ -76,8 +76,13 @@ def end_hold(record: Record, status: str = "", *, base: Record | None = None) ->
 
 
 def release_change(record: Record) -> Record:
-    """Return the request that accepts the staff's status. One that ships nothing is no override."""
-    codes = meta_value(record, CODES_KEY) if record["status"] in NOT_SHIPPING else ""
+    """Return the request that accepts the staff's status.
+
+    One that ships nothing is no override. Nor is the earlier status, which staff also set by saving
+    a page that they opened before the hold.
+    """
+    is_due = record["status"] in (*NOT_SHIPPING, "processing", meta_value(record, RESUME_KEY))
+    codes = meta_value(record, CODES_KEY) if is_due else ""
     return end_hold(record, base=change({DEFERRED_KEY: str(codes or "")}))
 
 

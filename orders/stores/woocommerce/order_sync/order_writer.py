@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from html import escape
 from itertools import combinations
 from math import ceil
@@ -34,6 +35,7 @@ from orders.stores.woocommerce.order_sync import (
     shipping,
     stock,
 )
+from orders.stores.woocommerce.order_sync.added_lines import needs_recalculation
 from orders.stores.woocommerce.order_sync.corrections import (
     Correction,
     can_match_tax,
@@ -74,7 +76,8 @@ class OrderWriter:
     def read_lines(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
         record = self._read_again(order, stored)
         with expected_shape():
-            return with_lines(order, stored, record, self._refunds_of(record))
+            is_stale = partial(needs_recalculation, self._client, order, record)
+            return with_lines(order, stored, record, self._refunds_of(record), is_stale)
 
     def create_order(self, order: OrderSnapshot) -> StoredOrder:
         record = _confirmed(order, new_orders.create(self._client, order))
@@ -230,7 +233,7 @@ class OrderWriter:
 
     def add_note(self, stored: StoredOrder, note: Note) -> None:
         link = f' <a href="{escape(note.url)}">Open in Sarvex</a>' if note.url else ""
-        text = f"{escape(note.text, quote=False)}{link} {copies.note_marker(note)}"
+        text = f"{escape(note.text, quote=False)}{link}<!-- {copies.note_marker(note)} -->"
         body = {"note": text, "customer_note": False}
         result = self._client.write("POST", f"orders/{stored.id}/notes", {}, body)
         if not (isinstance(result, dict) and result.get("id")):

@@ -6,18 +6,22 @@ refunded them. WooCommerce does not require them to add up to the refund's amoun
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from decimal import Decimal
+from itertools import product
 from math import ceil
 from typing import Any
 
+from orders.accounting.line_items import line_name
 from orders.accounting.order_account import RefundPart
 from orders.accounting.store_changes import rounding_of
+from orders.base.geography.countries import fold
 from orders.base.shares import prorate, spread
 from orders.currencies import get_currency
 from orders.stores.adjustments import restocks
 from orders.stores.records import OrderSnapshot, Refund
+from orders.stores.staff_entries import refunded_lines
 from orders.stores.woocommerce.order_sync import copies
 from orders.stores.woocommerce.order_sync.lines import (
     FEES,
@@ -25,11 +29,10 @@ from orders.stores.woocommerce.order_sync.lines import (
     SHIPPING,
     TAX_FEE,
     is_credit,
-    lines_of,
 )
 from orders.stores.woocommerce.refunds.fee_refunds import shipping_shares
 from orders.stores.woocommerce.refunds.refund_markers import refund_reference
-from orders.stores.woocommerce.values import decimal, major, minor
+from orders.stores.woocommerce.values import decimal, major, minor, plain_name
 
 KINDS = (ITEMS, SHIPPING, FEES)
 RESTOCKED_KEY = "_restock_refunded_items"
@@ -38,7 +41,7 @@ Record = dict[str, Any]
 
 
 @dataclass(slots=True, kw_only=True)
-class _Line:
+class LineBalance:
     """A store line's refundable balance, and this refund's share of it, in major units."""
 
     kind: str
@@ -152,13 +155,13 @@ def restocks_to_undo(
     ]
 
 
-def _set_restocked(line: _Line, count: int) -> Record:
+def _set_restocked(line: LineBalance, count: int) -> Record:
     return {"id": line.record["id"], "meta_data": [{"key": RESTOCKED_KEY, "value": str(count)}]}
 
 
-def lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
+def lines_left(record: Record, refunds: Sequence[Record]) -> list[LineBalance]:
     lines = {
-        str(line["id"]): _Line(
+        str(line["id"]): LineBalance(
             kind=FEES if is_credit(line) else kind,
             record=line,
             net=decimal(line["total"]),
@@ -182,30 +185,55 @@ def lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
     return list(lines.values())
 
 
-def match_items(order: OrderSnapshot, store_lines: list[_Line]) -> dict[int, _Line]:
-    """Return the store's line for each index: by product, or in order if staff replaced some."""
-    own_lines = [line for line in lines_of(order) if line.kind == ITEMS]
-    matches = {}
-    for index, line in enumerate(own_lines):
-        if order.quote:
-            link = order.quote.reference["products"][index]
-            wanted = {key: link[key] for key in ("product_id", "variation_id") if key in link}
-        else:
-            wanted = {"sku": line.sku} if line.sku else {"name": line.name.strip()}
-        for other in store_lines:
-            sku = other.record.get("sku") or copies.meta_value(other.record, "SKU")
-            if wanted.items() <= (other.record | {"sku": sku}).items():
-                matches[index] = other
-                store_lines = [item for item in store_lines if item is not other]
-                break
-    unmatched = [index for index in range(len(own_lines)) if index not in matches]
-    if len(unmatched) == len(store_lines):
-        matches.update(zip(unmatched, store_lines, strict=True))
+def match_items(order: OrderSnapshot, store_lines: list[LineBalance]) -> dict[int, LineBalance]:
+    """Return the store's line for each index: the same product, or else the one in its place.
+
+    A line that staff add after a product was paid back does not take that product's place.
+    """
+    known = {(line["id"], line["index"]) for line in order.known_lines}
+    matches, rest, refunded = dict[int, LineBalance](), list(store_lines), refunded_lines(order)
+    rules: tuple[Callable[[int, Record], bool], ...] = (
+        lambda index, line: is_same_product(order, index, line),
+        lambda index, line: index not in refunded and is_variant(order, index, line),
+        lambda index, line: (str(line["id"]), index) in known,
+    )
+    for rule, index in product(rules, range(len(order.line_items))):
+        candidates = (line for line in rest if rule(index, line.record))
+        if index not in matches and (match := next(candidates, None)):
+            matches[index] = match
+            rest.remove(match)
+    rest = [n for n in rest if not any(is_variant(order, index, n.record) for index in matches)]
+    has_refund = any(line.units < int(line.record["quantity"]) for line in rest)
+    taken = {*matches, *(() if has_refund else refunded)}
+    unmatched = [index for index in range(len(order.line_items)) if index not in taken]
+    if len(unmatched) == len(rest):
+        matches.update(zip(unmatched, rest, strict=True))
     return matches
 
 
+def is_same_product(order: OrderSnapshot, index: int, line: Record) -> bool:
+    """A line whose product was deleted from the store has only its name left."""
+    item = order.line_items[index]
+    sku = line.get("sku") or copies.meta_value(line, "SKU")
+    if order.quote is None or not line["product_id"]:
+        if sku and item.get("sku"):
+            return str(sku).casefold() == str(item["sku"]).casefold()
+        names = (item.get("name") or line["name"], line_name(item))
+        return plain_name(line["name"]) in map(plain_name, names)
+    link, shown = order.quote.reference["products"][index], copies.shown_options(line)
+    options = (item.get("options") or {}).items()
+    return all(
+        line[key] == link[key] for key in link.keys() & {"product_id", "variation_id"}
+    ) and all(fold(shown.get(name, value)) == fold(value) for name, value in options)
+
+
+def is_variant(order: OrderSnapshot, index: int, line: Record) -> bool:
+    link = order.quote.reference["products"][index] if order.quote else {}
+    return bool(line["product_id"] == link.get("product_id"))
+
+
 def _take_amounts(
-    refund: Refund, lines: list[_Line], items: dict[int, _Line], currency: str
+    refund: Refund, lines: list[LineBalance], items: dict[int, LineBalance], currency: str
 ) -> None:
     """Shipping is shared with the fees, except for a fee that represents the order's tax."""
     step, parts = get_currency(currency).step, refund.parts
@@ -241,7 +269,7 @@ def _take_amounts(
 
 
 def _take_units(
-    order: OrderSnapshot, refund: Refund, items: dict[int, _Line], recorded: set[str]
+    order: OrderSnapshot, refund: Refund, items: dict[int, LineBalance], recorded: set[str]
 ) -> None:
     others = [r for r in order.refunds if r.parts and r.reference != refund.reference]
     others += [r for r in restocks(order) if r.reference in recorded]
@@ -270,7 +298,7 @@ def _entered(refund: Refund, index: int) -> int:
     return refund.entered[index] if refund.entered else 0
 
 
-def _entry(line: _Line, quantity: int) -> Record | None:
+def _entry(line: LineBalance, quantity: int) -> Record | None:
     if not (quantity or line.refund_net or any(line.refund_taxes.values())):
         return None
     taxes = [{"id": rate, "refund_total": float(tax)} for rate, tax in line.refund_taxes.items()]

@@ -118,7 +118,7 @@ class TestNote:
         [note] = notes(woo, sync(row))
 
         assert (row.state, row.due_at, note["customer_note"]) == ("differs", None, False)
-        assert f"refund 5.00 USD of order {row.order_id} in Sarvex" in note["note"]
+        assert "refund 5.00 USD through Sarvex" in note["note"]
 
         assert acme.order_action(row.order_id, "refund", {"amount": 500}).status == 200
         call_command("deliver_outbox", "--once")

@@ -151,7 +151,7 @@ function orderView(order) {
     header(number ? t("Order %(number)s", { number }) : t("Your order"), refreshButton()),
     texts && banner(texts.tone, texts.title, texts.message),
     shortList(parcels, parcelRow, 1),
-    order.prices && shortList(order.prices.lines, (line) => lineRow(line, order.currency), parcels.length ? 1 : 2),
+    order.prices && !texts?.is_edited && shortList(order.prices.lines, (line) => lineRow(line, order.currency), parcels.length ? 1 : 2),
     order.prices && sums(order, t("Total")),
     actions(linkButton(t("View order"), order.order_url)),
   ];

@@ -1,4 +1,4 @@
-"""Private notes that tell a store's staff about a buyer's returns."""
+"""Private notes that tell a store's staff about a buyer's returns and new addresses."""
 
 from __future__ import annotations
 
@@ -10,13 +10,31 @@ from orders.models import Order, OrderRequest
 from orders.stores.records import Note
 
 
-def return_notes(order: Order, url: str) -> list[Note]:
-    """Describe the current stage of each return and withdrawal. A new order costs no query."""
+def request_notes(order: Order, url: str) -> list[Note]:
+    """Describe the current stage of each such request. A new order costs no query."""
     if not (parcels_of(order) or order.event_sequence > 1):
         return []
     is_noted = Q(type=OrderRequest.Type.RETURN) | Q(withdrawal__isnull=False)
-    requests = order.requests.filter(is_noted).order_by("id")
-    return [_note(RequestResult(request), url) for request in requests]
+    is_noted |= Q(type=OrderRequest.Type.ADDRESS, status=OrderRequest.Status.PENDING)
+    results = map(RequestResult, order.requests.filter(is_noted).order_by("id"))
+    notes = (
+        (_address_note if result.request.type == OrderRequest.Type.ADDRESS else _note)(result, url)
+        for result in results
+    )
+    return list(filter(None, notes))
+
+
+def _address_note(result: RequestResult, url: str) -> Note | None:
+    """Staff must not enter an address that only an assistant has asked for."""
+    if not result.waiting_for:
+        return None
+    text = "The buyer has not confirmed the requested address yet. It appears here once they have."
+    if result.waiting_for != "buyer":
+        text = (
+            f"The buyer asks for delivery to: {', '.join(result.address)}. Enter it as the"
+            " shipping address here, or decide on the request in Sarvex."
+        )
+    return Note(reference=f"address {result.request.id} {result.waiting_for}", text=text, url=url)
 
 
 def _note(result: RequestResult, url: str) -> Note:

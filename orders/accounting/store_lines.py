@@ -1,0 +1,118 @@
+"""The goods of an order that a store's staff have edited. Makes no query.
+
+The store owns the goods, and `Order.line_items` only says what was paid for. `Order.store_lines`
+starts with the product of each paid line, and then has the products that staff added. A line keeps
+its position, because parcels refer to it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from django.utils.translation import gettext as _
+
+from orders.accounting.line_items import line_name
+from orders.accounting.order_units import digital_lines, parcels_of, units_of
+from orders.accounting.store_changes import amount_due
+from orders.base.order_items import ItemQuantity, Parcel, StoreLine
+from orders.currencies import local_amount
+from orders.models import Order
+
+
+def current_lines(order: Order) -> list[StoreLine]:
+    return [line for line in order.store_lines or () if line["quantity"]]
+
+
+def current_names(order: Order) -> list[str]:
+    """Name the store's goods, or the ordered ones if its staff have left none or changed none."""
+    lines = current_lines(order) or order.line_items
+    return [f"{line['quantity']} × {line_name(line)}" for line in lines]
+
+
+def goods_notice(order: Order) -> str:
+    """Tell the buyer what they get, and of a higher total, which they may have paid to the shop."""
+    sentences = []
+    if current_lines(order) and order.status not in (Order.Status.CANCELLED, Order.Status.REFUNDED):
+        items = {"items": ", ".join(current_names(order))}
+        sentences.append(_("The shop has changed this order. It now has: %(items)s.") % items)
+    if due := amount_due(order):
+        sentences.append(
+            _("The shop has added %(amount)s, which is not charged to the original payment method.")
+            % {"amount": local_amount(due, order.currency)}
+        )
+    return " ".join(sentences)
+
+
+def is_exchanged(order: Order, index: int) -> bool:
+    """Whether staff have put another product in the place of a paid line's units."""
+    added = (order.store_lines or [])[len(order.line_items) :]
+    return any(line["index"] == index for line in added)
+
+
+def price_warning(order: Order) -> str:
+    """Warn a user who refunds by item that the buyer may hold other goods than the paid ones."""
+    ordered = Counter(dict(enumerate(item["quantity"] for item in order.line_items)))
+    if all(line["quantity"] <= ordered[i] for i, line in enumerate(order.store_lines or ())):
+        return ""
+    prices = ", ".join(
+        f"{line['quantity']} × {line['name']} for {local_amount(line['amount'], order.currency)}"
+        for line in current_lines(order)
+    )
+    return f"The store's order now has {prices}. Check the amount and the stock, or refund there."
+
+
+def named_lines(order: Order) -> list[Mapping[str, Any]]:
+    """Return the paid lines, each with the name of what the buyer gets for it."""
+    return with_store_names(order.line_items, order.store_lines or ())
+
+
+def with_store_names(
+    items: Sequence[Mapping[str, Any]], lines: Sequence[StoreLine]
+) -> list[Mapping[str, Any]]:
+    named = list(items)
+    for index in {line["index"] for line in lines[len(items) :] if line["index"] is not None}:
+        names = (line["name"] for line in lines if line["index"] == index)
+        named[index] = {"name": " / ".join(names)}
+    return named
+
+
+def packed_goods(order: Order) -> Counter[int]:
+    """Return the shipped units of each of the store's lines."""
+    packed = Counter[int]()
+    for parcel in parcels_of(order):
+        for item in () if "replaces" in parcel else goods_in(parcel):
+            packed[item["index"]] += item["quantity"]
+    return packed
+
+
+def unpacked_goods(order: Order) -> Counter[int]:
+    """A returned unit has left both the store's line and its parcel."""
+    lines = enumerate(order.store_lines or ())
+    goods = Counter({position: line["quantity"] for position, line in lines})
+    for units in units_of(order):
+        goods[min(_lines_for(order, units.index), default=units.index)] += units.returned
+    return goods - packed_goods(order)
+
+
+def goods_in(parcel: Parcel) -> list[ItemQuantity]:
+    return parcel.get("store_items", [*parcel["line_items"]])
+
+
+def goods_for(order: Order, quantities: Mapping[int, int]) -> Counter[int]:
+    """Return the goods that leave with these paid units. The last ones take all that are left."""
+    available, goods, digital = unpacked_goods(order), Counter[int](), digital_lines(order)
+    parts = (line for line in units_of(order) if line.index not in digital)
+    if quantities and all(line.unshipped <= quantities.get(line.index, 0) for line in parts):
+        return available
+    for index, count in quantities.items():
+        limit = goods.total() + count
+        for position in _lines_for(order, index):
+            goods[position] = min(available[position], limit - goods.total())
+    return +goods
+
+
+def _lines_for(order: Order, index: int) -> dict[int, StoreLine]:
+    lines = enumerate(order.store_lines or ())
+    return {position: line for position, line in lines if line["index"] == index}

@@ -1,0 +1,23 @@
+"""An item that is added in wp-admin lacks its tax, and at first is not in the total."""
+
+import pytest
+
+from orders.stores.woocommerce.client import Client
+from orders.stores.woocommerce.order_sync.added_lines import needs_recalculation
+from tests.orders.stores.woocommerce.samples import quoted_order, write_paid
+
+
+@pytest.mark.parametrize(
+    ("tax_status", "is_in_total", "expected"),
+    [("taxable", True, True), ("none", True, False), ("none", False, True)],
+)
+def test_an_untaxed_line_needs_recalculation(woo, store, tax_status, is_in_total, expected):
+    order, login = quoted_order(store, {"MUG": 1}), woo.credentials()
+    record = woo.order(write_paid(store, order).id)
+    product = woo.add_product("CAP", "9.00", tax_status=tax_status)
+    added = {"id": 999, "product_id": product, "total": "9.00", "taxes": []}
+    record["line_items"].append(record["line_items"][0] | added)
+    record["total"] = f"{order.total / 100 + 9 * is_in_total:.2f}"
+    client = Client(login["url"], key=login["consumer_key"], secret=login["consumer_secret"])
+
+    assert needs_recalculation(client, order, record) is expected

@@ -1,0 +1,200 @@
+"""Staff swap and add goods. With tax, a mug costs 16.50, a tee or polo 22.00, and a cap 9.90."""
+
+import pytest
+from django.test import Client
+
+from orders.api.acp import orders as acp
+from orders.api.ucp import orders as ucp
+from orders.core.buyers.buyer_links import buyer_url
+from orders.models import Mail, Merchant, Order
+from orders.stores.compare import find_discrepancies
+from orders.stores.registry import connector_for
+from orders.stores.snapshots import snapshot_of
+from tests.real_shop.sales import sell
+from tests.real_shop.test_staff_changes import (
+    MUG,
+    TEE,
+    assert_nets,
+    manager,  # noqa: F401
+    refund_mug,
+    requested,
+)
+from tests.support.shops.stores import items
+
+# ruff: noqa: F811
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("more_goods")]
+
+
+def goods(document):
+    return {line["sku"]: line["quantity"] for line in document["store_line_items"]}
+
+
+def balance(sale):
+    return sale.in_sarvex().get("store_balance", 0)
+
+
+def subjects(sale, kind):
+    return [mail.subject for mail in Mail.objects.filter(merchant=sale.merchant.id, kind=kind)]
+
+
+def tool(sale, name, **arguments):
+    params = {"name": name, "arguments": arguments}
+    call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
+    return sale.merchant.call("POST", "/mcp", call, role="agent").json()["result"][
+        "structuredContent"
+    ]
+
+
+def send_refund(sale, manager):
+    form = manager.opens(f"/orders/{sale.id}/store-refund")
+    form.fields["is_additional"] = "on"
+    assert form.send().status_code == 200
+    sale.sync()
+
+
+def test_everyone_reads_the_size_that_the_shop_sends(merchant, staff, manager):
+    sale = sell(merchant, staff, items(**{"POLO-M": 1}))
+
+    sale.set_quantities(POLO_M=0, POLO_L=1)
+
+    assert_nets(sale, "27.50")
+    for shown in (tool(sale, "get_order", order_id=sale.id), *tool(sale, "list_orders")["data"]):
+        assert "It now has: 1 × Polo - L." in shown["status_message"]
+        assert (goods(shown), shown["line_items"][0]["sku"]) == ({"POLO-L": 1}, "POLO-M")
+    assert "Polo - M" not in manager.see(f"/orders/{sale.id}/packing-slip")
+
+    sale.edit_in_shop(status="completed")
+
+    order = Order.objects.get(id=sale.id)
+    page = Client().get(buyer_url(order.checkout_id, actor=order.actor, base_url="")).text
+    assert "<dd>1 × Polo - L</dd>" in page
+    document = ucp.render_order(order, version="2026-08-25", base_url="https://pay.example")
+    lines = [(line["item"]["id"], line["status"]) for line in document["line_items"]]
+    assert lines == [("POLO-M", "removed"), ("POLO-L", "fulfilled")]
+    document = acp.render_order(order, base_url="https://pay.example")
+    [parcel] = document["fulfillments"]
+    assert parcel["line_items"] == [{"id": document["line_items"][1]["id"], "quantity": 1}]
+
+    sale.act("refund", line_items=MUG, restock=True)
+
+    assert (staff.stock("POLO-M"), staff.stock("POLO-L")) == (10, 10)
+    assert_nets(sale, "5.50")
+
+
+def test_an_undone_swap_leaves_no_trace(sale):
+    sale.set_quantities(TEE=0, CAP=1)
+    assert balance(sale) == -1210
+
+    sale.set_quantities(TEE=1, CAP=0)
+
+    assert not {"store_line_items", "store_balance"} & sale.in_sarvex().keys()
+    assert_nets(sale, "77.00")
+
+
+@pytest.mark.parametrize("shipper", ["shop", "sarvex"])
+def test_an_added_item_is_shown_and_owed_but_not_charged(sale, manager, shipper):
+    sale.set_quantities(CAP=1)
+    assert (balance(sale), sale.in_sarvex()["amount_captured"]) == (990, 7700)
+    assert "The buyer owes 9.90 USD" in sale.notes()[-1]
+    listed = connector_for(sale.row.store).read_order(sale.id, sale.row.stored_id)
+    assert find_discrepancies(snapshot_of(sale.row.order), listed) == []
+
+    sale.edit_in_shop(status="completed") if shipper == "shop" else sale.act("ship")
+
+    assert [*map(goods, sale.in_sarvex()["shipments"])] == [{"MUG": 3, "TEE": 1, "CAP": 1}]
+    assert ["owes 9.90 USD" in subject for subject in subjects(sale, "payment_due")] == [True]
+    assert_nets(sale, "86.90")
+
+
+@pytest.mark.parametrize("change", [refund_mug, lambda sale: sale.set_quantities(MUG=2)])
+@pytest.mark.parametrize(("is_collected", "owed"), [(False, 660), (True, 1650)])
+def test_an_addition_comes_off_a_refund_unless_it_is_paid(
+    sale, manager, change, is_collected, owed
+):
+    sale.set_quantities(CAP=1)
+    if is_collected:
+        forms = [manager.opens(f"/orders/{sale.id}/store-payment", note="Cash") for _ in range(2)]
+        assert [form.send().status_code for form in forms] == [200, 409]
+    change(sale)
+    assert balance(sale) == -owed
+
+    send_refund(sale, manager)
+    sale.edit_in_shop(status="completed")
+
+    order = sale.in_sarvex()
+    assert (order["amount_refunded"], order["status"], balance(sale)) == (owed, "shipped", 0)
+    assert_nets(sale, "70.40")
+
+
+@pytest.mark.fast
+def test_a_cheaper_swap_ships_after_its_refund_and_is_returned_at_its_price(
+    merchant, staff, manager
+):
+    sale = sell(merchant, staff, items(TEE=2))
+    sale.set_quantities(TEE=0, CAP=2)
+
+    send_refund(sale, manager)
+
+    assert (sale.in_shop()["status"], sale.in_sarvex()["shipping_holds"]) == ("processing", [])
+    sale.edit_in_shop(status="completed")
+    assert "2 × Cap for 19.80 USD" in manager.see(f"/orders/{sale.id}/refund")
+    sale.act("refund", line_items=MUG)
+    assert sale.in_sarvex()["amount_refunded"] == 2420 + 990
+    assert_nets(sale, "15.40")
+
+
+def test_the_same_refund_by_amount_does_not_hold_the_shops_order(merchant, staff):
+    sale = sell(merchant, staff, items(TEE=2))
+    sale.set_quantities(TEE=0, CAP=2)
+
+    sale.act("refund", amount=2420)
+    assert not [note for note in sale.notes() if "do not ship" in note]
+
+    sale.act("refund", amount=990)
+    assert sale.in_shop()["status"] == "on-hold"
+
+
+@pytest.mark.parametrize("is_removed_first", [True, False])
+def test_an_item_that_is_added_after_a_refund_is_owed_in_full(sale, manager, is_removed_first):
+    if is_removed_first:
+        sale.set_quantities(TEE=0)
+    sale.act("refund", line_items=TEE)
+
+    sale.set_quantities(CAP=1, **({} if is_removed_first else {"TEE": 0}))
+
+    assert (balance(sale), sale.in_shop()["refunds"]) == (990, [])
+    assert sale.in_sarvex()["store_line_items"][-1]["index"] is None
+    assert_nets(sale, "64.90")
+
+
+def test_a_removal_beside_a_swap_requests_the_removed_item(merchant, staff):
+    sale = sell(merchant, staff, items(**{"POLO-M": 2, "MUG": 1}))
+
+    sale.set_quantities(POLO_M=1, POLO_L=1, MUG=0)
+
+    assert requested(sale.id) == (1650, {1: 1})
+
+
+@pytest.mark.parametrize(
+    ("steps", "count"),
+    [("remove send", 1), ("remove dashboard", 1), ("refund remove", 0), ("enter send", 0)],
+)
+def test_sarvex_mails_a_refund_only_if_the_shop_does_not(
+    sale, manager, stripe, settings, steps, count
+):
+    Merchant.objects.filter(id=sale.merchant.id).update(sends_updates=True)
+    settings.OUTBOX_APART = ["mail.queued"]
+    actions = {
+        "remove": lambda: sale.set_quantities(MUG=2),
+        "enter": lambda: refund_mug(sale),
+        "send": lambda: send_refund(sale, manager),
+        "refund": lambda: sale.act("refund", line_items=MUG),
+        "dashboard": lambda: sale.merchant.refund_in_dashboard(stripe, sale.id, 1650),
+    }
+    for step in steps.split():
+        actions[step]()
+        sale.merchant.post_events(stripe)
+        sale.sync()
+    sale.edit_in_shop(status="completed")
+
+    assert ["Refund of 16.50" in subject for subject in subjects(sale, "refund")] == [True] * count
