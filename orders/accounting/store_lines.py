@@ -96,8 +96,8 @@ def unpacked_goods(order: Order) -> Counter[int]:
     return goods - packed_goods(order)
 
 
-def goods_in(parcel: Parcel) -> list[ItemQuantity]:
-    return parcel.get("store_items", [*parcel["line_items"]])
+def goods_in(parcel: Parcel) -> Sequence[ItemQuantity]:
+    return parcel.get("store_items", parcel["line_items"])
 
 
 def goods_for(order: Order, quantities: Mapping[int, int]) -> Counter[int]:

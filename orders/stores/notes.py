@@ -32,6 +32,7 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
     notes = (
         note_for(order, stored),
         _payment_due(order, stored),
+        _nothing_owed(order, stored),
         *_replaced_refunds(order, stored),
         _refunded_removal(order, stored),
         *(item_notes(order, restocks) if stored.items_reference is None else ()),
@@ -92,6 +93,16 @@ def _payment_due(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
         " it and record that in Sarvex, or lower the price."
     )
     return Note(reference=f"due {money}", text=text, url=order.url)
+
+
+def _nothing_owed(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
+    """Supersede the note about an amount that was owed halfway through a swap."""
+    if not (order.known_lines and stored.edits) or stored.edits.needs_recalculation:
+        return None
+    if stored.total != order.total or staff_entries(order, stored):
+        return None
+    text = "The total is the same as before the changes here, so nothing is owed for them."
+    return Note(reference=f"even {stored.lines_version}", text=text)
 
 
 def holds_note(order: OrderSnapshot, update: HoldsUpdate) -> Note:

@@ -27,7 +27,7 @@ from orders.core.rules.item_rules import ItemChoice, plan_item_refund, total_of
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import STORE, new_refund_request_id
 from orders.stores.records import StaffEdits, StoredOrder
-from orders.stores.staff_entries import TOTAL
+from orders.stores.staff_entries import TOTAL, paid_for_total
 
 OUTDATED = "The order or its refunds have changed."
 
@@ -155,12 +155,14 @@ def _with_lower_prices(order: Order, items: ItemChoice, amount: int) -> ItemChoi
     unpaid, left = StoreChanges.of(order).unpaid, account_of(order).left
     lines = plan_item_refund(order, items)["lines"] if items.quantities else []
     prices, rest = {line["index"]: line["amount"] for line in lines}, amount - _value(order, items)
-    amounts = {}
+    amounts, rounding = {}, rounding_of(order.currency, len(order.line_items))
     for index in range(len(order.line_items)):
         lowered = min(unpaid.get(part_key(TOTAL, index), 0), left[index]) - prices.get(index, 0)
-        if (share := min(lowered, rest)) > rounding_of(order.currency, len(order.line_items)):
+        if (share := min(lowered, rest)) > rounding:
             amounts[index], rest = share, rest - share
-    return replace(items, amounts=amounts)
+    # The rest of a lowered total is a discount on the order, since the store still lists its units.
+    extra = min(rest, paid_for_total(unpaid) - (amount - rest))
+    return replace(items, amounts=amounts, extra=extra if extra > rounding else 0)
 
 
 def _value(order: Order, items: ItemChoice) -> int:

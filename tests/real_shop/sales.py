@@ -38,7 +38,8 @@ class Sale:
         return self.staff.rest("GET", self.route)
 
     def notes(self):
-        return [note["note"] for note in reversed(self.staff.rest("GET", f"{self.route}/notes"))]
+        notes = self.staff.rest("GET", f"{self.route}/notes")
+        return [note["note"] for note in sorted(notes, key=lambda note: note["id"])]
 
     def act(self, action, **body):
         """Run an order action in Sarvex, and sync."""

@@ -87,6 +87,7 @@ def test_an_undone_swap_leaves_no_trace(sale):
 
     sale.set_quantities(TEE=1, CAP=0)
 
+    assert "nothing is owed" in sale.notes()[-1]
     assert not {"store_line_items", "store_balance"} & sale.in_sarvex().keys()
     assert_nets(sale, "77.00")
 

@@ -46,7 +46,7 @@ class StatusesForm(ActionForm):
 
 class ChooseShippedStatuses(Action[Merchant]):
     route, permission, section, subject_label = "set_shipped_statuses", PERMISSION, SECTION, "Store"
-    title, submit_label, back_name = "Shipped orders", "Save", "store"
+    title, submit_label, back_name = "Shipped statuses", "Save", "store"
     form_class = StatusesForm
     template = "pages/store/statuses.html"
     effects = (

@@ -17,7 +17,8 @@ def needs_recalculation(client: Client, order: OrderSnapshot, record: dict[str, 
     items = [line for line in record["line_items"] if decimal(line["total"]) > 0]
     gross = sum(line.net + sum(line.taxes.values()) for line in lines_left(record, ()))
     # The store's rounding never comes to half of a line.
-    if any(gross - decimal(record["total"]) > max(decimal(line["total"]) / 2, 1) for line in items):
+    missing = gross - decimal(record["total"])
+    if missing > 1 and any(missing > decimal(line["total"]) / 2 for line in items):
         return True
     if not (order.quote and order.tax_amount):
         return False

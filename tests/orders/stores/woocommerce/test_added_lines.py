@@ -12,6 +12,7 @@ from tests.orders.stores.woocommerce.samples import quoted_order, write_paid
     [("taxable", True, True), ("none", True, False), ("none", False, True)],
 )
 def test_an_untaxed_line_needs_recalculation(woo, store, tax_status, is_in_total, expected):
+    woo.add_tax_rate("10")
     order, login = quoted_order(store, {"MUG": 1}), woo.credentials()
     record = woo.order(write_paid(store, order).id)
     product = woo.add_product("CAP", "9.00", tax_status=tax_status)
