@@ -14,7 +14,7 @@ from orders.accounting.fees import fees_of
 from orders.accounting.line_items import line_name
 from orders.accounting.order_account import Account
 from orders.accounting.refund_records import read_account
-from orders.accounting.store_changes import amount_unlisted, rounding_of
+from orders.accounting.store_changes import SURCHARGE, StoreChanges, amount_unlisted, rounding_of
 from orders.base.digests import Record, digest_of
 from orders.base.shares import spread
 from orders.core.request_results import units_in_open_return
@@ -130,9 +130,10 @@ def _describe_discrepancy(order: Order, refund: StoreRefund) -> str:
         )
     if not order.amount_captured:
         return "The payment has not been captured. Capture or void it in Sarvex."
-    removed = order.amount_total - refund.total
+    changes = StoreChanges.of(order)
+    removed = order.amount_total + changes.surcharge + changes.collected - refund.total
     rounding = rounding_of(order.currency, len(order.line_items))
-    in_store = refund.refunded + (removed if removed > rounding else 0)
+    in_store = refund.refunded + (removed if removed > rounding else 0) - changes.paid_by(SURCHARGE)
     uncaptured = max(order.amount_total - order.amount_captured, 0)
     in_sarvex = uncaptured + order.amount_refunded + order.amount_refunded_offline
     if in_store + amount_unlisted(order) == in_sarvex:

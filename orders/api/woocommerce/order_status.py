@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from orders.accounting.refunds_owed import amounts_owed
-from orders.accounting.store_changes import amount_unpaid
+from orders.accounting.store_changes import amount_due, amount_unpaid
 from orders.currencies import format_amount
 from orders.models import Order, StoreOrder
 from orders.refunds.store_offers import next_offer
@@ -31,6 +31,7 @@ def order_status(order: Order, *, refresh: bool, now: datetime) -> dict[str, Any
         "disputed": order.amount_disputed,
         "failed": failed,
         "unpaid": 0 if is_syncing else amount_unpaid(order, covered=order.amount_disputed + failed),
+        "due": 0 if is_syncing else amount_due(order),
     }
     offer = None if is_syncing else next_offer(order)
     return {

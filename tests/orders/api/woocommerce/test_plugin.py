@@ -22,6 +22,7 @@ from orders.stores.woocommerce.plugin_archive import plugin_archive
 from tests.orders.api.woocommerce.downloads import download, released_download
 from tests.orders.erasure.scans import erase
 from tests.real_shop.sales import sell
+from tests.real_shop.test_staff_changes import refund_mug
 from tests.support.buyers.order_requests import decide, requested
 from tests.support.database.restores import lose_refunds
 from tests.support.shops.stores import items
@@ -143,6 +144,35 @@ def test_the_box_sends_the_amount_on_its_button(merchant, staff, ajax, stripe, w
 
     assert ajax("sarvex_send_owed", page, button)["status"] == "refunded"
     assert books(sale, stripe)[:2] == (123456, ["-1234.56"])
+
+
+@pytest.mark.parametrize("is_collected", [False, True])
+def test_an_added_item_is_shown_and_does_not_block_refunds(
+    more_goods, sale, ajax, press, stripe, is_collected
+):
+    sale.set_quantities(CAP=1)
+    assert "from the buyer: <strong>$9.90" in ajax("sarvex_status", sale.in_shop(), {})["html"]
+    if is_collected:
+        member_of(sale.merchant, "manager").do(f"/orders/{sale.id}/store-payment", note="Cash")
+        sale.set_quantities(MUG=2)
+    else:
+        refund_mug(sale)
+    owed = 1650 if is_collected else 660
+    assert f"${owed / 100:.2f} as refunded or removed" in press(sale.in_shop(), "22", TEE=(1, 22))
+    html = ajax("sarvex_status", sale.in_shop(), {})["html"]
+    ajax("sarvex_send_owed", sale.in_shop(), dict(re.findall(r'data-(\w+)="(.*?)"', html)))
+    sale.sync()
+
+    assert "$22.00 was refunded" in press(sale.in_shop(), "22", TEE=(1, 22))
+    assert (books(sale, stripe)[0], sale.row.state) == (owed + 2200, "synced")
+
+
+def test_refunds_the_size_that_staff_swapped_in(more_goods, merchant, staff, press, stripe):
+    sale = sell(merchant, staff, items(**{"POLO-M": 1}))
+    sale.set_quantities(POLO_M=0, POLO_L=1)
+
+    assert "$22.00 was refunded" in press(sale.in_shop(), "22", **{"POLO-L": (1, 22)})
+    assert books(sale, stripe)[:2] == (2200, ["-22.00"])
 
 
 def test_repeated_clicks_refund_once_unless_staff_confirm_a_second(sale, press, stripe):
