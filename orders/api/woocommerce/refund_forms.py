@@ -24,6 +24,7 @@ from orders.stores.woocommerce.order_sync.lines import FEES, ITEMS, SHIPPING, TA
 from orders.stores.woocommerce.refunds.refund_lines import stored_line
 from orders.stores.woocommerce.values import decimal, exact_minor, minor, plain_name
 
+REFUND_MANUALLY = "Use Refund manually, and Sarvex will work out what is owed."
 MAX_ID = 2**53 - 1
 
 
@@ -129,7 +130,7 @@ def _own_lines(order: Order, lines: list[dict[str, Any]]) -> list[dict[str, Any]
     for line in items:
         amount = decimal(line["amount"])
         if line not in matches and amount >= 0 and (line["quantity"] or amount):
-            raise Invalid(f"{line['name']} was not paid through Sarvex.")
+            raise Invalid(f"{line['name']} was not paid through Sarvex. {REFUND_MANUALLY}")
     return matches
 
 

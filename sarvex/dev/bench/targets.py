@@ -37,7 +37,7 @@ MAX_SCALE_RATIO = 1.2
 MAX_SEARCH_MS = 50
 MAX_OAUTH_RATIO = 1.1
 MAX_BUDGET_RATIO = 1.25
-MAX_ROUND_TRIPS = 4
+MAX_ROUND_TRIPS = 3.5  # three, with room for noise
 MAX_MIB = 400
 MAX_GROWTH = 0.05  # of memory that counts as flat
 
