@@ -51,18 +51,6 @@ def is_exchanged(order: Order, index: int) -> bool:
     return any(line["index"] == index for line in added)
 
 
-def price_warning(order: Order) -> str:
-    """Warn a user who refunds by item that the buyer may hold other goods than the paid ones."""
-    ordered = Counter(dict(enumerate(item["quantity"] for item in order.line_items)))
-    if all(line["quantity"] <= ordered[i] for i, line in enumerate(order.store_lines or ())):
-        return ""
-    prices = ", ".join(
-        f"{line['quantity']} × {line['name']} for {local_amount(line['amount'], order.currency)}"
-        for line in current_lines(order)
-    )
-    return f"The store's order now has {prices}. Check the amount and the stock, or refund there."
-
-
 def named_lines(order: Order) -> list[Mapping[str, Any]]:
     """Return the paid lines, each with the name of what the buyer gets for it."""
     return with_store_names(order.line_items, order.store_lines or ())
@@ -92,7 +80,7 @@ def unpacked_goods(order: Order) -> Counter[int]:
     lines = enumerate(order.store_lines or ())
     goods = Counter({position: line["quantity"] for position, line in lines})
     for units in units_of(order):
-        goods[min(_lines_for(order, units.index), default=units.index)] += units.returned
+        goods[min(lines_for(order, units.index), default=units.index)] += units.returned
     return goods - packed_goods(order)
 
 
@@ -108,11 +96,11 @@ def goods_for(order: Order, quantities: Mapping[int, int]) -> Counter[int]:
         return available
     for index, count in quantities.items():
         limit = goods.total() + count
-        for position in _lines_for(order, index):
+        for position in lines_for(order, index):
             goods[position] = min(available[position], limit - goods.total())
     return +goods
 
 
-def _lines_for(order: Order, index: int) -> dict[int, StoreLine]:
+def lines_for(order: Order, index: int) -> dict[int, StoreLine]:
     lines = enumerate(order.store_lines or ())
     return {position: line for position, line in lines if line["index"] == index}

@@ -14,6 +14,8 @@ from orders.mails.write import write_mail
 from orders.models import Mail, Order, RefundRequest
 from orders.models.refund_requests import STORE
 
+REAPPLY_COUPON = "A new item gets no discount until you remove the coupon and apply it again."
+
 
 def changed_in_store(order: Order, waiting: RefundRequest | None) -> Rows:
     subject = f"Order {order.name} was cancelled in your store"
@@ -36,7 +38,21 @@ def added_in_store(order: Order) -> Rows:
         "Staff have raised its total in your store, and Sarvex does not charge the difference."
         " Collect it and record that on the order's page, or lower the price in the store."
     )
-    return _write(Mail.Kind.PAYMENT_DUE, order, subject, [f"{subject}.", advice])
+    coupon = [REAPPLY_COUPON] if order.checkout.discount_amount else []
+    return _write(Mail.Kind.PAYMENT_DUE, order, subject, [f"{subject}.", advice, *coupon])
+
+
+def collected_advice(amount: int, currency: str) -> str:
+    return (
+        f"The buyer also paid you {format_amount(amount, currency)} directly, which Sarvex cannot"
+        " refund. Return it yourself, less the price of anything that they keep."
+    )
+
+
+def collected_left(order: Order) -> Rows:
+    subject = f"You may still owe the buyer of order {order.name}"
+    advice = collected_advice(StoreChanges.of(order).collected, order.currency)
+    return _write(Mail.Kind.REFUND_REQUESTED, order, subject, [advice], f"collected:{order.id}")
 
 
 def shipped_without_payment(order: Order, *, was_tried: bool) -> Rows:

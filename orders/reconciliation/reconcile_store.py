@@ -139,7 +139,8 @@ class _Run:
         is_recent = row.created_at > self._began_at - PARCELS_WINDOW
         return (
             digest(copy) != row.stored_digest
-            or row.shipping_digest not in ("", shipping_digest(copy))
+            or row.shipping_digest
+            not in ("", shipping_digest(copy), shipping_digest(copy, with_goods=False))
             or bool(copy.parcels_status and (is_recent or row.order.status in Order.UNSHIPPED))
         )
 

@@ -23,6 +23,7 @@ from orders.currencies import format_amount
 from orders.errors import Invalid
 from orders.models import Operation, Order
 from orders.payments.effects import refunded_items
+from orders.refunds.exchanged_items import reject_exchanged
 from orders.refunds.refund_request_rules import RefundTotalsSnapshot, reject_unseen_offline_refund
 from orders.refunds.unassigned_rules import double_refund_warning
 
@@ -47,6 +48,7 @@ class RefundCommand:
     expected_pending: int | None = None
     expected_offline: int | None = None
     is_from_api: bool = False
+    is_store_request: bool = False
     is_limited: bool = False
     is_offline: bool = False
     despite_replacement: bool = False
@@ -100,6 +102,8 @@ def plan_refund(
         plan_item_refund(order, items)  # another key may have refunded them since
     elif items:
         amount = amount_for_items(order, items, amount)
+        if amount and amount < order.amount_refundable and not command.is_store_request:
+            reject_exchanged(order, items)
     amount = (_offline_amount if command.is_offline else amount_to_refund)(order, amount)
     return RefundPlan(amount, items, _warnings(order, command, items) if items else {})
 

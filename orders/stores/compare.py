@@ -105,17 +105,17 @@ def _is_edited_and_settled(order: OrderSnapshot, stored: StoredOrder) -> bool:
     limit = matching.offline.matched.total() + rounding
     if matching.surcharge.refund.amount or collected or order.known_lines:
         # A refunded order that still has unpaid goods must not wait for the packers.
-        is_left = (
-            is_closed(order) and stored.status == StoredStatus.OPEN and matching.surcharge.rest
-        )
+        is_left = is_closed(order) and stored.status == StoredStatus.OPEN
+        is_left = is_left and stored.total - stored.refunded > rounding
         return not is_left and -rounding <= shortfall <= limit
     unwritten = order.refunded + order.refunded_offline - stored.refunded
     return stored.total < order.total and unwritten > 0 and 0 <= shortfall <= limit
 
 
-def shipping_digest(stored: StoredOrder) -> str:
+def shipping_digest(stored: StoredOrder, *, with_goods: bool = True) -> str:
     """Hash more fields. In `digest`, they would make every earlier release's order sync again."""
-    goods = filter(None, [stored.lines_version, *(box.version for box in stored.boxes)])
+    versions = [stored.lines_version, *(box.version for box in stored.boxes)]
+    goods = filter(None, versions if with_goods else ())  # 0.5.0 left them out
     return digest_of((stored.recipient, stored.parcels_status, *goods), length=8)
 
 

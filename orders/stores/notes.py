@@ -9,6 +9,7 @@ from orders.accounting.replacements import parcel_purpose
 from orders.accounting.store_lines import with_store_names
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.currencies import format_amount, get_currency
+from orders.mails.store_notices import REAPPLY_COUPON, collected_advice
 from orders.stores import adjustments
 from orders.stores.compare import NOT_RECALCULATED, is_closed, is_repaid, is_shipped_unpaid
 from orders.stores.records import (
@@ -33,6 +34,7 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
         note_for(order, stored),
         _payment_due(order, stored),
         _nothing_owed(order, stored),
+        _collected(order, stored),
         *_replaced_refunds(order, stored),
         _refunded_removal(order, stored),
         *(item_notes(order, restocks) if stored.items_reference is None else ()),
@@ -85,23 +87,34 @@ def _payment_due(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
         return Note(reference="shipped unpaid", text=text, url=order.url)
     if stored.edits and stored.edits.needs_recalculation:
         return Note(reference=f"recalculate {stored.lines_version}", text=NOT_RECALCULATED)
-    if is_closed(order) or not (stored.edits and (due := Matching(order, stored).surcharge.rest)):
+    if not (stored.edits and (due := Matching(order, stored).surcharge.rest)):
         return None
+    if is_closed(order) or stored.status == StoredStatus.CANCELLED:
+        text = "The order is refunded, and its added items are not paid. Do not ship. Cancel it."
+        return Note(reference="ended", text=text) if stored.status == StoredStatus.OPEN else None
     money = format_amount(due, order.currency)
     text = (
         f"The buyer owes {money} for the changes made here, which Sarvex does not charge. Collect"
         " it and record that in Sarvex, or lower the price."
     )
+    text += f" {REAPPLY_COUPON}" * bool(order.discount_amount)
     return Note(reference=f"due {money}", text=text, url=order.url)
+
+
+def _collected(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
+    has_ended = is_closed(order) or stored.status in (StoredStatus.CANCELLED, StoredStatus.REFUNDED)
+    if not (has_ended and (amount := order.known_changes.collected)):
+        return None
+    return Note(reference="collected", text=collected_advice(amount, order.currency))
 
 
 def _nothing_owed(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
     """Supersede the note about an amount that was owed halfway through a swap."""
     if not (order.known_lines and stored.edits) or stored.edits.needs_recalculation:
         return None
-    if stored.total != order.total or staff_entries(order, stored):
+    if stored.total != order.total + order.known_changes.collected or staff_entries(order, stored):
         return None
-    text = "The total is the same as before the changes here, so nothing is owed for them."
+    text = "The total matches the payment, so nothing is owed for the changes made here."
     return Note(reference=f"even {stored.lines_version}", text=text)
 
 

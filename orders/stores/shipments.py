@@ -123,7 +123,8 @@ def _apply_remainder(order: Order, row: StoreOrder, stored: StoredOrder, origin:
     from_store = [parcel for parcel in parcels_of(order) if parcel.get("source") == "store"]
     if not has_final_parcel(order):
         units, goods = _remaining_units(order, row, stored), unpacked_goods(order)
-        if units or (goods and not parcels_of(order)):
+        is_sent_by_store = len(from_store) == len(parcels_of(order))
+        if units or (is_sent_by_store and goods.keys() - digital_lines(order)):
             box = new.pop(0) if new else StoredParcel(id="", quantities={})
             write(_ship(order, units, origin, box, goods))
         elif from_store and order.status != Order.Status.SHIPPED:

@@ -9,13 +9,19 @@ from datetime import timedelta
 from django.db.models.functions import Now
 
 from idempotency.rows import write
-from orders.accounting.store_changes import StoreChanges, amount_due, amount_unpaid, on_line
+from orders.accounting.store_changes import (
+    StoreChanges,
+    amount_charged,
+    amount_due,
+    amount_unpaid,
+    on_line,
+)
 from orders.base.shares import prorate
 from orders.core import mail_events
 from orders.core.audit_entries import Origin
 from orders.core.events import order_updated
 from orders.core.noted_holds import update_refund_request_holds
-from orders.mails.store_notices import added_in_store, changed_in_store
+from orders.mails.store_notices import added_in_store, changed_in_store, collected_left
 from orders.models import Order, RefundRequest, Store, StoreOrder
 from orders.models.refund_requests import MAX_UNSENT_AGE
 from orders.stores.adjustments import CODES
@@ -65,6 +71,8 @@ def sync_staff_changes(
         rows += changed_in_store(order, waiting)
     if amount_due(order) > due:
         rows += added_in_store(order)
+    if changes.collected and amount_unpaid(order) == amount_charged(order):
+        rows += collected_left(order)
     for reference in changes.matches.keys() - {*before.matches, *announced}:
         if paid_for_total(changes.matches[reference]):  # so the store lists no refund for it
             rows += mail_events.refund_unannounced(order, reference)

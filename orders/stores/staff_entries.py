@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from orders.accounting.order_account import OFFLINE
-from orders.accounting.store_changes import entry_of, part_key, rounding_of
+from orders.accounting.store_changes import SURCHARGE, entry_of, part_key, rounding_of
 from orders.currencies import get_currency
 from orders.stores.records import OrderSnapshot, StaffEdits, StoredOrder
 
@@ -32,7 +32,7 @@ def total_change(order: OrderSnapshot, stored: StoredOrder) -> TotalChange:
     if edits is None:
         last = TotalChange(known.entries.get(TOTAL, 0), known.surcharge)
         return last if gap == last.lowered - last.surcharge else TotalChange()
-    repaid = _repaid_reduction(order, edits)
+    repaid = _repaid_reduction(order, stored, edits)
     if edits.needs_recalculation:
         return TotalChange(repaid)
     rounding = rounding_of(order.currency, len(order.line_items))
@@ -68,10 +68,15 @@ def refunded_lines(order: OrderSnapshot) -> list[int]:
     ]
 
 
-def _repaid_reduction(order: OrderSnapshot, edits: StaffEdits) -> int:
+def _repaid_reduction(order: OrderSnapshot, stored: StoredOrder, edits: StaffEdits) -> int:
+    """A refund that is pending, or not synced yet, counts towards the reduction last seen."""
     matches = order.known_changes.matches
     references = {OFFLINE, *(refund.reference for refund in order.refunds)}
     matched = sum(paid_for_total(matches.get(reference, {})) for reference in references)
+    synced = {*matches, *(entry.reference for entry in stored.refunds)}
+    unsynced = sum(refund.amount for refund in order.refunds if refund.reference not in synced)
+    seen = paid_for_total(order.known_changes.unpaid) + paid_for_total(matches.get(SURCHARGE, {}))
+    matched += min(seen, unsynced + order.refund_pending)
     deleted = refunded_lines(order) if edits.has_additions else ()
     return max(matched, sum(edits.amounts[TOTAL][index] for index in deleted))
 

@@ -19,7 +19,9 @@ from tests.real_shop.test_staff_changes import (
     refund_mug,
     requested,
 )
+from tests.support.buyers import order_requests
 from tests.support.shops.stores import items
+from tests.support.shops.vat_shop import units
 
 # ruff: noqa: F811
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("more_goods")]
@@ -138,7 +140,6 @@ def test_a_cheaper_swap_ships_after_its_refund_and_is_returned_at_its_price(
 
     assert (sale.in_shop()["status"], sale.in_sarvex()["shipping_holds"]) == ("processing", [])
     sale.edit_in_shop(status="completed")
-    assert "2 × Cap for 19.80 USD" in manager.see(f"/orders/{sale.id}/refund")
     sale.act("refund", line_items=MUG)
     assert sale.in_sarvex()["amount_refunded"] == 2420 + 990
     assert_nets(sale, "15.40")
@@ -199,3 +200,72 @@ def test_sarvex_mails_a_refund_only_if_the_shop_does_not(
     sale.edit_in_shop(status="completed")
 
     assert ["Refund of 16.50" in subject for subject in subjects(sale, "refund")] == [True] * count
+
+
+@pytest.mark.parametrize(
+    ("ordered", "edit"),
+    [
+        ({"CAP": 1}, {"CAP": 0, "TEE": 1}),
+        ({"TEE": 1}, {"TEE": 0, "CAP": 2}),
+        ({"TEE": 1}, {"TEE": 0, "CAP": 1, "POLO_L": 1}),
+        ({"POLO-M": 2}, {"POLO_M": 1, "POLO_L": 1}),
+    ],
+)
+def test_exchanged_goods_are_not_refunded_at_the_old_price(merchant, staff, manager, ordered, edit):
+    sale = sell(merchant, staff, items(**ordered, MUG=1))
+    sale.set_quantities(**edit)
+    sale.edit_in_shop(status="completed")
+    request = order_requests.requested(merchant, sale.id, 1)
+
+    for response in (
+        merchant.order_action(sale.id, "refund", {"line_items": units(1)}),
+        order_requests.decide(merchant, request, "accept"),
+    ):
+        assert (response.status, "Refund manually" in response.json()["detail"]) == (409, True)
+    assert "Refund manually" in manager.do(f"/orders/{sale.id}/requests/{request['id']}/accept")
+
+    sale.act("refund", line_items=[{"index": 1, "quantity": 1}])
+    assert sale.in_sarvex()["amount_refunded"] == 1650
+
+
+def test_a_return_of_one_of_two_sizes_is_refunded_in_the_shop(merchant, staff, manager):
+    sale = sell(merchant, staff, items(**{"POLO-M": 2}))
+    sale.set_quantities(POLO_M=1, POLO_L=1)
+    sale.edit_in_shop(status="completed")
+    request = order_requests.requested(merchant, sale.id, 1)
+    large = sale.in_shop()["line_items"][1]
+    tax = [{"id": large["taxes"][0]["id"], "refund_total": 2}]
+    lines = [{"id": large["id"], "quantity": 1, "refund_total": 20, "refund_tax": tax}]
+    staff.rest(
+        "POST", f"{sale.route}/refunds", {"amount": "22", "api_refund": False, "line_items": lines}
+    )
+    sale.sync()
+
+    send_refund(sale, manager)
+
+    assert order_requests.current(merchant, request)["status"] == "closed"
+    assert (goods(sale.in_sarvex()), staff.stock("POLO-L")) == ({"POLO-M": 1}, 10)
+    assert_nets(sale, "27.50")
+
+
+def test_a_cancellation_recalls_the_money_that_the_shop_collected(sale, manager):
+    sale.set_quantities(CAP=1)
+    manager.do(f"/orders/{sale.id}/store-payment", note="Cash")
+    sale.edit_in_shop(status="cancelled")
+    send_refund(sale, manager)
+
+    assert sum("also paid you 9.90 USD" in note for note in sale.notes()) == 1
+    assert sum("still owe" in subject for subject in subjects(sale, "refund_requested")) == 1
+
+
+def test_an_item_that_is_added_during_a_refund_is_owed(merchant, staff, manager, stripe):
+    sale = sell(merchant, staff, card="pm_card_pendingRefund")
+    sale.set_quantities(TEE=0)
+    manager.do(f"/orders/{sale.id}/store-refund")
+    sale.set_quantities(CAP=1)
+
+    stripe.end_refund(sale.row.order.operations.get(type="refund").reference, "succeeded")
+    merchant.post_events(stripe)
+    sale.sync()
+
+    assert (balance(sale), sale.in_shop()["refunds"]) == (990, [])

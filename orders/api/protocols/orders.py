@@ -5,6 +5,7 @@ It has no reasons, provider references, fraud warnings or inquiries: those are f
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -15,7 +16,7 @@ from urllib.parse import quote
 from audit.models import MutationAttempt
 from audit.snapshot import consistent_snapshot
 from orders.accounting.order_account import Account, uncaptured_reference
-from orders.accounting.order_units import units_of
+from orders.accounting.order_units import parcels_of, units_of
 from orders.accounting.refund_records import read_account
 from orders.accounting.replacements import parcel_purpose
 from orders.accounting.shipments import item_names, shipments_of
@@ -179,12 +180,15 @@ def _progress(order: Order, account: Account) -> list[LineProgress]:
     is_open = order.status in Order.UNSHIPPED
     counts = [(units.fulfilled, units.unshipped) for units in account.lines]
     if order.store_lines:
-        unpacked = unpacked_goods(order)
+        # A store that lists each parcel can still have added goods to send after the paid ones.
+        is_shipped = order.status == Order.Status.SHIPPED
+        is_complete = is_shipped and "stored_id" not in parcels_of(order)[-1]
+        unpacked = Counter[int]() if is_complete else unpacked_goods(order)
         counts = [
             (max(line["quantity"] - unpacked[position], 0), unpacked[position])
             for position, line in enumerate(order.store_lines)
         ]
-        is_open = is_open or order.status == Order.Status.SHIPPED
+        is_open = is_open or is_shipped
     return [LineProgress(sent + rest * is_open, sent) for sent, rest in counts]
 
 

@@ -14,7 +14,6 @@ from django.utils import timezone
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.order_account import account_of
 from orders.accounting.replacements import replacement_items
-from orders.accounting.store_lines import price_warning
 from orders.core.request_results import latest_operations
 from orders.core.rules.item_rules import plan_item_refund, quantities_of
 from orders.core.rules.request_rules import is_open, requested_units
@@ -185,9 +184,6 @@ class AcceptRequest(RequestAction):
         return initial_totals(self.row) | items | shown | {"seen_lines": self.has_lines}
 
     def notice(self) -> str:
-        return f"{price_warning(self.row)} {self._earlier_refunds()}".strip()
-
-    def _earlier_refunds(self) -> str:
         """Warn about refunds that may have been for the same items."""
         order = self.row
         if self.plan.doubtful:

@@ -13,7 +13,6 @@ from orders.accounting.order_account import account_of
 from orders.accounting.order_units import parcels_of, units_of
 from orders.accounting.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
 from orders.accounting.store_changes import amount_unpaid
-from orders.accounting.store_lines import price_warning
 from orders.base.order_items import money_off, price_of
 from orders.core.messages.wording import provider_name
 from orders.core.pending import amounts_unfunded
@@ -120,7 +119,7 @@ class Refund(OrderAction):
 
     def notice(self) -> str:
         """Warn against repeating a refund that was paid another way, or whose items shipped."""
-        notice = f"{price_warning(self.row)} {super().notice()}".strip()
+        notice = super().notice()
         if has_shipped_despite_refund(self.row) and self.owed:
             notice = f"{CHECK_PARCELS} {notice}".strip()
         if unpaid := amount_unpaid(self.row):

@@ -275,3 +275,14 @@ def test_a_fee_is_paid_back_to_an_erased_buyer(merchant, staff, woo, manager):
     sale.sync()
 
     assert_nets(sale, "77.00")
+
+
+def test_an_added_item_leaves_with_the_completion_after_a_fulfilment(woo, sale):
+    woo.add_product("CAP", "9.00", name="Cap")
+    sale.set_quantities(CAP=1)
+    woo.fulfil(sale.row.stored_id, {0: 3, 1: 1}, tracking_number="A")
+
+    sale.edit_in_shop(status="completed")
+
+    boxes = [parcel["store_line_items"] for parcel in sale.in_sarvex()["shipments"]]
+    assert [[item["sku"] for item in box] for box in boxes] == [["MUG", "TEE"], ["CAP"]]

@@ -167,13 +167,13 @@ def _meta_entries(record: dict[str, Any]) -> list[dict[str, Any]]:
     return list(entries.values() if isinstance(entries, dict) else entries)
 
 
-def shown_options(line: dict[str, Any]) -> dict[str, str]:
+def shown_options(line: dict[str, Any], field: str = "display_value") -> dict[str, str]:
     """Return a variation's attributes, as the buyer reads them in the store."""
     entries = _meta_entries(line) if line.get("variation_id") else ()
     return {
-        plain_name(entry.get("display_key")): plain_name(entry["display_value"])
+        plain_name(entry.get("display_key")): plain_name(entry[field])
         for entry in entries
-        if isinstance(entry.get("display_value"), str) and not entry["key"].startswith("_")
+        if isinstance(entry.get(field), str) and not entry["key"].startswith("_")
     }
 
 

@@ -212,19 +212,25 @@ def match_items(order: OrderSnapshot, store_lines: list[LineBalance]) -> dict[in
 
 
 def is_same_product(order: OrderSnapshot, index: int, line: Record) -> bool:
-    """A line whose product was deleted from the store has only its name left."""
+    """Staff may since have deleted the product or variation, or renamed its SKU or option."""
     item = order.line_items[index]
-    sku = line.get("sku") or copies.meta_value(line, "SKU")
     if order.quote is None or not line["product_id"]:
-        if sku and item.get("sku"):
-            return str(sku).casefold() == str(item["sku"]).casefold()
-        names = (item.get("name") or line["name"], line_name(item))
+        sku = str(line.get("sku") or copies.meta_value(line, "SKU") or "").casefold()
+        skus = [str(each.get("sku") or "").casefold() for each in order.line_items]
+        if sku and sku in skus:
+            return sku == skus[index]
+        names = (item.get("name") or item.get("sku") or line["name"], line_name(item))
         return plain_name(line["name"]) in map(plain_name, names)
-    link, shown = order.quote.reference["products"][index], copies.shown_options(line)
-    options = (item.get("options") or {}).items()
-    return all(
-        line[key] == link[key] for key in link.keys() & {"product_id", "variation_id"}
-    ) and all(fold(shown.get(name, value)) == fold(value) for name, value in options)
+    variations = (0, order.quote.reference["products"][index].get("variation_id", 0))
+    shown, slugs = copies.shown_options(line), copies.shown_options(line, "value")
+    return (
+        is_variant(order, index, line)
+        and line["variation_id"] in variations
+        and all(
+            fold(value) in (fold(shown.get(name, value)), fold(slugs.get(name, "")))
+            for name, value in (item.get("options") or {}).items()
+        )
+    )
 
 
 def is_variant(order: OrderSnapshot, index: int, line: Record) -> bool:
