@@ -14,7 +14,7 @@ from orders.mails.write import write_mail
 from orders.models import Mail, Order, RefundRequest
 from orders.models.refund_requests import STORE
 
-REAPPLY_COUPON = "A new item gets no discount until you remove the coupon and apply it again."
+REAPPLY_COUPON = "A new item gets no discount. Keep the coupon, and lower that item's total."
 
 
 def changed_in_store(order: Order, waiting: RefundRequest | None) -> Rows:
@@ -45,7 +45,7 @@ def added_in_store(order: Order) -> Rows:
 def collected_advice(amount: int, currency: str) -> str:
     return (
         f"The buyer also paid you {format_amount(amount, currency)} directly, which Sarvex cannot"
-        " refund. Return it yourself, less the price of anything that they keep."
+        " refund. Return it yourself, less any items or shipping that they still pay for."
     )
 
 

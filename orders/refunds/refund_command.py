@@ -102,8 +102,8 @@ def plan_refund(
         plan_item_refund(order, items)  # another key may have refunded them since
     elif items:
         amount = amount_for_items(order, items, amount)
-        if amount and amount < order.amount_refundable and not command.is_store_request:
-            reject_exchanged(order, items)
+        if amount and not items.is_everything and not command.is_store_request:
+            reject_exchanged(order, items, amount)
     amount = (_offline_amount if command.is_offline else amount_to_refund)(order, amount)
     return RefundPlan(amount, items, _warnings(order, command, items) if items else {})
 

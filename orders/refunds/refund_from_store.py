@@ -15,6 +15,7 @@ from orders.accounting.line_items import line_name
 from orders.accounting.order_account import Account
 from orders.accounting.refund_records import read_account
 from orders.accounting.store_changes import SURCHARGE, StoreChanges, amount_unlisted, rounding_of
+from orders.accounting.store_lines import is_exchanged
 from orders.base.digests import Record, digest_of
 from orders.base.shares import spread
 from orders.core.request_results import units_in_open_return
@@ -164,6 +165,8 @@ def _check_line_amounts(
         name, quantity = line_name(order.line_items[index]), items.quantities.get(index, 0)
         amount, price = min(items.split[index], refund.amounts[index]), prices.get(index, 0)
         if quantity and amount > price + rounding:
+            if is_exchanged(order, index):
+                raise Invalid(f"{name} was exchanged. Use Refund manually, and send what is owed.")
             raise Invalid(
                 f"The buyer paid {format_amount(price, order.currency)} for {quantity} × {name},"
                 " with tax and after discounts and earlier refunds. Enter at most that on its line,"

@@ -107,6 +107,7 @@ def _is_edited_and_settled(order: OrderSnapshot, stored: StoredOrder) -> bool:
         # A refunded order that still has unpaid goods must not wait for the packers.
         is_left = is_closed(order) and stored.status == StoredStatus.OPEN
         is_left = is_left and stored.total - stored.refunded > rounding
+        limit += collected * is_closed(order)  # which the merchant is told to return
         return not is_left and -rounding <= shortfall <= limit
     unwritten = order.refunded + order.refunded_offline - stored.refunded
     return stored.total < order.total and unwritten > 0 and 0 <= shortfall <= limit

@@ -269,3 +269,44 @@ def test_an_item_that_is_added_during_a_refund_is_owed(merchant, staff, manager,
     sale.sync()
 
     assert (balance(sale), sale.in_shop()["refunds"]) == (990, [])
+
+
+def test_a_cancellation_restocks_both_sizes(merchant, staff):
+    sale = sell(merchant, staff, items(**{"POLO-M": 2}))
+    sale.set_quantities(POLO_M=1, POLO_L=1)
+
+    sale.act("refund", restock=True)
+
+    assert (staff.stock("POLO-M"), staff.stock("POLO-L")) == (10, 10)
+    assert goods(sale.in_sarvex()) == {}
+
+
+def test_a_capture_keeps_the_shipping_that_staff_have_lowered(merchant, staff):
+    sale = sell(merchant, staff, capture="manual", role="merchant")
+    [line] = sale.in_shop()["shipping_lines"]
+    sale.edit_in_shop(shipping_lines=[{"id": line["id"], "total": "0.00"}])
+
+    sale.act("capture", amount=7150)
+
+    assert_nets(sale, "71.50")
+
+
+def test_goodwill_does_not_block_the_return_of_another_size(merchant, staff):
+    sale = sell(merchant, staff, items(**{"POLO-M": 1, "MUG": 1}))
+    sale.set_quantities(POLO_M=0, POLO_L=1)
+    sale.act("refund", amount=500)
+
+    sale.act("refund", line_items=units(1))
+
+    assert sale.in_sarvex()["amount_refunded"] == 2700
+
+
+def test_the_old_price_does_not_take_all_of_a_lower_capture(merchant, staff):
+    sale = sell(merchant, staff, items(TEE=1), capture="manual", role="merchant")
+    sale.set_quantities(TEE=0, CAP=1)
+    sale.act("capture", amount=1540)
+    assert_nets(sale, "15.40")
+
+    response = merchant.order_action(sale.id, "refund", {"line_items": units(1)})
+
+    assert (response.status, sale.in_sarvex()["amount_refunded"]) == (409, 0)

@@ -13,6 +13,7 @@ from typing import Any
 
 from orders.currencies import decimal_text, get_currency
 from orders.stores.records import OrderSnapshot
+from orders.stores.staff_entries import TOTAL
 from orders.stores.woocommerce.order_sync import copies
 from orders.stores.woocommerce.order_sync.fee_credits import (
     Pair,
@@ -148,8 +149,23 @@ def _is_uncalculated(order: OrderSnapshot, record: Record) -> bool:
     return bool(order.total) and not decimal(record["total"])
 
 
+def _has_staff_prices(order: OrderSnapshot, record: Record) -> bool:
+    """Whether staff have swapped an item, or money has moved for a price that they changed."""
+    known = order.known_changes
+    if order.known_lines or known.collected or (order.refunded and TOTAL in known.entries):
+        return True
+    if order.quote is None:
+        return False
+    # A deleted product or variation has the id 0.
+    links, keys = order.quote.reference["products"], ("product_id", "variation_id")
+    paid = {0, *(link.get(key) for link in links for key in keys)}
+    return any(line[key] not in paid for line in record[ITEMS] for key in keys)
+
+
 def _pairs(order: OrderSnapshot, record: Record, *, will_be_exempt: bool = False) -> list[Pair]:
     """Match our lines with the store's. Empty if lines or quantities have changed."""
+    if _has_staff_prices(order, record):
+        return []
     lines, pairs = lines_of(order, is_exempt=will_be_exempt or _is_exempt(record)), list[Pair]()
     lines = with_credit_items(lines, record, order.currency)
     if order.quote and order.tax_amount and _is_exempt(record):

@@ -97,16 +97,20 @@ def refund_lines(
 
     The final refund includes all remaining balances, and the tax of any refund that had no lines.
     """
-    lines = lines_left(record, earlier)
+    lines, items = lines_left(record, earlier), {}
     if refund.parts:
         items = match_items(order, [line for line in lines if line.kind == ITEMS])
         _take_amounts(refund, lines, items, order.currency)
         _take_units(order, refund, items, {refund_reference(entry) for entry in earlier})
     refundable = decimal(record["total"]) - sum(decimal(entry["amount"]) for entry in earlier)
     if refund.amount and major(refund.amount, order.currency) >= refundable:
+        restocked = sum(part.restocked for part in refund.parts)
+        restocks_all = 0 < restocked == sum(part.quantity for part in refund.parts)
         for line in lines:
             line.take_all()
             line.refund_units = line.units
+            if restocks_all and line.kind == ITEMS and line not in items.values():  # staff added it
+                line.restocked = line.units if line.held is None else min(line.units, line.held)
     # WooCommerce restocks every unit that a refund names, or none.
     is_restock = any(line.restocked for line in lines)
     entries = (_entry(line, line.restocked if is_restock else line.refund_units) for line in lines)

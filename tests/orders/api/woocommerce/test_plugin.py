@@ -439,3 +439,10 @@ def test_asks_before_it_refunds_a_replaced_item(sale, press, stripe):
     assert "already been sent a replacement" in press(sale.in_shop(), "16.50", MUG=MUG)
     assert books(sale, stripe)[0] == 0
     assert press(sale.in_shop(), "16.50", "Refund it as well", MUG=MUG).startswith("refunded")
+
+
+def test_staff_are_not_told_to_refund_a_dearer_swap_at_the_old_price(woo, sale, press):
+    woo.add_product("HOODIE", "30.00", name="Hoodie")
+    sale.set_quantities(TEE=0, HOODIE=1)
+
+    assert "Refund manually" in press(sale.in_shop(), "33.00", HOODIE=(1, 33))
