@@ -14,7 +14,7 @@ from orders.mails.write import write_mail
 from orders.models import Mail, Order, RefundRequest
 from orders.models.refund_requests import STORE
 
-REAPPLY_COUPON = "A new item gets no discount. Keep the coupon, and lower that item's total."
+COUPON_ADVICE = "A new item gets no discount. Keep the coupon, and lower that item's total."
 
 
 def changed_in_store(order: Order, waiting: RefundRequest | None) -> Rows:
@@ -38,7 +38,7 @@ def added_in_store(order: Order) -> Rows:
         "Staff have raised its total in your store, and Sarvex does not charge the difference."
         " Collect it and record that on the order's page, or lower the price in the store."
     )
-    coupon = [REAPPLY_COUPON] if order.checkout.discount_amount else []
+    coupon = [COUPON_ADVICE] if order.checkout.discount_amount else []
     return _write(Mail.Kind.PAYMENT_DUE, order, subject, [f"{subject}.", advice, *coupon])
 
 

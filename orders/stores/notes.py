@@ -9,7 +9,7 @@ from orders.accounting.replacements import parcel_purpose
 from orders.accounting.store_lines import with_store_names
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.currencies import format_amount, get_currency
-from orders.mails.store_notices import REAPPLY_COUPON, collected_advice
+from orders.mails.store_notices import COUPON_ADVICE, collected_advice
 from orders.stores import adjustments
 from orders.stores.compare import NOT_RECALCULATED, is_closed, is_repaid, is_shipped_unpaid
 from orders.stores.records import (
@@ -97,7 +97,7 @@ def _payment_due(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
         f"The buyer owes {money} for the changes made here, which Sarvex does not charge. Collect"
         " it and record that in Sarvex, or lower the price."
     )
-    text += f" {REAPPLY_COUPON}" * bool(order.discount_amount)
+    text += f" {COUPON_ADVICE}" * bool(order.discount_amount)
     return Note(reference=f"due {money}", text=text, url=order.url)
 
 

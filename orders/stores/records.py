@@ -216,6 +216,7 @@ class StaffEdits:
     fees: dict[str, int] = field(default_factory=dict)  # the fees in `shipping`, by name
     amounts: dict[str, list[int]] = field(default_factory=dict)
     has_additions: bool = False  # of goods or charges
+    is_marked_down: bool = False
     needs_recalculation: bool = False  # the total lacks an added item or its tax
     lines: tuple[StoreLine, ...] = ()  # in the form of `Order.store_lines`
     has_other_lines: bool = False  # whether staff changed a product or a quantity

@@ -124,7 +124,9 @@ def _apply_remainder(order: Order, row: StoreOrder, stored: StoredOrder, origin:
     if not has_final_parcel(order):
         units, goods = _remaining_units(order, row, stored), unpacked_goods(order)
         is_sent_by_store = len(from_store) == len(parcels_of(order))
-        if units or (is_sent_by_store and goods.keys() - digital_lines(order)):
+        # After a return from a split line, it is not known which product came back.
+        is_certain = is_sent_by_store and not any(line.returned for line in units_of(order))
+        if units or (is_certain and goods.keys() - digital_lines(order)):
             box = new.pop(0) if new else StoredParcel(id="", quantities={})
             write(_ship(order, units, origin, box, goods))
         elif from_store and order.status != Order.Status.SHIPPED:

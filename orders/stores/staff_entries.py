@@ -40,7 +40,8 @@ def total_change(order: OrderSnapshot, stored: StoredOrder) -> TotalChange:
         rounding = max(
             rounding, (len(order.line_items) + 2) * 10 ** get_currency(order.currency).exponent // 2
         )
-    is_repriced = gap > rounding and (stored.is_paid or edits.shipping or edits.has_additions)
+    is_by_staff = stored.is_paid or edits.shipping or edits.has_additions or edits.is_marked_down
+    is_repriced = gap > rounding and is_by_staff
     if not (edits.has_additions if gap < 0 else is_repriced or any(edits.removed.values())):
         gap = 0
     if repaid - gap > rounding:

@@ -310,3 +310,14 @@ def test_the_old_price_does_not_take_all_of_a_lower_capture(merchant, staff):
     response = merchant.order_action(sale.id, "refund", {"line_items": units(1)})
 
     assert (response.status, sale.in_sarvex()["amount_refunded"]) == (409, 0)
+
+
+def test_a_price_that_staff_lower_before_a_full_capture_is_owed(merchant, staff):
+    sale = sell(merchant, staff, capture="manual", role="merchant")
+    tee = sale.in_shop()["line_items"][1]
+    sale.edit_in_shop(line_items=[{"id": tee["id"], "total": "15.00"}])
+    assert balance(sale) == -550
+
+    sale.act("capture")
+
+    assert (sale.in_shop()["total"], requested(sale.id)) == ("71.50", (550, {}))

@@ -286,3 +286,21 @@ def test_an_added_item_leaves_with_the_completion_after_a_fulfilment(woo, sale):
 
     boxes = [parcel["store_line_items"] for parcel in sale.in_sarvex()["shipments"]]
     assert [[item["sku"] for item in box] for box in boxes] == [["MUG", "TEE"], ["CAP"]]
+
+
+def test_a_return_of_the_second_size_adds_no_parcel(woo, merchant, staff, manager):
+    parent = woo.add_product("POLO", "", type="variable")
+    for size in "ML":
+        woo.add_product(size, "20.00", parent=parent, attributes={"Size": size})
+    sale = sell(merchant, staff, [{"sku": "M", "quantity": 2}])
+    sale.set_quantities(M=1, L=1)
+    woo.fulfil(sale.row.stored_id, {0: 1, 1: 1}, tracking_number="A")
+    sale.edit_in_shop(status="completed")
+    large = {"id": sale.in_shop()["line_items"][1]["id"], "quantity": 1, "refund_total": 20}
+    woo.refund(sale.row.stored_id, "20.00", line_items=[large])
+    sale.sync()
+
+    manager.do(f"/orders/{sale.id}/store-refund")
+    sale.sync()
+
+    assert parcels(merchant, sale.id) == [([2], "A")]

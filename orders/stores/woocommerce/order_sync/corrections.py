@@ -31,6 +31,7 @@ from orders.stores.woocommerce.order_sync.lines import (
     total_text,
 )
 from orders.stores.woocommerce.order_sync.rounding import Rounding, Target, rates_of
+from orders.stores.woocommerce.refunds.staff_edits import is_marked_down
 from orders.stores.woocommerce.values import decimal, major, minor
 
 TAX_EXEMPT = {"key": "is_vat_exempt", "value": "yes"}
@@ -150,9 +151,10 @@ def _is_uncalculated(order: OrderSnapshot, record: Record) -> bool:
 
 
 def _has_staff_prices(order: OrderSnapshot, record: Record) -> bool:
-    """Whether staff have swapped an item, or money has moved for a price that they changed."""
+    """Whether staff have swapped an item or changed a price, which must then stay."""
     known = order.known_changes
-    if order.known_lines or known.collected or (order.refunded and TOTAL in known.entries):
+    is_lowered = TOTAL in known.entries and (order.refunded or is_marked_down(order, record))
+    if order.known_lines or known.collected or is_lowered:
         return True
     if order.quote is None:
         return False

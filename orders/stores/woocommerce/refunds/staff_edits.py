@@ -66,7 +66,8 @@ def with_lines(
         shipping=max(sum(entry[-1] for entry in amounts.values()), 0),
         fees=deducted_fees(order, {fee.record["name"]: fee.gross(order.currency) for fee in fees}),
         amounts=amounts,
-        has_additions=bool(added) or _is_raised(order, record),
+        has_additions=bool(added) or _price_change(order, record) > 0,
+        is_marked_down=is_marked_down(order, record),
         needs_recalculation=bool(added) and needs_recalculation(),
         lines=tuple(goods),
         has_other_lines=bool(added or any(removed.values()) or any(refunded.values()))
@@ -142,12 +143,18 @@ def _goods(
     return goods
 
 
-def _is_raised(order: OrderSnapshot, record: Record) -> bool:
-    """Whether the prices are higher before tax. The store adds tax by itself, but no price."""
+def is_marked_down(order: OrderSnapshot, record: Record) -> bool:
+    """Whether staff have lowered a price. A coupon can lower one too, until the payment."""
+    return not order.discount_amount and _price_change(order, record) < 0
+
+
+def _price_change(order: OrderSnapshot, record: Record) -> int:
+    """Return the change before tax. The store changes the tax by itself, but not the prices."""
     written = sum(line.amount for line in lines_of(order) if line.name != TAX_FEE)
     lines = (line for line in lines_left(record, ()) if line.record.get("name") != TAX_FEE)
     net = sum(minor(f"{line.net:f}", order.currency) for line in lines)
-    return net > written + rounding_of(order.currency, len(order.line_items))
+    change = net - written
+    return change if abs(change) > rounding_of(order.currency, len(order.line_items)) else 0
 
 
 def _deducted_amounts(
