@@ -125,6 +125,7 @@ def _amount_discrepancies(order: OrderSnapshot, stored: StoredOrder) -> list[str
         return format_amount(amount, order.currency)
 
     charged = order.kept + order.refunded if order.is_paid else order.total
+    charged += order.known_changes.collected
     if stored.total is None or not is_currency(stored.currency):
         return [f"The store's total cannot be read as an amount. It should be {money(charged)}."]
     messages = []

@@ -321,3 +321,12 @@ def test_a_price_that_staff_lower_before_a_full_capture_is_owed(merchant, staff)
     sale.act("capture")
 
     assert (sale.in_shop()["total"], requested(sale.id)) == ("71.50", (550, {}))
+
+
+def test_a_paid_addition_that_is_removed_again_is_owed(sale, manager):
+    sale.set_quantities(CAP=1)
+    manager.do(f"/orders/{sale.id}/store-payment", note="Cash")
+
+    sale.set_quantities(CAP=0)
+
+    assert (balance(sale), sale.row.state) == (-990, "differs")
