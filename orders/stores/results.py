@@ -12,6 +12,7 @@ from django.db.models.functions import Coalesce, Least, Now
 from django.utils import timezone
 
 from idempotency.rows import write
+from orders.accounting.order_units import units_of
 from orders.accounting.shipments import is_pickup
 from orders.base import storable
 from orders.base.erased import may_be_erased
@@ -172,10 +173,11 @@ def _apply_store_changes(order: Order, row: StoreOrder, stored: StoredOrder) -> 
 
 
 def _apply_lines(order: Order, stored: StoredOrder) -> None:
-    """Lines that a parcel refers to stay, also if staff have undone their changes."""
+    """Undone edits leave the lines if a parcel refers to them, or units were refunded since."""
     if stored.edits is None:
         return
     is_needed = stored.edits.has_other_lines or any("store_items" in p for p in order.parcels or ())
+    is_needed |= bool(order.store_lines) and any(line.removed for line in units_of(order))
     lines = list(stored.edits.lines) if is_needed else None
     if lines != order.store_lines:
         order.store_lines = lines

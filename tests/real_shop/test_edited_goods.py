@@ -330,3 +330,12 @@ def test_a_paid_addition_that_is_removed_again_is_owed(sale, manager):
     sale.set_quantities(CAP=0)
 
     assert (balance(sale), sale.row.state) == (-990, "differs")
+
+
+def test_a_refunded_item_that_staff_put_back_is_shown_and_owed(sale, manager):
+    sale.set_quantities(TEE=0)
+    send_refund(sale, manager)
+
+    sale.set_quantities(TEE=1)
+
+    assert (goods(sale.in_sarvex()), balance(sale)) == ({"MUG": 3, "TEE": 1}, 2200)
