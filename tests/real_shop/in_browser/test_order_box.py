@@ -27,7 +27,7 @@ def shows(page, text):
     box = page.locator("#sarvex-box")
     for _ in range(60):
         if text in box.inner_text():
-            break
+            return  # the page may reload next, and then needs another sync
         sync_due()
         page.wait_for_timeout(300)
     expect(box).to_contain_text(text)
