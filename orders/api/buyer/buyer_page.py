@@ -10,9 +10,7 @@ from django.views.decorators.http import require_safe
 
 from audit.snapshot import consistent_snapshot
 from orders.accounting.shipments import removed_names
-from orders.accounting.store_lines import (
-    goods_notice,
-)
+from orders.accounting.store_lines import goods_notice
 from orders.api.buyer.budgets.budget_confirmation import budget_confirmation
 from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
 from orders.api.buyer.buyer_responses import failure_page, page, shop_context

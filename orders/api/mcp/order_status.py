@@ -7,9 +7,7 @@ from zoneinfo import ZoneInfo
 
 from orders.accounting.shipments import removed_names
 from orders.accounting.store_changes import store_notice
-from orders.accounting.store_lines import (
-    goods_notice,
-)
+from orders.accounting.store_lines import goods_notice
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
 from orders.api.mcp.order_details import EDITED, number_step

@@ -20,10 +20,7 @@ from orders.accounting.order_units import parcels_of, units_of
 from orders.accounting.refund_records import read_account
 from orders.accounting.replacements import parcel_purpose
 from orders.accounting.shipments import item_names, shipments_of
-from orders.accounting.store_lines import (
-    goods_in,
-    unpacked_goods,
-)
+from orders.accounting.store_lines import goods_in, unpacked_goods
 from orders.api.protocols.sessions import Session
 from orders.base.json_documents import time_text
 from orders.base.order_items import ItemQuantity, Parcel, StoreLine

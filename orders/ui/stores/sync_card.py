@@ -8,9 +8,7 @@ from typing import Any
 from django.utils import timezone
 
 from orders.accounting.store_changes import amount_unpaid
-from orders.accounting.store_lines import (
-    goods_notice,
-)
+from orders.accounting.store_lines import goods_notice
 from orders.anomalies.anomaly_kinds import STORE_ORDER_DUPLICATED
 from orders.models import Finding, Order
 from orders.stores.adjustments import restocks

@@ -8,10 +8,7 @@ from typing import Any
 from django.conf import settings
 
 from orders.accounting.store_changes import store_notice
-from orders.accounting.store_lines import (
-    current_lines,
-    goods_notice,
-)
+from orders.accounting.store_lines import current_lines, goods_notice
 from orders.base.locales import use_locale
 from orders.core.purchase_status.flags import PurchaseFacts
 from orders.models import Order
