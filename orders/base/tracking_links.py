@@ -11,6 +11,7 @@ from orders.base.order_items import Parcel
 MAX_URL_LENGTH = 2000
 # A link in a shipping file. People often leave out the scheme.
 LINK = re.compile(r'(?:https?://|\b(?:[a-z0-9-]{1,63}\.){1,5}[a-z]{2,9}/)[^\s",;|]*', re.IGNORECASE)
+_CORREOS = "https://www.correos.es/es/es/herramientas/localizador/envios/detalle?tracking-number="
 _DPD = "https://tracking.dpd.de/status/en_US/parcel/"
 _EVRI = "https://www.evri.com/track/parcel/"
 _HERMES = "https://www.myhermes.de/empfangen/sendungsverfolgung/sendungsinformation#"
@@ -18,33 +19,34 @@ _MONDIAL_RELAY = "https://www.mondialrelay.fr/suivi-de-colis/?numeroExpedition="
 _POSTNL = "https://jouw.postnl.nl/track-and-trace/"
 # Networks that share a name. A country in the carrier's name wins over the destination.
 _NATIONAL = {
-    "correos (de )?(express|mx|m[eé]xico|cl|chile|cr|costa rica)|gls (usa?|ca|canada)": None,
+    "correos (de )?(es|espa[nñ]a|spain)": _CORREOS,
+    "correos (del?|express|mx|m[eé]xico|cl|chile|cr|costa rica)|gls (usa?|ca|canada)": None,
     "dpd ?local": "https://track.dpdlocal.co.uk/search?reference=",
-    "dpd ?(uk|gb|united kingdom)": "https://track.dpd.co.uk/search?reference=",
-    "dpd (de|germany|deutschland)": _DPD,
+    "dpd ?(co )?(uk|gb|gg|im|je|united kingdom)": "https://track.dpd.co.uk/search?reference=",
+    "dpd (de|germany|deutschland|at|austria|be|belgium|nl|netherlands|nederland)": _DPD,
     "dpd (fr|france)": "https://www.dpd.fr/trace/",
     "dpd (ie|ireland)": "https://tracking.dpd.ie/?deviceType=5&consignmentNumber=",
     "dpd (pl|poland|polska)": "https://tracktrace.dpd.com.pl/parcelDetails?p1=",
-    "(my)?hermes (de|germany|deutschland)": _HERMES,
-    "(my)?hermes (uk|gb|united kingdom|evri)": _EVRI,
+    "hermes (de|germany|deutschland)": _HERMES,
+    "hermes (uk|gb|united kingdom|evri)": _EVRI,
 }
 # By the first words of the carrier's name.
 _PAGES = {
     "aus(tralia)? ?post": "https://auspost.com.au/mypost/track/#/details/",
     "canada ?post": "https://www.canadapost-postescanada.ca/track-reperage/en#/search?searchFor=",
     "colissimo|la ?poste": "https://www.laposte.fr/outils/suivre-vos-envois?code=",
-    "correos": "https://www.correos.es/es/es/herramientas/localizador/envios/detalle?tracking-number=",
-    "deutsche ?post": "https://www.deutschepost.de/de/s/sendungsverfolgung.html?piececode=",
+    "correos": _CORREOS,
+    "(deutsche?|dt) ?post": "https://www.deutschepost.de/de/s/sendungsverfolgung.html?piececode=",
     "dhl": "https://www.dhl.com/global-en/home/tracking.html?tracking-id=",
     "dpd": _DPD,
     "evri": _EVRI,
     "fed ?ex": "https://www.fedex.com/fedextrack/?trknbr=",
     "gls": "https://gls-group.com/EU/en/parcel-tracking?match=",
-    "(my)?hermes": _HERMES,
-    "mondial ?relay": _MONDIAL_RELAY,
+    "hermes": _HERMES,
+    "mondial ?rela(y|is)": _MONDIAL_RELAY,
     "nz ?post": "https://www.nzpost.co.nz/tools/tracking?trackid=",
     "ontrac": "https://www.ontrac.com/tracking/?number=",
-    "poste ?italiane": "https://www.poste.it/cerca/index.html#/risultati-spedizioni/",
+    "poste ?(italiane|it|delivery)": "https://www.poste.it/cerca/index.html#/risultati-spedizioni/",
     "post ?nl": _POSTNL,
     "royal ?mail": "https://www.royalmail.com/track-your-item#/tracking-results/",
     "ups": "https://www.ups.com/track?tracknum=",
@@ -61,7 +63,7 @@ def carrier_link(
 ) -> str | None:
     """Return the parcel's page at a known carrier. A service may follow, as in "UPS Ground"."""
     number = quote("".join((tracking_number or "").split()), safe="")
-    words = re.findall(r"[^\W_]+", (carrier or "").casefold())
+    words = re.findall(r"[^\W_]+", re.sub(r"my\W?(?=hermes)", "", (carrier or "").casefold()))
     if not (words and number):
         return None
     address = address or {}
