@@ -27,6 +27,8 @@ _LINK = (
     r"\w*(?:track|trace|sendungs|suivi)\w*(?:url|link|page)s?1?"
     r"|(?:url|link|lien|enlace)\w*(?:tracking|suivi|seguimiento|verfolgung)"
 )
+# These headings count only above links, because a status or a date can have them too.
+_MAYBE_LINK = r"\w*(?:track|trace|tracci|sendung|volg|folg|suivi|seguimiento|rastre)\w*|publicurl"
 _CARRIER = (
     r"(?:shipment|shipping|tracking)?(?:carrier|courier)(?:name|used|code)?"
     r"|(?:fulfill?ment)?(?:tracking|shipping)(?:company|provider)|versanddienstleister"
@@ -100,7 +102,9 @@ def columns_by_heading(
         if field == "order" and len(candidates) > 1:
             candidates = _agreeing(candidates, values, find_orders)
         if field == "tracking_url":  # the carrier's page or a branded one: either will do
-            del candidates[1:]
+            numbers = _candidates("tracking_number", headings, values)
+            candidates += [i for i in columns_named(_MAYBE_LINK, headings) if i not in numbers]
+            candidates = [i for i in candidates if any(map(has_link, values[i]))][:1]
         label = "SKU" if field == "sku" else field.replace("_", " ")
         if len(candidates) > 1:
             names = " or ".join(f"“{headings[index]}”" for index in candidates)
@@ -128,6 +132,10 @@ def columns_by_position(values: Sequence[Sequence[str]]) -> Columns:
     ):
         raise UnclearColumns("The rows have no headings that Sarvex knows.")
     return Columns(tracking_url=3)
+
+
+def has_link(cell: str) -> bool:
+    return "://" in cell or bool(LINK.match(cell))
 
 
 def may_be_tracking_number(cell: str) -> bool:

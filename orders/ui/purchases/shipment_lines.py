@@ -29,6 +29,7 @@ from orders.ui.purchases.shipment_columns import (
     columns_by_heading,
     columns_by_position,
     columns_named,
+    has_link,
     known_headings,
     may_be_tracking_number,
 )
@@ -233,7 +234,7 @@ def _tracking_numbers(cell: str) -> list[str]:
 
 def _links(cell: str) -> list[str]:
     """Text such as "n/a" is no link. A comma ends a link only if another one follows."""
-    return re.split(r"(?<![\s,;|])[\s,;|]+(?=https?://|www\.)", cell) if LINK.match(cell) else []
+    return re.split(r"(?<![\s,;|])[\s,;|]+(?=https?://|www\.)", cell) if has_link(cell) else []
 
 
 def _link(text: str) -> str:

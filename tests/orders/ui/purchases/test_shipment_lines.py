@@ -161,7 +161,18 @@ def test_numbers_and_links_are_paired(headings, cells, boxes):
     assert (line.boxes, line.error, line.warning) == (boxes, "", "")
 
 
-def test_an_invalid_link_needs_review():
-    [line] = read("Order,Tracking,Tracking URL\n1002,1111,https://")
+@pytest.mark.parametrize(
+    "heading", ["tracking_url_provider", "public_url", "Sendungsverfolgung", "Link de rastreio"]
+)
+def test_links_are_read_under_any_heading_about_tracking(heading):
+    others = "Order,Tracking,Tracking status,Label URL"
+    [line] = read(f"{others},{heading}\n1002,1111,Sent,https://a.test/pdf,https://a.test/1")
+
+    assert line.boxes == [("1111", "https://a.test/1")]
+
+
+@pytest.mark.parametrize("cell", ["https://", "See https://a.test/1"])
+def test_an_invalid_link_needs_review(cell):
+    [line] = read(f"Order,Tracking,Tracking URL\n1002,1111,{cell}")
 
     assert (line.boxes, "link is not valid" in line.warning) == ([("1111", "")], True)
