@@ -37,6 +37,7 @@ from orders.stores.matching.related_words import (
     relatives,
     respellings,
     with_articles,
+    without_article,
 )
 from orders.stores.matching.terms import SIZE_WORDS, Reading, Term
 from orders.stores.matching.word_lists import EVERYDAY, EVERYDAY_ENGLISH, NEGATIONS, PREPOSITIONS
@@ -66,7 +67,7 @@ class Rank(IntEnum):
     DISTANT = 9  # Also in the description, or with part of a word or number.
     PART_AND_DESCRIPTION = 10  # The query's best part in the name, and another word anywhere.
     PART_IN_NAME = 11
-    PART = 12  # Also in the labels.
+    PART = 12  # Also in the labels, in compounds and with typos.
     OTHER_PART = 13
 
     @property
@@ -106,8 +107,10 @@ class RankQueries:
         ]
         expanded = [term for term in self._required if len(term.word) >= MIN_PART]
         self._expanded = expanded[:MAX_EXPANDED_WORDS]
-        self._inflected = {term: set(term.readings) for term in self._required}
-        self._compounded = {term: set(term.readings) for term in self._required}
+        self._inflected = {
+            t: {*t.readings, *_readings(without_article(t.word))} for t in self._required
+        }
+        self._compounded = {term: set(readings) for term, readings in self._inflected.items()}
         for term in self._expanded if self._languages else ():
             if not (self._is_guess and term.word in EVERYDAY_ENGLISH):  # a printer is no print
                 self._add_relatives(term)
@@ -168,7 +171,7 @@ class RankQueries:
         )
         if not parts:
             return {}
-        named = self._nearly(parts[0], "n")
+        named = all_of(_has(self._inflected[term], "n") for term in parts[0])
         others = any_of(self._nearly((term,), "d") for term in keywords if term not in parts[0])
         ranks = {
             Rank.PART_AND_DESCRIPTION: all_of([named, others]) if others else named,
@@ -218,7 +221,8 @@ class RankQueries:
             word.plain.isascii() and not self._languages
         )
         # Rain-coat is an English compound, and vege-table is not.
-        likely = {c for c in found.compounds if c.rpartition(word.plain[:MIN_PART])[0] in EVERYDAY}
+        root = min(word.stems_in(ENGLISH), key=len).removesuffix("i")
+        likely = {other for other in found.compounds if other.rpartition(root)[0] in EVERYDAY}
         if not is_english:
             likely |= found.inflections
         if not is_english and self._languages & COMPOUNDING_LANGUAGES:
@@ -268,7 +272,11 @@ class RankQueries:
         """Return the query's folded text, which the same statement reads."""
         words = list({word for query in queries for word in _UNSTEMMED.findall(query)})
         [(folded, stems)] = fetch_all(_STEMS, [self._query.text, words])
-        self._stems.update(zip(words, stems, strict=True))
+        # "Silver ring" may be written as one word, but the stem of "silverring" is "silver".
+        pairs = pairwise(unaccented(term.word) for term in self._query.terms)
+        first_words = {left + right: left for left, right in pairs if right}
+        for word, stem in zip(words, stems, strict=True):
+            self._stems[word] = stem if len(stem) > len(first_words.get(word, "")) else word
         return str(folded)
 
 

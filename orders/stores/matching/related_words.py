@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
+from itertools import product
 from os.path import commonprefix
 
 from orders.search_words import is_one_letter_off
@@ -26,6 +27,8 @@ ENGLISH = frozenset({"english"})
 CONFUSED_LETTERS = "qwertyuiop asdfghjkl zxcvbnm aeiy aou eo kcsz gj"
 # Arabic and Hebrew join the article, and a preposition before it, to the word.
 ARTICLES = {"[\u0621-\u064a]": ("ال", "بال", "وال", "لل"), "[\u05d0-\u05ea]": ("ה",)}
+# Arabic letters that are written for one another at the start and at the end of a word.
+ALEFS, FINAL_LETTERS = "اأإآ", ("ةه", "ىي")
 
 # Returns at least the shop's words that contain one of the patterns. In a pattern, "__" is the
 # start or end of the word, and a space stands for any letters.
@@ -142,12 +145,18 @@ def _sounds(word: str) -> str:
 
 
 def with_articles(word: str) -> set[str]:
-    """Return the word with each article of its script, and without one."""
+    """Return the word's spellings with each article of its script, and without one."""
     for script, articles in ARTICLES.items():
         if re.match(script, word):
             bare = re.sub(f"^(?:{'|'.join(articles)})(?=..)", "", word)
-            return {article + bare for article in ("", *articles)}
+            firsts = ALEFS if bare[0] in ALEFS else bare[0]
+            lasts = next((group for group in FINAL_LETTERS if bare[-1] in group), bare[-1])
+            return set(map("".join, product(("", *articles), firsts, [bare[1:-1]], lasts)))
     return set()
+
+
+def without_article(word: str) -> list[str]:
+    return re.findall("^ال(...+)", word)
 
 
 def _roots(word: str, stems: set[str]) -> set[str]:
