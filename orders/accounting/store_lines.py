@@ -59,7 +59,11 @@ def named_lines(order: Order) -> list[Mapping[str, Any]]:
 def with_store_names(
     items: Sequence[Mapping[str, Any]], lines: Sequence[StoreLine]
 ) -> list[Mapping[str, Any]]:
+    """A deleted line has the name of the added goods, if its money paid for them."""
     named = list(items)
+    for index, (item, line) in enumerate(zip(items, lines, strict=False)):
+        if line["index"] is None and line["name"] != line_name(item):
+            named[index] = {"name": line["name"]}
     for index in {line["index"] for line in lines[len(items) :] if line["index"] is not None}:
         names = (line["name"] for line in lines if line["index"] == index)
         named[index] = {"name": " / ".join(names)}

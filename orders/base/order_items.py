@@ -35,7 +35,7 @@ class StoreLine(TypedDict):
     """A line of a store's order, less its refunds. `amount` is `subtotal` with its tax.
 
     `id` is the store's key. `index` is that of the paid line under which it is returned and
-    refunded, or None if staff have added or deleted it.
+    refunded, or None if staff have added or deleted it. `listed` includes the refunded units.
     """
 
     id: str
@@ -43,6 +43,7 @@ class StoreLine(TypedDict):
     sku: str
     name: str
     quantity: int
+    listed: int
     subtotal: int
     amount: int
 

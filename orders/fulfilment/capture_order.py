@@ -6,8 +6,18 @@ from datetime import datetime
 
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
-from orders.accounting.store_changes import CANCELLED, is_cancelled_in_store
-from orders.core.rules.item_rules import ItemChoice, amount_to_capture
+from orders.accounting.paid_amounts import paid_amounts
+from orders.accounting.store_changes import (
+    CANCELLED,
+    StoreChanges,
+    amount_unpaid,
+    is_cancelled_in_store,
+    line_of,
+    on_line,
+    rounding_of,
+)
+from orders.accounting.store_lines import lines_for
+from orders.core.rules.item_rules import ItemChoice, amount_to_capture, amounts_left
 from orders.core.rules.order_rules import (
     InvalidTransition,
     amount_to_capture_or_void,
@@ -29,8 +39,9 @@ def capture_order(
     """Capture the payment of the claim's order, and confirm it; 200 with the operation.
 
     `amount` is in minor units, and the provider releases the rest; None captures everything. With
-    `items`, it defaults to their price, and the other units are released. If the provider has
-    already released the authorisation, the response is a 402 and the order is cancelled.
+    `items`, it defaults to their price, and the other units are released. The amount that the
+    order's store shows releases the units that its staff took off. If the provider has already
+    released the authorisation, the response is a 402 and the order is cancelled.
 
     Raises:
         InvalidTransition: there is no active authorisation, the status is not `created`, or the
@@ -50,13 +61,36 @@ def capture_order(
                 preconditions=[{"name": "not_cancelled", "passed": False}],
                 violations=[violation],
             )
-        total = amount_to_capture(order, items, amount) if items else amount
+        chosen = items or _chosen_in_store(order, amount)
+        capture.request = {"captured_items": chosen.dump()} if chosen else {}
+        total = amount_to_capture(order, chosen, amount) if chosen else amount
         return amount_to_capture_or_void(order, earlier, action="capture", amount=total)
 
-    capture = Modification(
-        type=Operation.Type.CAPTURE,
-        hold=hold,
-        request={"captured_items": items.dump()} if items else {},
-        now=now,
-    )
+    capture = Modification(type=Operation.Type.CAPTURE, hold=hold, now=now)
     return move_money(capture, claim, respond_async=respond_async, now=now)
+
+
+def amount_in_store(order: Order) -> int:
+    """Return the authorised amount, less anything that the store's staff have taken off."""
+    amount, items = order.amount_total - amount_unpaid(order), _left_in_store(order)
+    return min(amount, amount_to_capture(order, items, None)) if items else amount
+
+
+def _chosen_in_store(order: Order, amount: int | None) -> ItemChoice | None:
+    return _left_in_store(order) if amount and amount == amount_in_store(order) else None
+
+
+def _left_in_store(order: Order) -> ItemChoice | None:
+    """Leave out the units whose whole price is taken off. A store without lines names none."""
+    unpaid = StoreChanges.of(order).unpaid
+    has_lines = any(line_of(key) is not None for key in unpaid)
+    if not (has_lines and 0 < amount_unpaid(order) < order.amount_total):
+        return None
+    kept, rounding = {}, rounding_of(order.currency, len(order.line_items))
+    for index, paid in enumerate(paid_amounts(order.checkout).lines):
+        ordered = order.line_items[index]["quantity"]
+        listed = sum(line["quantity"] for line in lines_for(order, index).values())
+        lowered = (on_line(unpaid, index) + rounding) * ordered
+        repaid = lowered // paid.total if paid.total else ordered
+        kept[index] = max(min(listed, ordered), ordered - repaid) if order.store_lines else ordered
+    return ItemChoice(quantities=kept, shipping=amounts_left(order)[-1])

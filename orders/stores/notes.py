@@ -112,7 +112,10 @@ def _nothing_owed(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
     """Supersede the note about an amount that was owed halfway through a swap."""
     if not (order.known_lines and stored.edits) or stored.edits.needs_recalculation:
         return None
-    if stored.total != order.total + order.known_changes.collected or staff_entries(order, stored):
+    matching = Matching(order, stored)
+    is_set_off = matching.surcharge.matched and not (matching.surcharge.rest or +matching.unpaid)
+    is_paid_total = stored.total == order.total + order.known_changes.collected
+    if not (is_set_off or (is_paid_total and not staff_entries(order, stored))):
         return None
     text = "The total matches the payment, so nothing is owed for the changes made here."
     return Note(reference=f"even {stored.lines_version}", text=text)

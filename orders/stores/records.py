@@ -215,6 +215,8 @@ class StaffEdits:
     shipping: int = 0
     fees: dict[str, int] = field(default_factory=dict)  # the fees in `shipping`, by name
     amounts: dict[str, list[int]] = field(default_factory=dict)
+    # The part of each line's edit that takes off units or shipping which Sarvex has refunded.
+    repaid: dict[int, int] = field(default_factory=dict)
     has_additions: bool = False  # of goods or charges
     is_marked_down: bool = False
     needs_recalculation: bool = False  # the total lacks an added item or its tax

@@ -231,7 +231,8 @@ def _doubled(
         key, part = part_key(TOTAL, index), refund.parts[index]
         amount = min(lowered[key], part.amount - repayment.on_line(index))
         # Any other amount is a lower price, or another fee.
-        is_same = edits.removed.get(index) if part.quantity else lowered[key] <= amount + rounding
+        is_removed = edits.removed.get(index) or edits.repaid.get(index)
+        is_same = is_removed if part.quantity else lowered[key] <= amount + rounding
         if is_same and amount + rounding >= _net_price(part):
             doubled[key] = amount
     return doubled

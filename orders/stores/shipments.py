@@ -122,13 +122,10 @@ def _apply_remainder(order: Order, row: StoreOrder, stored: StoredOrder, origin:
     new = [box for box in boxes if not box.tracking_number or _is_new(order, box.tracking_number)]
     from_store = [parcel for parcel in parcels_of(order) if parcel.get("source") == "store"]
     if not has_final_parcel(order):
-        units, goods = _remaining_units(order, row, stored), unpacked_goods(order)
-        is_sent_by_store = len(from_store) == len(parcels_of(order))
-        # After a return from a split line, it is not known which product came back.
-        is_certain = is_sent_by_store and not any(line.returned for line in units_of(order))
-        if units or (is_certain and goods.keys() - digital_lines(order)):
+        units = _remaining_units(order, row, stored)
+        if units or _further_goods(order).keys() - digital_lines(order):
             box = new.pop(0) if new else StoredParcel(id="", quantities={})
-            write(_ship(order, units, origin, box, goods))
+            write(_ship(order, units, origin, box, unpacked_goods(order)))
         elif from_store and order.status != Order.Status.SHIPPED:
             # The units that were left out have not shipped, even if staff delete their refund.
             set_parcel(order, {**from_store[-1], "is_final": True})
@@ -149,7 +146,15 @@ def _add_box(order: Order, box: StoredParcel, stored: StoredOrder, origin: Origi
     elif mistyped and 0 < len(listed) <= len(parcels):
         _correct(order, mistyped, box, {}, origin)
     elif listed:
-        write(_ship(order, {}, origin, box, {}))
+        is_shipped = order.status == Order.Status.SHIPPED
+        write(_ship(order, {}, origin, box, _further_goods(order) if is_shipped else {}))
+
+
+def _further_goods(order: Order) -> Counter[int]:
+    """After a return from a split line, it is not known which product came back."""
+    is_sent_by_store = all(parcel.get("source") == "store" for parcel in parcels_of(order))
+    is_certain = is_sent_by_store and not any(line.returned for line in units_of(order))
+    return unpacked_goods(order) if is_certain else Counter()
 
 
 def _remaining_units(order: Order, row: StoreOrder, stored: StoredOrder) -> Mapping[int, int]:

@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from orders.accounting.order_account import OFFLINE
-from orders.accounting.store_changes import SURCHARGE, entry_of, part_key, rounding_of
+from orders.accounting.store_changes import SURCHARGE, entry_of, on_line, part_key, rounding_of
 from orders.currencies import get_currency
-from orders.stores.records import OrderSnapshot, StaffEdits, StoredOrder
+from orders.stores.records import OrderSnapshot, Refund, StaffEdits, StoredOrder
 
 TOTAL = "total"
 
@@ -78,8 +78,21 @@ def _repaid_reduction(order: OrderSnapshot, stored: StoredOrder, edits: StaffEdi
     unsynced = sum(refund.amount for refund in order.refunds if refund.reference not in synced)
     seen = paid_for_total(order.known_changes.unpaid) + paid_for_total(matches.get(SURCHARGE, {}))
     matched += min(seen, unsynced + order.refund_pending)
-    deleted = refunded_lines(order) if edits.has_additions else ()
-    return max(matched, sum(edits.amounts[TOTAL][index] for index in deleted))
+    return matched + sum(edits.repaid.values())
+
+
+def unmatched_refunds(order: OrderSnapshot) -> Counter[int]:
+    """Return the money for each line's units, and for the shipping, that paid no staff entry."""
+    known, amounts = order.known_changes, Counter[int]()
+    cash = Refund(reference=OFFLINE, amount=order.refunded_offline, parts=order.offline_parts)
+    for refund in (cash, *(order.items.refunds if order.items else order.refunds)):
+        is_by_item = refund.is_by_item or any(part.quantity for part in refund.parts)
+        rest = refund.amount - known.paid_by(refund.reference)
+        for index, part in enumerate(refund.parts):
+            if part.quantity or (is_by_item and index == len(order.line_items)):
+                paid = on_line(known.matches.get(refund.reference, {}), index)
+                amounts[index] += max(min(part.amount - paid, rest), 0)
+    return amounts
 
 
 def staff_entries(order: OrderSnapshot, stored: StoredOrder) -> dict[str, int]:

@@ -25,10 +25,7 @@ def report_if_shipped_unpaid(
         (stored.total or 0) - stored.refunded + rounding_of(order.currency, len(order.line_items))
     )
     is_certain = stored.status == StoredStatus.SHIPPED and shown >= amount
-    quantities = list((stored.quantities or {}).values())
-    write(
-        [_event("store.shipped_unpaid", order, amount=amount * is_certain, quantities=quantities)]
-    )
+    write([_event("store.shipped_unpaid", order, amount=amount * is_certain)])
 
 
 def _event(topic: str, order: Order, **details: object) -> OutboxEvent:

@@ -19,6 +19,7 @@ from orders.accounting.store_changes import (
     part_key,
     rounding_of,
 )
+from orders.accounting.store_lines import is_exchanged
 from orders.core import audit_entries
 from orders.core.audit_entries import Origin
 from orders.core.request_results import units_in_open_return
@@ -85,7 +86,8 @@ def update_request(
     if items and items.is_goodwill and any(line.returnable for line in units_of(order)):
         # The rest may be for a return. It gets the next request, which leaves it unassigned.
         value = _value(order, items)
-        if amount - value > rounding_of(order.currency, len(order.line_items)):
+        rest = amount - value - _dearer_by(order, items)
+        if rest > rounding_of(order.currency, len(order.line_items)):
             amount, items = value, replace(items, is_goodwill=False)
     terms = {
         "amount": amount,
@@ -163,6 +165,14 @@ def _with_lower_prices(order: Order, items: ItemChoice, amount: int) -> ItemChoi
     # The rest of a lowered total is a discount on the order, since the store still lists its units.
     extra = min(rest, paid_for_total(unpaid) - (amount - rest))
     return replace(items, amounts=amounts, extra=extra if extra > rounding else 0)
+
+
+def _dearer_by(order: Order, items: ItemChoice) -> int:
+    """Return what exchanged units cost in the store beyond their paid price."""
+    unpaid = StoreChanges.of(order).unpaid
+    lines = plan_item_refund(order, items)["lines"] if items.quantities else []
+    exchanged = (line for line in lines if is_exchanged(order, line["index"]))
+    return sum(max(on_line(unpaid, line["index"]) - line["amount"], 0) for line in exchanged)
 
 
 def _value(order: Order, items: ItemChoice) -> int:

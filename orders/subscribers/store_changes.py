@@ -11,14 +11,13 @@ from django.utils import timezone
 from idempotency.models import OutboxEvent
 from idempotency.responses import Claim
 from idempotency.rows import track_changes, write
-from orders.accounting.store_changes import amount_unpaid, rounding_of
+from orders.accounting.store_changes import amount_unpaid
 from orders.base.geography.places import is_reformatted
 from orders.core import locks
 from orders.core.audit_entries import Origin
 from orders.core.rules.address_request_rules import recipient_of
-from orders.core.rules.item_rules import ItemChoice, amount_to_capture, amounts_left
 from orders.errors import ServiceError
-from orders.fulfilment.capture_order import capture_order
+from orders.fulfilment.capture_order import amount_in_store, capture_order
 from orders.mails.store_notices import shipped_without_payment
 from orders.models import Operation, Order, OrderRequest
 from orders.models.refund_requests import STORE
@@ -36,22 +35,14 @@ def capture_or_report(event: OutboxEvent) -> None:
     is_current = 0 < amount == order.amount_total - amount_unpaid(order)
     if order.store_order.store.captures_shipped and is_current and not captures.exists():
         with suppress(ServiceError):  # the audit log has it, and the managers get the email
-            _capture(order, amount, event.payload["quantities"])
+            _capture(order)
     with transaction.atomic(durable=True):
         order = locks.order(order.id)
         if not order.amount_captured:
             write(shipped_without_payment(order, was_tried=captures.exists()))
 
 
-def _capture(order: Order, amount: int, quantities: list[int]) -> None:
-    """Release the units that staff took off, if the amount leaves out their price."""
-    items = None
-    if amount < order.amount_total and quantities:
-        kept = {i: min(item["quantity"], quantities[i]) for i, item in enumerate(order.line_items)}
-        choice = ItemChoice(quantities=kept, shipping=amounts_left(order)[-1])
-        price = amount_to_capture(order, choice, None)
-        if amount <= price + rounding_of(order.currency, len(kept)):
-            items, amount = choice, min(amount, price)
+def _capture(order: Order) -> None:
     key, route = f"sarvex:store:capture:{order.id}", "capture_order"
     claim = Claim(
         merchant=order.merchant_id,
@@ -62,7 +53,7 @@ def _capture(order: Order, amount: int, quantities: list[int]) -> None:
         subject=order.id,
         request_id="",
     )
-    capture_order(claim=claim, amount=amount, items=items, now=timezone.now())
+    capture_order(claim=claim, amount=amount_in_store(order), now=timezone.now())
 
 
 @transaction.atomic(durable=True)

@@ -28,17 +28,29 @@ class History:
         self.random, self.sale, self.manager = Random(seed), sale, manager
         self.goods, self.goodwill, self.log = Counter(ORDERED), 0, []
         self.paid = self.refundable = self.price
+        self.has_edited_mugs = False
 
     @property
     def price(self):
         return SHIPPING + sum(PRICES[sku] * n for sku, n in self.goods.items()) - self.goodwill
 
-    def edit(self):
-        skus = self.random.sample(list(PRICES), self.random.randint(1, 2))
-        counts = {sku: abs(self.goods[sku] + self.random.choice([-1, -1, 1])) for sku in skus}
+    def edit(self, **counts):
+        others = [sku for sku in PRICES if sku not in counts]
+        skus = self.random.sample(others, self.random.randint(1, 2))
+        counts |= {sku: abs(self.goods[sku] + self.random.choice([-1, -1, 1])) for sku in skus}
         self.log.append(str(counts))
+        self.has_edited_mugs |= "MUG" in skus
         self.goods = +Counter(dict(self.goods) | counts)
         self.sale.set_quantities(**counts)
+
+    def refund_and_tidy(self):
+        """Support refunds one of the paid mugs, which staff remove while they edit other lines."""
+        has_plain_mugs = self.goods["MUG"] > 1 and not (self.goodwill or self.has_edited_mugs)
+        if self.paid != self.price or not has_plain_mugs:
+            return
+        self.sale.act("refund", line_items=[{"index": 0, "quantity": 1}])
+        self.paid, self.refundable = self.paid - PRICES["MUG"], self.refundable - PRICES["MUG"]
+        self.edit(MUG=self.goods["MUG"] - 1)
 
     def enter_goodwill(self):
         body = {"amount": f"{GOODWILL / 100:.2f}", "api_refund": False}
@@ -91,6 +103,7 @@ def test_the_buyer_reads_the_shops_goods_and_pays_their_price(
 ):
     history = History(seed, sell(merchant, staff, items(**ORDERED)), manager)
     moves = [history.edit] * 4 + [history.settle] * 3 + [history.enter_goodwill]
+    moves += [history.refund_and_tidy] * 3
     try:
         for _ in range(STEPS):
             history.step(history.random.choice(moves))

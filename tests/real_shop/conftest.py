@@ -7,6 +7,7 @@ from orders.models import Store
 from orders.stores.connect import set_store
 from tests.real_shop.sales import sell
 from tests.real_shop.staff import STOCK, Staff, fill_simulator, variable
+from tests.support.shops.shop import new_key
 from tests.support.shops.stores import stop_calling
 
 TEST_SHOP_URL = os.environ.get("TEST_SHOP_URL")
@@ -52,6 +53,17 @@ def more_goods(request, staff):
         fields = {"sku": f"POLO-{size}", "attributes": [{"name": "Size", "option": size}]}
         variation = {"regular_price": "20.00", **fields, **counted}
         staff.rest("POST", f"products/{parent['id']}/variations", variation)
+
+
+@pytest.fixture
+def coupon(request, staff):
+    """Return a new code for 10% off."""
+    code = new_key("c").lower()[:20]
+    if TEST_SHOP_URL:
+        staff.rest("POST", "coupons", {"code": code, "discount_type": "percent", "amount": "10"})
+    else:
+        request.getfixturevalue("woo").add_coupon(code, "10")
+    return code
 
 
 @pytest.fixture

@@ -54,6 +54,16 @@ def send_refund(sale, manager):
     sale.sync()
 
 
+def refund_manually(sale, sku):
+    [line] = [line for line in sale.in_shop()["line_items"] if line["sku"] == sku]
+    price = line["price"]
+    tax = [{"id": line["taxes"][0]["id"], "refund_total": price / 10}]
+    lines = [{"id": line["id"], "quantity": 1, "refund_total": price, "refund_tax": tax}]
+    body = {"amount": f"{price * 1.1:.2f}", "api_refund": False, "line_items": lines}
+    sale.staff.rest("POST", f"{sale.route}/refunds", body)
+    sale.sync()
+
+
 def test_everyone_reads_the_size_that_the_shop_sends(merchant, staff, manager):
     sale = sell(merchant, staff, items(**{"POLO-M": 1}))
 
@@ -233,13 +243,7 @@ def test_a_return_of_one_of_two_sizes_is_refunded_in_the_shop(merchant, staff, m
     sale.set_quantities(POLO_M=1, POLO_L=1)
     sale.edit_in_shop(status="completed")
     request = order_requests.requested(merchant, sale.id, 1)
-    large = sale.in_shop()["line_items"][1]
-    tax = [{"id": large["taxes"][0]["id"], "refund_total": 2}]
-    lines = [{"id": large["id"], "quantity": 1, "refund_total": 20, "refund_tax": tax}]
-    staff.rest(
-        "POST", f"{sale.route}/refunds", {"amount": "22", "api_refund": False, "line_items": lines}
-    )
-    sale.sync()
+    refund_manually(sale, "POLO-L")
 
     send_refund(sale, manager)
 
@@ -339,3 +343,112 @@ def test_a_refunded_item_that_staff_put_back_is_shown_and_owed(sale, manager):
     sale.set_quantities(TEE=1)
 
     assert (goods(sale.in_sarvex()), balance(sale)) == ({"MUG": 3, "TEE": 1}, 2200)
+
+
+@pytest.mark.fast("line0-edit0-990")
+@pytest.mark.parametrize(
+    ("line", "edit", "due"),
+    [
+        (MUG, {"MUG": 2, "CAP": 1}, 990),
+        (MUG, {"MUG": 0, "POLO_L": 2}, 1100),
+        (MUG, {"MUG": 0, "CAP": 4}, 660),
+        (TEE, {"TEE": 0, "MUG": 4}, 1650),
+    ],
+)
+def test_a_refunded_unit_that_staff_remove_is_not_owed_again(sale, line, edit, due):
+    sale.act("refund", line_items=line, restock=True)
+
+    sale.set_quantities(**edit)
+    sale.edit_in_shop(customer_note="Read again")
+
+    assert (balance(sale), requested(sale.id), sale.in_shop()["refunds"]) == (due, None, [])
+    assert goods(sale.in_sarvex()) == {
+        n["sku"]: n["quantity"] for n in sale.in_shop()["line_items"]
+    }
+
+
+def test_a_refunded_line_is_not_owed_again_beside_a_fee(sale):
+    sale.edit_in_shop(fee_lines=[{"name": "Gift wrap", "total": "3.00"}])
+    sale.act("refund", line_items=TEE, restock=True)
+
+    sale.set_quantities(TEE=0)
+
+    assert (balance(sale), requested(sale.id)) == (330, None)
+
+
+def test_refunded_shipping_is_not_owed_again_beside_a_new_item(merchant, staff):
+    sale = sell(merchant, staff, items(CAP=1))
+    sale.set_quantities(CAP=0, MUG=1)
+    sale.act("refund", shipping_amount=550)
+
+    [line] = sale.in_shop()["shipping_lines"]
+    sale.edit_in_shop(shipping_lines=[{"id": line["id"], "total": "0.00"}])
+
+    assert (balance(sale), sale.in_shop()["refunds"]) == (660, [])
+
+
+def test_a_return_after_a_swap_does_not_pay_for_the_swap(sale, manager):
+    sale.set_quantities(MUG=2, CAP=1)
+    send_refund(sale, manager)
+    sale.edit_in_shop(status="completed")
+
+    sale.act("refund", line_items=MUG)
+
+    assert (balance(sale), goods(sale.in_sarvex())["MUG"]) == (0, 1)
+    assert_nets(sale, "53.90")
+
+
+def test_a_capture_keeps_a_lowered_price_beside_a_coupon(merchant, staff, coupon):
+    sale = sell(merchant, staff, capture="manual", role="merchant", discount_codes=[coupon])
+    tee = sale.in_shop()["line_items"][1]
+    sale.edit_in_shop(line_items=[{"id": tee["id"], "total": "10.00"}])
+
+    sale.act("capture")
+
+    assert (sale.in_shop()["total"], balance(sale)) == ("61.05", -880)
+
+
+def test_a_tee_that_became_a_fourth_mug_is_returned_as_a_mug(sale):
+    sale.set_quantities(TEE=0, MUG=4)
+    sale.edit_in_shop(status="completed")
+
+    order = Order.objects.get(id=sale.id)
+    page = Client().get(buyer_url(order.checkout_id, actor=order.actor, base_url="")).text
+    form = page.partition("Return items")[2]
+    assert ("Blue mug" in form, "Black tee" in form) == (True, False)
+
+
+def test_the_return_of_a_dearer_swap_is_one_refund(merchant, staff, manager):
+    sale = sell(merchant, staff, items(CAP=1, MUG=1))
+    sale.set_quantities(CAP=0, TEE=1)
+    manager.do(f"/orders/{sale.id}/store-payment", note="Cash")
+    sale.edit_in_shop(status="completed")
+    refund_manually(sale, "TEE")
+
+    send_refund(sale, manager)
+
+    assert (sale.in_sarvex()["amount_refunded"], balance(sale)) == (2200, 0)
+
+
+@pytest.mark.parametrize(("added", "price"), [("CAP", 990), ("MUG", 1650)])
+def test_a_paid_addition_is_returned_with_one_refund(merchant, staff, manager, added, price):
+    sale = sell(merchant, staff, items(MUG=1, TEE=1))
+    sale.set_quantities(**{added: 1 + (added == "MUG")})
+    manager.do(f"/orders/{sale.id}/store-payment", note="Cash")
+    sale.edit_in_shop(status="completed")
+    refund_manually(sale, added)
+
+    send_refund(sale, manager)
+
+    order = sale.in_sarvex()
+    assert (order["amount_refunded"], balance(sale), sale.row.state) == (price, 0, "synced")
+    assert goods(order) == {"MUG": 1, "TEE": 1}
+
+
+def test_an_exchange_by_manual_refund_withdraws_the_advice_to_refund(merchant, staff):
+    sale = sell(merchant, staff, items(**{"POLO-M": 1}))
+    refund_manually(sale, "POLO-M")
+
+    sale.set_quantities(POLO_L=1)
+
+    assert (balance(sale), "nothing is owed" in sale.notes()[-1]) == (0, True)

@@ -49,6 +49,21 @@ class TestCompletingAnAuthorisedOrder:
         assert not [text for text in subjects(sale, "payment_due") if "not captured" in text]
         assert_nets(sale, 27.5 + 16.5 * mugs)
 
+    @pytest.mark.parametrize("way", ["form", "api"])
+    def test_a_manual_capture_releases_the_removed_item(self, sale, manager, way):
+        sale.set_quantities(TEE=0)
+        sale.edit_in_shop(status="completed")
+
+        if way == "form":
+            manager.do(f"/orders/{sale.id}/capture")
+        else:
+            sale.act("capture", amount=5500)
+        sale.sync()
+
+        order = sale.in_sarvex()
+        assert (order["amount_captured"], order["status"]) == (5500, "shipped")
+        assert_nets(sale, "55.00")
+
     def test_does_not_send_a_failed_capture_again(self, sale, manager, stripe):
         manager.do("/orders/store/statuses", captures="on")
         stripe.fault("error_before", account=sale.merchant.account, method="POST", status=429)
@@ -101,12 +116,27 @@ def test_entering_the_requested_address_ends_the_request(sale, street, request_s
     assert sale.in_shop()["status"] == shop_status
 
 
+def complete_with_tracking(sale, numbers):
+    entries = [{"tracking_provider": "UPS", "tracking_number": number} for number in numbers]
+    tracking = {"key": "_wc_shipment_tracking_items", "value": entries}
+    sale.edit_in_shop(status="completed", meta_data=[tracking])
+
+
 @pytest.mark.parametrize("saves", [["AB"], ["A", "AB"], ["", "AB"], ["XB", "BA"]])
 def test_every_tracking_number_arrives(sale, saves):
     for numbers in saves:
-        entries = [{"tracking_provider": "UPS", "tracking_number": number} for number in numbers]
-        tracking = {"key": "_wc_shipment_tracking_items", "value": entries}
-        sale.edit_in_shop(status="completed", meta_data=[tracking])
+        complete_with_tracking(sale, numbers)
 
     parcels = sale.in_sarvex()["shipments"]
     assert [(p["tracking_number"], len(p["line_items"])) for p in parcels] == [("A", 2), ("B", 0)]
+
+
+def test_an_item_that_is_exchanged_after_delivery_is_in_the_next_parcel(more_goods, sale):
+    complete_with_tracking(sale, "A")
+    sale.edit_in_shop(status="on-hold")
+    sale.set_quantities(TEE=0, POLO_L=1)
+
+    complete_with_tracking(sale, "AB")
+
+    contents = sale.in_sarvex()["shipments"][-1].get("store_line_items", [])
+    assert [line["sku"] for line in contents] == ["POLO-L"]

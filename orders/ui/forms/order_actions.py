@@ -9,6 +9,7 @@ from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.refunds_owed import amounts_owed
+from orders.accounting.store_changes import amount_unpaid
 from orders.core.messages.destinations import destinations
 from orders.core.messages.wording import (
     provider_name,
@@ -17,7 +18,7 @@ from orders.core.money import is_settling, money_position
 from orders.core.purchase_status.warnings import fraud_warning
 from orders.core.rules.transitions import action_violations
 from orders.currencies import decimal_text, format_amount
-from orders.fulfilment.capture_order import capture_order
+from orders.fulfilment.capture_order import amount_in_store, capture_order
 from orders.fulfilment.confirm_order import confirm_order
 from orders.fulfilment.void_order import void_order
 from orders.models import Order
@@ -158,7 +159,8 @@ class Capture(OrderAction):
         return format_amount(self.row.amount_total, self.row.currency)
 
     def initial(self) -> dict[str, Any]:
-        return {"amount": decimal_text(self.row.amount_total, self.row.currency)}
+        amount = amount_in_store(self.row) if self.may_release else 0
+        return {"amount": decimal_text(amount or self.row.amount_total, self.row.currency)}
 
     def amount(self, form_data: dict[str, Any]) -> int:
         return int(form_data.get("amount", self.row.amount_total))
@@ -174,7 +176,9 @@ class Capture(OrderAction):
         effect = (
             "is confirmed" if self.row.stock_available else "waits until its items are in stock"
         )
+        lowered = format_amount(amount_unpaid(self.row), self.row.currency)
         return [
+            *([f"Staff took {lowered} off in your store."] if amount_unpaid(self.row) else []),
             f"The buyer pays this amount, and the order {effect}.",
             f"If you capture less than {self.money}, the rest is released permanently."
             if self.may_release

@@ -11,10 +11,10 @@ from typing import Any
 from orders.accounting.line_items import line_name, with_options
 from orders.accounting.store_changes import part_key, rounding_of
 from orders.base.order_items import StoreLine
-from orders.base.shares import spread
+from orders.base.shares import prorate, spread
 from orders.stores.base import StoreUnavailable
 from orders.stores.records import OrderSnapshot, StaffEdits, StoredOrder
-from orders.stores.staff_entries import TOTAL, entry_parts
+from orders.stores.staff_entries import TOTAL, entry_parts, unmatched_refunds
 from orders.stores.woocommerce.order_sync import copies
 from orders.stores.woocommerce.order_sync.lines import FEES, ITEMS, TAX_FEE, lines_of
 from orders.stores.woocommerce.refunds.fee_refunds import deducted_fees
@@ -60,12 +60,16 @@ def with_lines(
     by_staff = [refund for refund in refunds if not refund_reference(refund)]
     fees = (line for line in lines_left(record, by_staff) if line.kind == FEES)
     amounts = _deducted_amounts(order, record, by_staff, indexes)
+    repaid = _repaid_removals(order, goods, amounts[TOTAL])
+    for index, amount in repaid.items():
+        amounts[TOTAL][index] = max(amounts[TOTAL][index], amount)
     edits = StaffEdits(
         removed=removed,
         refunded=refunded,
         shipping=max(sum(entry[-1] for entry in amounts.values()), 0),
         fees=deducted_fees(order, {fee.record["name"]: fee.gross(order.currency) for fee in fees}),
         amounts=amounts,
+        repaid=repaid,
         has_additions=bool(added) or _price_change(order, record) > 0,
         is_marked_down=is_marked_down(order, record),
         needs_recalculation=bool(added) and needs_recalculation(),
@@ -76,8 +80,38 @@ def with_lines(
     if added:
         exchanged = _exchanged(order, removed, entry_parts(order, replace(stored, edits=edits)))
         quantities = {index: count + exchanged[index] for index, count in quantities.items()}
-        edits = replace(edits, removed={i: count - exchanged[i] for i, count in removed.items()})
+        names = " / ".join(line["name"] for line in added)
+        for index, count in enumerate(exchanged):
+            if count and not any(line["index"] == index for line in goods):
+                goods[index] = {**goods[index], "name": names}
+        removed = {index: count - exchanged[index] for index, count in removed.items()}
+        edits = replace(edits, removed=removed, lines=tuple(goods))
     return replace(stored, quantities=quantities, edits=edits)
+
+
+def _repaid_removals(
+    order: OrderSnapshot, goods: Sequence[StoreLine], lowered: Sequence[int]
+) -> dict[int, int]:
+    """Return the refunded price of the units that staff have taken off since the last sync.
+
+    Other goods in a deleted line's place are an addition, since the refund was not for them.
+    """
+    refunded, shipping = unmatched_refunds(order), len(order.line_items)
+    repaid = {shipping: min(refunded[shipping], lowered[shipping])}
+    for index, own in enumerate(lines_of(order)[:shipping]):
+        before, now = (
+            {position: n["listed"] for position, n in enumerate(lines) if n["index"] == index}
+            for lines in (order.known_lines, goods)
+        )
+        before = before if order.known_lines else {index: own.fields["quantity"]}
+        is_replaced = now and all(
+            position not in before and goods[position]["quantity"] == count
+            for position, count in now.items()
+        )
+        count = sum(before.values()) - (0 if is_replaced else sum(now.values()))
+        price = prorate(own.amount + own.tax, max(count, 0), own.fields["quantity"])
+        repaid[index] = min(refunded[index], price if is_replaced else min(price, lowered[index]))
+    return {index: amount for index, amount in repaid.items() if amount > 0}
 
 
 def _exchanged(
@@ -117,6 +151,7 @@ def _goods(
             sku=item.get("sku") or "",
             name=line_name(item),
             quantity=0,
+            listed=0,
             subtotal=0,
             amount=0,
         )
@@ -130,6 +165,7 @@ def _goods(
             sku=plain_name(record.get("sku")),
             name=with_options(plain_name(record["name"]), copies.shown_options(record)),
             quantity=line.units,
+            listed=int(record["quantity"]),
             subtotal=max(minor(f"{line.net:f}", order.currency), 0),
             amount=line.gross(order.currency),
         )
@@ -144,8 +180,11 @@ def _goods(
 
 
 def is_marked_down(order: OrderSnapshot, record: Record) -> bool:
-    """Whether staff have lowered a price. A coupon can lower one too, until the payment."""
-    return not order.discount_amount and _price_change(order, record) < 0
+    """Whether staff have lowered a price, rather than a coupon that the store applied again."""
+    coupons = sum(minor(line["discount"], order.currency) for line in record["coupon_lines"])
+    excess = coupons - sum(line.discount for line in lines_of(order))
+    is_by_coupon = excess > rounding_of(order.currency, len(order.line_items))
+    return _price_change(order, record) < 0 and not is_by_coupon
 
 
 def _price_change(order: OrderSnapshot, record: Record) -> int:
