@@ -17,6 +17,7 @@ from orders.accounting.store_changes import (
     rounding_of,
 )
 from orders.accounting.store_lines import lines_for
+from orders.base.shares import prorate
 from orders.core.rules.item_rules import ItemChoice, amount_to_capture, amounts_left
 from orders.core.rules.order_rules import (
     InvalidTransition,
@@ -86,11 +87,15 @@ def _left_in_store(order: Order) -> ItemChoice | None:
     has_lines = any(line_of(key) is not None for key in unpaid)
     if not (has_lines and 0 < amount_unpaid(order) < order.amount_total):
         return None
-    kept, rounding = {}, rounding_of(order.currency, len(order.line_items))
+    kept, amounts, count = {}, {}, len(order.line_items)
+    rounding = rounding_of(order.currency, count)
     for index, paid in enumerate(paid_amounts(order.checkout).lines):
-        ordered = order.line_items[index]["quantity"]
+        ordered, lowered = order.line_items[index]["quantity"], on_line(unpaid, index)
         listed = sum(line["quantity"] for line in lines_for(order, index).values())
-        lowered = (on_line(unpaid, index) + rounding) * ordered
-        repaid = lowered // paid.total if paid.total else ordered
-        kept[index] = max(min(listed, ordered), ordered - repaid) if order.store_lines else ordered
-    return ItemChoice(quantities=kept, shipping=amounts_left(order)[-1])
+        repaid = (lowered + rounding) * ordered // paid.total if paid.total else ordered
+        released = min(max(ordered - listed, 0), repaid) if order.store_lines else 0
+        kept[index] = ordered - released
+        if (rest := min(lowered, paid.total) - prorate(paid.total, released, ordered)) > rounding:
+            amounts[index] = rest
+    shipping = max(amounts_left(order)[-1] - on_line(unpaid, count), 0)
+    return ItemChoice(quantities=kept, amounts=amounts, shipping=shipping)

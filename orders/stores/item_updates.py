@@ -61,7 +61,10 @@ def _refunds(order: Order) -> tuple[Refund, ...]:
     approved = [refund.request_id for refund in account.refunds if refund.request_id]
     requests = order.refund_requests.filter(id__in=approved, asked_by=STORE)
     from_store = set(requests.values_list("id", flat=True))
-    kept = {entry["id"]: tuple(money_off(entry)) for entry in order.item_refunds or ()}
+    entries, uncaptured = order.item_refunds or [], uncaptured_reference(order)
+    kept = {entry["id"]: tuple(money_off(entry)) for entry in entries}
+    if entries and uncaptured in entries[0].get("covers", {}):
+        kept[uncaptured] = kept[entries[0]["id"]]
     return tuple(
         Refund(
             reference=r.reference,
@@ -69,7 +72,7 @@ def _refunds(order: Order) -> tuple[Refund, ...]:
             reason=r.reason,
             parts=r.parts,
             is_by_item=bool(r.items_id),
-            kept_lines=kept.get(r.items_id, ()),
+            kept_lines=kept.get(r.items_id or r.reference, ()),
             is_lost=r.is_lost,
             is_store_request=r.request_id in from_store,
         )

@@ -32,11 +32,12 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
     restocks = adjustments.unrecorded_restocks(order, stored)
     notes = (
         note_for(order, stored),
-        _payment_due(order, stored),
-        _nothing_owed(order, stored),
         _collected(order, stored),
         *_replaced_refunds(order, stored),
         _refunded_removal(order, stored),
+        _payment_due(order, stored),
+        _nothing_owed(order, stored),
+        _doubled_refund(order, stored),
         *(item_notes(order, restocks) if stored.items_reference is None else ()),
         _used_codes(order, stored),
         _parcels(order),
@@ -99,6 +100,17 @@ def _payment_due(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
     )
     text += f" {COUPON_ADVICE}" * bool(order.discount_amount)
     return Note(reference=f"due {money}", text=text, url=order.url)
+
+
+def _doubled_refund(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
+    if not (stored.edits and stored.edits.doubled):
+        return None
+    money = format_amount(stored.edits.doubled, order.currency)
+    text = (
+        f"A manual refund of {money} is for a line that was deleted since, so this page deducts it"
+        " twice. Sarvex counts it once. Delete that refund to correct the total."
+    )
+    return Note(reference=f"doubled {money}", text=text)
 
 
 def _collected(order: OrderSnapshot, stored: StoredOrder) -> Note | None:

@@ -155,6 +155,7 @@ class OrderSnapshot:
     disputed: int = 0
     refund_pending: int = 0
     refunded_offline: int = 0
+    pending_by_line: dict[int, int] = field(default_factory=dict)  # the price of pending units
     # The items that `refunded_offline` was for, like a refund's `parts`. Their `tax` is 0.
     offline_parts: tuple[RefundPart, ...] = ()
     # The staff's changes as of the last sync.
@@ -217,6 +218,7 @@ class StaffEdits:
     amounts: dict[str, list[int]] = field(default_factory=dict)
     # The part of each line's edit that takes off units or shipping which Sarvex has refunded.
     repaid: dict[int, int] = field(default_factory=dict)
+    doubled: int = 0  # their refunds of lines that they then deleted, which count once
     has_additions: bool = False  # of goods or charges
     is_marked_down: bool = False
     needs_recalculation: bool = False  # the total lacks an added item or its tax

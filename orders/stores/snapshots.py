@@ -12,6 +12,8 @@ from orders.accounting.replacements import last_shipped_at
 from orders.accounting.shipments import is_pickup
 from orders.accounting.store_changes import StoreChanges
 from orders.base.erased import ERASED
+from orders.base.order_items import PENDING
+from orders.core.rules.item_rules import quantities_of
 from orders.mails.write import link
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured
@@ -35,6 +37,8 @@ def snapshot_of(
     quote = Quote.load(checkout.pricing["quote"]) if checkout.pricing else None
     returned = quote.discounts if quote and returns_codes else ()
     refunds, items = refunds_and_items(order, tuple(discount.code for discount in returned))
+    entries = (entry for entry in order.item_refunds or () if entry["status"] == PENDING)
+    pending = (line for entry in entries for line in entry["lines"])
     return OrderSnapshot(
         order_id=order.id,
         currency=order.currency,
@@ -60,6 +64,7 @@ def snapshot_of(
         disputed=order.amount_disputed,
         refund_pending=order.amount_refund_pending,
         refunded_offline=order.amount_refunded_offline,
+        pending_by_line=quantities_of(pending, "amount"),
         offline_parts=offline_parts(order),
         known_changes=StoreChanges.of(order),
         known_lines=tuple(order.store_lines or ()),

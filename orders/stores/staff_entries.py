@@ -28,7 +28,7 @@ def total_change(order: OrderSnapshot, stored: StoredOrder) -> TotalChange:
     if stored.total is None or stored.currency != order.currency:
         return TotalChange()
     known, edits = order.known_changes, stored.edits
-    gap = order.total + known.collected - stored.total
+    gap = order.total + known.collected - stored.total - (edits.doubled if edits else 0)
     if edits is None:
         last = TotalChange(known.entries.get(TOTAL, 0), known.surcharge)
         return last if gap == last.lowered - last.surcharge else TotalChange()
@@ -83,7 +83,7 @@ def _repaid_reduction(order: OrderSnapshot, stored: StoredOrder, edits: StaffEdi
 
 def unmatched_refunds(order: OrderSnapshot) -> Counter[int]:
     """Return the money for each line's units, and for the shipping, that paid no staff entry."""
-    known, amounts = order.known_changes, Counter[int]()
+    known, amounts = order.known_changes, Counter(order.pending_by_line)
     cash = Refund(reference=OFFLINE, amount=order.refunded_offline, parts=order.offline_parts)
     for refund in (cash, *(order.items.refunds if order.items else order.refunds)):
         is_by_item = refund.is_by_item or any(part.quantity for part in refund.parts)
@@ -112,11 +112,23 @@ def entry_parts(order: OrderSnapshot, stored: StoredOrder) -> dict[str, int]:
     by_line, parts = stored.edits.amounts if stored.edits else {}, {}
     rounding = rounding_of(order.currency, len(order.line_items))
     for key, entered in staff_entries(order, stored).items():
-        rest = entered
-        for index, amount in enumerate(by_line.get(key, ())):
+        rest, amounts = entered, by_line.get(key, ())
+        # Additions make a lowered total less than its lines, so those that are paid back go first.
+        repaid = _repaid_by_line(order, stored.edits) if stored.edits and key == TOTAL else {}
+        for index, amount in enumerate(amounts):
             if amount > rounding:
-                share = rest if amount + rounding >= rest else amount
+                later = sum(min(n, max(amounts[i], 0)) for i, n in repaid.items() if i > index)
+                left = max(rest - later, 0)
+                share = left if amount + rounding >= left else amount
                 parts[part_key(key, index)] = share
                 rest -= share
         parts[key] = rest
     return parts
+
+
+def _repaid_by_line(order: OrderSnapshot, edits: StaffEdits) -> Counter[int]:
+    matches = [parts for key, parts in order.known_changes.matches.items() if key != SURCHARGE]
+    repaid = Counter(edits.repaid)
+    for index in range(len(order.line_items) + 1):
+        repaid[index] += sum(parts.get(part_key(TOTAL, index), 0) for parts in matches)
+    return repaid

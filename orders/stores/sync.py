@@ -152,7 +152,7 @@ class _Sync:
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
             stored = self._write(writes.PAY, partial(connector.record_payment, order, stored))
-        if is_edited(order, stored) or adjustments.may_repeat_restock(order):
+        if is_edited(order, stored) or stored.refunds or adjustments.may_repeat_restock(order):
             stored = self._without_outdated_refunds(self.with_lines(stored))
         # Restocks come first, since a fully refunded copy accepts none.
         refunds = [*self._due_restocks(stored), *unrecorded_refunds(order, stored)]

@@ -305,7 +305,7 @@ def test_goodwill_does_not_block_the_return_of_another_size(merchant, staff):
     assert sale.in_sarvex()["amount_refunded"] == 2700
 
 
-def test_the_old_price_does_not_take_all_of_a_lower_capture(merchant, staff):
+def test_a_cheaper_swap_is_refunded_at_its_captured_price(merchant, staff):
     sale = sell(merchant, staff, items(TEE=1), capture="manual", role="merchant")
     sale.set_quantities(TEE=0, CAP=1)
     sale.act("capture", amount=1540)
@@ -313,7 +313,7 @@ def test_the_old_price_does_not_take_all_of_a_lower_capture(merchant, staff):
 
     response = merchant.order_action(sale.id, "refund", {"line_items": units(1)})
 
-    assert (response.status, sale.in_sarvex()["amount_refunded"]) == (409, 0)
+    assert (response.status, sale.in_sarvex()["amount_refunded"]) == (200, 990)
 
 
 def test_a_price_that_staff_lower_before_a_full_capture_is_owed(merchant, staff):

@@ -223,7 +223,10 @@ def are_free(order: Order, choice: ItemChoice) -> bool:
 
 
 def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
-    """Return the items that this capture omits. Raises `Invalid` if it exceeds the order."""
+    """Return the items that this capture omits. Raises `Invalid` if it exceeds the order.
+
+    A capture's `amounts` are released from lines that stay on the order.
+    """
     require_lines(order, captured.quantities)
     omitted = {}
     for index, item in enumerate(order.line_items):
@@ -239,6 +242,7 @@ def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
     parts = [whole.total - part for whole, part in pairs]
     return ItemChoice(
         quantities=omitted,
+        amounts=captured.amounts,
         shipping=sum(parts) if parts else shipping,
         shipping_parts=parts if any(parts) else [],
         restock=captured.restock,

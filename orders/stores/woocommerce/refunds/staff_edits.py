@@ -28,7 +28,7 @@ from orders.stores.woocommerce.refunds.refund_lines import (
     match_items,
 )
 from orders.stores.woocommerce.refunds.refund_markers import refund_reference
-from orders.stores.woocommerce.values import minor, plain_name
+from orders.stores.woocommerce.values import decimal, minor, plain_name
 
 
 def with_lines(
@@ -60,6 +60,11 @@ def with_lines(
     by_staff = [refund for refund in refunds if not refund_reference(refund)]
     fees = (line for line in lines_left(record, by_staff) if line.kind == FEES)
     amounts = _deducted_amounts(order, record, by_staff, indexes)
+    doubled = _refunds_of_deleted_lines(order, record, by_staff)
+    for key, paid_index, amount in doubled:
+        if paid_index is not None:
+            amounts[key][paid_index] += amount
+            amounts[TOTAL][paid_index] -= amount
     repaid = _repaid_removals(order, goods, amounts[TOTAL])
     for index, amount in repaid.items():
         amounts[TOTAL][index] = max(amounts[TOTAL][index], amount)
@@ -70,7 +75,8 @@ def with_lines(
         fees=deducted_fees(order, {fee.record["name"]: fee.gross(order.currency) for fee in fees}),
         amounts=amounts,
         repaid=repaid,
-        has_additions=bool(added) or _price_change(order, record) > 0,
+        doubled=sum(amount for _, _, amount in doubled),
+        has_additions=bool(added or doubled) or _price_change(order, record) > 0,
         is_marked_down=is_marked_down(order, record),
         needs_recalculation=bool(added) and needs_recalculation(),
         lines=tuple(goods),
@@ -87,6 +93,21 @@ def with_lines(
         removed = {index: count - exchanged[index] for index, count in removed.items()}
         edits = replace(edits, removed=removed, lines=tuple(goods))
     return replace(stored, quantities=quantities, edits=edits)
+
+
+def _refunds_of_deleted_lines(
+    order: OrderSnapshot, record: Record, refunds: Sequence[Record]
+) -> list[tuple[str, int | None, int]]:
+    """Return each refund's key, with the paid line and the amount. The shop deducts them twice."""
+    listed, found = {str(line["id"]) for line in record[ITEMS]}, []
+    for refund in refunds:
+        for line in refund.get(ITEMS, ()):
+            if str(copies.meta_value(line, "_refunded_item_id")) not in listed:
+                paid = (i for i in range(len(order.line_items)) if is_same_product(order, i, line))
+                gross = -decimal(line["total"]) - decimal(line["total_tax"])
+                amount = minor(f"{gross:f}", order.currency)
+                found.append((str(refund["id"]), next(paid, None), amount))
+    return found
 
 
 def _repaid_removals(
