@@ -221,15 +221,15 @@ def visitor(
         if not request.url.startswith(url):
             session.errors.append(f"external request: {request.url}")
 
+    def record_console_error(message):
+        # Chromium asks an OAuth client's callback for its icon after that server has closed.
+        source = message.location["url"]
+        is_foreign_icon = source.endswith("/favicon.ico") and not source.startswith(url)
+        is_expected = is_foreign_icon or message.text.startswith(HTTP_ERROR_PREFIX)
+        if message.type in {"error", "warning"} and not is_expected:
+            session.errors.append(f"console: {message.text}")
+
     page.on("request", record_external_request)
     page.on("pageerror", lambda error: session.errors.append(f"uncaught exception: {error}"))
-    page.on(
-        "console",
-        lambda message: (
-            session.errors.append(f"console: {message.text}")
-            if message.type in {"error", "warning"}
-            and not message.text.startswith(HTTP_ERROR_PREFIX)
-            else None
-        ),
-    )
+    page.on("console", record_console_error)
     return session
