@@ -6,8 +6,14 @@ Each case has its steps, the balance that they leave, and the shop's refund reco
 import pytest
 
 from tests.real_shop.sales import sell
-from tests.real_shop.test_edited_goods import balance, refund_manually, send_refund
-from tests.real_shop.test_staff_changes import MUG, TEE, manager, requested  # noqa: F401
+from tests.real_shop.test_edited_goods import balance, send_refund
+from tests.real_shop.test_staff_changes import (
+    MUG,
+    TEE,
+    manager,  # noqa: F401
+    refund_manually,
+    requested,
+)
 
 # ruff: noqa: F811
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("more_goods")]

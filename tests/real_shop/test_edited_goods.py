@@ -16,6 +16,7 @@ from tests.real_shop.test_staff_changes import (
     TEE,
     assert_nets,
     manager,  # noqa: F401
+    refund_manually,
     refund_mug,
     requested,
 )
@@ -51,16 +52,6 @@ def send_refund(sale, manager):
     form = manager.opens(f"/orders/{sale.id}/store-refund")
     form.fields["is_additional"] = "on"
     assert form.send().status_code == 200
-    sale.sync()
-
-
-def refund_manually(sale, sku):
-    [line] = [line for line in sale.in_shop()["line_items"] if line["sku"] == sku]
-    price = line["price"]
-    tax = [{"id": line["taxes"][0]["id"], "refund_total": price / 10}]
-    lines = [{"id": line["id"], "quantity": 1, "refund_total": price, "refund_tax": tax}]
-    body = {"amount": f"{price * 1.1:.2f}", "api_refund": False, "line_items": lines}
-    sale.staff.rest("POST", f"{sale.route}/refunds", body)
     sale.sync()
 
 

@@ -26,15 +26,20 @@ def manager(acme, settings):
     return manager
 
 
-def refund_mug(sale):
-    """Return the route of the staff's refund."""
-    line = sale.in_shop()["line_items"][0]
-    tax = [{"id": line["taxes"][0]["id"], "refund_total": 1.5}]
-    lines = [{"id": line["id"], "quantity": 1, "refund_total": 15, "refund_tax": tax}]
-    body = {"amount": "16.50", "api_refund": False, "line_items": lines}
+def refund_manually(sale, sku):
+    """Refund one unit in the shop, and return the refund's route."""
+    [line] = [line for line in sale.in_shop()["line_items"] if line["sku"] == sku]
+    price = line["price"]
+    tax = [{"id": line["taxes"][0]["id"], "refund_total": price / 10}]
+    lines = [{"id": line["id"], "quantity": 1, "refund_total": price, "refund_tax": tax}]
+    body = {"amount": f"{price * 1.1:.2f}", "api_refund": False, "line_items": lines}
     refund = sale.staff.rest("POST", f"{sale.route}/refunds", body)
     sale.sync()
     return f"{sale.route}/refunds/{refund['id']}"
+
+
+def refund_mug(sale):
+    return refund_manually(sale, "MUG")
 
 
 def remove_mug_and_tee(sale):
