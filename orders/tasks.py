@@ -20,6 +20,7 @@ from orders.core.revocation_log import copy_entries
 from orders.fulfilment.announce_holds import announce_holds
 from orders.journal.book import book
 from orders.merchants.go_live import update_modes
+from orders.models import UnreadPeriod
 from orders.order_requests.close_requests import close_obsolete
 from orders.payments import look_up
 from orders.payments.stalled import release_stalled_operations
@@ -29,6 +30,7 @@ from orders.reconciliation.read_balances import read_due_balances
 from orders.reconciliation.receive_event import recover_due_events
 from orders.reconciliation.store_schedule import LOCK, reconcile_due_stores
 from orders.reconciliation.unread_periods import read_skipped
+from orders.recovery.run import Recovery
 from orders.reports.attempt_rollups import roll_up_due
 from orders.reports.rollups import roll_up
 from orders.revocations.replay import apply_pending
@@ -125,9 +127,11 @@ def copy_revocations() -> None:
 
 @shared_task(name="orders.finish_restore", ignore_result=True)
 def finish_restore() -> None:
-    """Repeat the erasures that had to wait, and read the providers that were skipped."""
-    _, waiting = apply_pending()
-    for message in [*waiting, *read_skipped()]:
+    """Read the providers that were skipped, recover their orders, and repeat waiting erasures."""
+    unread, messages = UnreadPeriod.objects.count(), read_skipped()
+    if unread and UnreadPeriod.objects.count() < unread:
+        messages += Recovery().run()
+    for message in [*messages, *apply_pending()[1]]:
         log.warning("finishing_restore", detail=message)
 
 

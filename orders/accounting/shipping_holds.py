@@ -27,6 +27,8 @@ class Code(StrEnum):
 
     TEST_ORDER = "test_order"
     RESTORING = "restoring"
+    RESTORED = "restored"
+    RECOVERED = "recovered"
     REFUND_PENDING = "refund_pending"
     DISPUTED = "disputed"
     CAPTURE_FAILED = "capture_failed"
@@ -72,11 +74,22 @@ class Hold:
 
 
 _DECIDE = "Decide on the request before you ship."
+_CHECK = "Check that before you ship."
 _TEXTS = {
     Code.TEST_ORDER: ("test order", "This is a test order: no real money was paid."),
     Code.RESTORING: (
         "restore",
         "The database was restored, and the payment is still being reconciled.",
+    ),
+    Code.RESTORED: (
+        "database restore",
+        "The database was restored from a backup, and this order may have shipped since.",
+        _CHECK,
+    ),
+    Code.RECOVERED: (
+        "recovered order",
+        "This order was recovered after a database restore, and may have shipped already.",
+        _CHECK,
     ),
     Code.REFUND_PENDING: (
         "pending refund",
@@ -168,9 +181,11 @@ _PAID_ANOTHER_WAY = Hold(
     "Refunds, including money paid another way, cover the whole payment.",
     "Do not ship.",
 )
+AFTER_RESTORE = {Code.RESTORED, Code.RECOVERED}
 MERCHANT_ONLY = {
     Code.TEST_ORDER,
     Code.RESTORING,
+    *AFTER_RESTORE,
     Code.CHARGED_TWICE,
     Code.DIFFERS_AT_PROVIDER,
     Code.REFUND_TO_APPROVE,

@@ -10,9 +10,9 @@ from idempotency.responses import ActionResponse, Claim
 from orders.admin.actions import ActionModelAdmin, RowAction
 from orders.admin.formatting import code, link_by_id, money, utc_time
 from orders.admin.lists import Column, Filters, merchant_field
-from orders.checkouts.recover_charge import recover_orphan
 from orders.models import OrphanCharge
 from orders.payments.orphans import release_orphan
+from orders.recovery.rebuild import recover_lost_order
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import reason_field
 
@@ -41,7 +41,8 @@ class RecoverOrder(OrphanAction):
     route = "take_up_orphan"
     title, submit_label, is_destructive = "Create its order", "Create the order", True
     effects = [
-        ("Sarvex reads the payment from the provider and creates its order. Nothing is charged.")
+        "Sarvex rebuilds the order from the provider's record or the store's copy, and holds it.",
+        "Nothing is charged, and the buyer gets no email.",
     ]
     success_message = "The order was created."
 
@@ -53,7 +54,7 @@ class RecoverOrder(OrphanAction):
         return [*super().get_violations(), *unknown]
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
-        return recover_orphan(orphan_id=self.row.id, claim=claim, now=timezone.now())
+        return recover_lost_order(self.row.id, claim)
 
 
 class ReleaseForm(ActionForm):
@@ -107,6 +108,7 @@ class OrphanChargeAdmin(ActionModelAdmin):
         "made",
         "found",
         "state_display",
+        "note",
         "checkout",
         "operation",
         "lost_operation",

@@ -54,6 +54,8 @@ def current_holds(orders: Iterable[Order], *, resending: bool = False) -> dict[s
     for order in rows:
         if order.status in Order.UNSHIPPED and order.merchant.restored_since:
             found[order.id][Code.RESTORING] = ""
+        elif order.status in Order.UNSHIPPED and _was_open_at_restore(order):
+            found[order.id][Code.RESTORED] = ""
         holds[order.id] = [
             replace(hold, detail=hold.detail or _detail(hold.code, order))
             for hold in shipping_holds(order, found[order.id], resending=resending)
@@ -66,6 +68,12 @@ def current_holds(orders: Iterable[Order], *, resending: bool = False) -> dict[s
                 for hold in holds[order_id]
             ]
     return holds
+
+
+def _was_open_at_restore(order: Order) -> bool:
+    """No event announces this hold. Stores and warehouses have not lost their own shipments."""
+    lost_until = order.merchant.lost_until
+    return lost_until is not None and order.created_at <= lost_until
 
 
 def holds_of(order: Order, *, resending: bool = False) -> list[Hold]:
@@ -131,6 +139,7 @@ def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
         (Code.REFUND_FAILED, refunds.filter(has_failed)),
         (Code.REFUND_FAILED, movements.filter(status=Inline(ExternalMovement.Status.FAILED))),
         (Code.INQUIRY, movements.filter(status=Inline(ExternalMovement.Status.INQUIRY))),
+        (Code.RECOVERED, Operation.objects.filter(orphan_charges__needs_check=Inline(True))),
         (Code.REFUND_TO_APPROVE, _WAITING_REFUNDS),
         (Code.CANCELLATION_REQUESTED, _WITHDRAWALS),
         *(

@@ -8,6 +8,7 @@ from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, lost_paym
 from orders.core.rules.restore_rules import ClosedAfterRestore, reject_after_restore
 from orders.errors import ServiceError
 from orders.models import Merchant, OrphanCharge
+from orders.models.orphan_charges import RECOVERY_KEY_PREFIX as PREFIX
 
 
 def lost_in_restore(merchant_id: str, ids: Iterable[object]) -> ServiceError | None:
@@ -22,10 +23,11 @@ def lost_in_restore(merchant_id: str, ids: Iterable[object]) -> ServiceError | N
         operation = orphan.operation
         if orphan.is_held or (operation is not None and not operation.is_final):
             return lost_payment_error(orphan.reference)
-        if operation is not None and operation.order_id and operation.actor.startswith("staff:"):
+        if operation and operation.order_id and operation.idempotency_key.startswith(PREFIX):
             return CheckoutAlreadyCompleted(
                 "This purchase was lost from the database, and the merchant has recovered it"
-                f" as order {operation.order_id}. Contact the merchant for details.",
+                f" as order {operation.order_id}. Do not pay again. Contact the merchant for"
+                " details.",
                 order_id=operation.order_id,
             )
     return None

@@ -11,15 +11,24 @@ from datetime import datetime
 from functools import partial
 from typing import NoReturn
 
-from idempotency.claims import State
+from django.db.models import Q
+
+from idempotency.claims import ClaimedKey, State
 from idempotency.fingerprints import fingerprint
 from idempotency.guarded import NeedsLocks
 from idempotency.responses import ActionResponse, Claim
 from orders.checkouts.charge import Charge, ChargeSnapshot
+from orders.core import locks
+from orders.core.api_objects.order_documents import order_document
 from orders.core.charge_details import Payment
-from orders.core.rules.checkout_rules import check_expected_amount
+from orders.core.responses import success_response
+from orders.core.rules.checkout_rules import check_expected_amount, lost_payment_error
 from orders.core.rules.mandate_rules import may_use
+from orders.core.spending.lost_spends import named_mandate
+from orders.core.spending.mandate_usage import day_of
 from orders.models import Operation, OrphanCharge
+from orders.models.orders import key_digest
+from orders.models.orphan_charges import RECOVERY_KEY_PREFIX as RECOVERY_KEY_PREFIX
 from orders.payments.accept import accept, move_money
 from orders.payments.orphans import (
     get_held_orphan,
@@ -28,11 +37,10 @@ from orders.payments.orphans import (
     lost_order_id,
 )
 from orders.payments.plans import AttemptContext, Plan, Submission
+from orders.payments.retries import keys
 from orders.payments.retries.keyless import complete_without_key
 from orders.payments.submit import submit
 
-# The prefix of internal keys, used when the charge's own key is lost or has a final response.
-RECOVERY_KEY_PREFIX = "sarvex:taken-up:"
 ROUTE = "complete_checkout"
 
 
@@ -48,10 +56,13 @@ class RecoveringCharge(Charge):
     """A charge that adopts its request's existing payment, if there is one.
 
     `late_charge` or `orphan` names that payment when it is recovered under a different key.
+    `owner` is the agent that gets the orphan's order.
     """
 
     late_charge: Operation | None = None
     orphan: OrphanCharge | None = None
+    is_rebuilt: bool = False
+    owner: str = ""
 
     def read_unlocked(self, claim: Claim, operation_id: str) -> NoReturn:
         """Always take locks: an unlocked read would not find the existing payment."""
@@ -66,7 +77,9 @@ class RecoveringCharge(Charge):
         snapshot = super().read(replace(context, earlier=context.earlier or self.late_charge))
         checkout, earlier = snapshot.checkout.checkout, snapshot.earlier
         if not (earlier and earlier.contradicted_by):
-            earlier = lost_charge(context, earlier, checkout, orphan=self.orphan)
+            earlier = lost_charge(
+                context, earlier, checkout, orphan=self.orphan, is_rebuilt=self.is_rebuilt
+            )
         order_id = lost_order_id(earlier) or snapshot.planned_order_id
         snapshot = replace(
             snapshot, earlier=earlier, planned_order_id=order_id, needs_recovery=False
@@ -83,17 +96,52 @@ class RecoveringCharge(Charge):
         checkout, mandate = snapshot.checkout.checkout, snapshot.mandate
         check_expected_amount(checkout, self.expected_amount_total)
         # No mandate can stop money that has moved, but only the caller's own can count it.
-        counts = (
-            mandate and may_use(mandate, snapshot.actor) and mandate.currency == checkout.currency
-        )
-        return self._plan(replace(snapshot, mandate=mandate if counts else None), [])
+        payer = self.owner or snapshot.actor
+        counts = mandate and may_use(mandate, payer) and mandate.currency == checkout.currency
+        plan = self._plan(replace(snapshot, mandate=mandate if counts else None), [])
+        if self.orphan and plan.mandate and plan.spend:
+            day = day_of(self.orphan.made_at, plan.mandate.time_zone)
+            plan = replace(plan, spend=replace(plan.spend, day=day))
+        owner = {"owner": self.owner} if self.owner else {}
+        return replace(plan, handler_request=plan.handler_request | owner)
 
 
 def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> ActionResponse:
     """Run a completion again that raised `NeedsRecovery`."""
     recovery, now = RecoveringCharge(**vars(charge)), charge.now
-    pay = partial(move_money, recovery, respond_async=respond_async, now=now)
+
+    def pay(claim: Claim) -> ActionResponse:
+        digest = key_digest(merchant=claim.merchant, key=claim.key, generation=0)
+        orphans = OrphanCharge.recovered().filter(merchant=claim.merchant, request_digits=digest)
+        if claim.actor.startswith("agent:"):  # a generated key is no secret
+            is_owned = Q(operation__order__actor__startswith="agent:")
+            orphans = orphans.filter(~is_owned | Q(operation__order__actor=claim.actor))
+        if orphan := orphans.select_related("operation").last():
+            return keys.respond_once(claim, partial(_adopt, orphan, charge, claim), now=now)
+        return move_money(recovery, claim, respond_async=respond_async, now=now)
+
     return pay(claim) if claim.key else complete_without_key(claim, pay, now=now)
+
+
+def _adopt(orphan: OrphanCharge, charge: Charge, claim: Claim, _: ClaimedKey | None) -> keys.Change:
+    """Give a recovered order to the retry of its lost request, which its key identifies.
+
+    Raises:
+        CheckoutInProgress, KeyReused, AmountChanged
+    """
+    if not (orphan.operation and orphan.operation.order_id):
+        raise lost_payment_error(orphan.reference)
+    order = locks.order(orphan.operation.order_id)
+    if order.checkout_id != claim.subject:
+        raise keys.KeyReused(
+            f"This idempotency key paid for checkout {order.checkout_id}, whose order is"
+            f" {order.id}. Do not pay for that purchase again."
+        )
+    check_expected_amount(order.checkout, charge.expected_amount_total)
+    if not order.actor.startswith("agent:"):
+        order.actor = claim.actor
+    response = success_response(order_document(order))
+    return keys.Change(rows=[order], response=response, result_id=order.id)
 
 
 def recover_late_charge(operation_id: str, *, actor: str, now: datetime) -> None:
@@ -118,8 +166,19 @@ def recover_late_charge(operation_id: str, *, actor: str, now: datetime) -> None
         submit(submission, actor=actor)
 
 
-def recover_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> ActionResponse:
-    """Create the order for an orphan at the request of staff; 200 with the order.
+def recover_orphan(
+    *,
+    orphan_id: int,
+    claim: Claim,
+    buyer: dict[str, str] | None = None,
+    owner: str = "",
+    is_rebuilt: bool = False,
+    now: datetime,
+) -> ActionResponse:
+    """Create the order for an orphan without its request; 200 with the order.
+
+    If `owner` paid under a mandate, the order counts towards it. `is_rebuilt` is as in
+    `lost_charge`.
 
     Raises:
         NotFound: no such charge, or its checkout is lost too.
@@ -139,8 +198,15 @@ def recover_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> ActionResp
         request_id=claim.request_id,
         traceparent=claim.traceparent,
     )
+    mandate = named_mandate(orphan)
     charge = RecoveringCharge(
-        payment=Payment(handler=orphan.handler, token=""), orphan=orphan, now=now
+        payment=Payment(handler=orphan.handler, token=""),
+        buyer=buyer,
+        mandate_id=mandate.id if mandate else "",
+        orphan=orphan,
+        is_rebuilt=is_rebuilt,
+        owner=owner,
+        now=now,
     )
     return move_money(charge, recovery_claim, now=now)
 

@@ -19,6 +19,7 @@ from orders.models import (
     ProviderCredential,
 )
 from orders.models.compiled import column_list, next_object
+from orders.models.orders import key_digest
 
 # Columns that neither accept, submit nor settle uses.
 CHECKOUT_DEFERRED = ("search", "client_data")
@@ -33,7 +34,8 @@ SELECT
     c.status = 'open' AND c.amount_total > 0 AND c.declines = 0
     AND (c.pricing IS NULL OR m.store_id IS NULL)
     AND NOT EXISTS (
-        SELECT FROM orders_orphancharge WHERE merchant_id = $1 AND operation_id IS NULL
+        SELECT FROM orders_orphancharge WHERE merchant_id = $1
+        AND (operation_id IS NULL OR request_digits = $5 OR c.metadata ? 'merchant_order_id')
     )
     AND (
         c.metadata ->> 'merchant_order_id' IS NULL
@@ -59,7 +61,7 @@ _READ = _TEMPLATE.format("", "", "")
 _READ_WITH_MANDATE = _TEMPLATE.format(
     f", d.xmin::text, {column_list(Mandate, 'd')}",
     ", orders_mandate AS d",
-    " AND d.id = $5 AND d.merchant_id = $1",
+    " AND d.id = $6 AND d.merchant_id = $1",
 )
 
 
@@ -93,7 +95,8 @@ def read_unlocked_checkout(
         NeedsLocks: the checkout is not open, is free, declined or priced by a remote store, or may
             be paid.
     """
-    ids = [claim.merchant, claim.key, claim.subject, handler]
+    digest = key_digest(merchant=claim.merchant, key=claim.key, generation=0)
+    ids = [claim.merchant, claim.key, claim.subject, handler, digest]
     row = fetch_row(_READ_WITH_MANDATE, [*ids, mandate_id]) if mandate_id else fetch_row(_READ, ids)
     if not row:
         raise NeedsLocks

@@ -27,9 +27,15 @@ def aliased_checkout(key: str) -> str | None:
 
 
 def expand_key(key: str, *, merchants: list[str]) -> list[str]:
-    """Return `expand_alias`, and the stored keys of the requests that were sent with this key."""
+    """Return `expand_alias`, and the stored keys of the requests that were sent with this key.
+
+    A request that a restore has lost is stored under the key that recovered its order.
+    """
     stored = {use.key for use in uses_of(key, merchants=merchants)} - {""}
-    return [*expand_alias(key, merchants=merchants), *sorted(stored)]
+    keys = [*expand_alias(key, merchants=merchants), *sorted(stored)]
+    digests = [key_digest(merchant=m, key=name, generation=0) for m in merchants for name in keys]
+    lost = OrphanCharge.recovered().filter(merchant__in=merchants, request_digits__in=digests)
+    return [*keys, *lost.values_list("operation__idempotency_key", flat=True)]
 
 
 def expand_alias(key: str, *, merchants: list[str]) -> list[str]:
@@ -56,7 +62,9 @@ def resolve_alias(claim: Claim) -> Claim:
     """
     keys = expand_alias(claim.key, merchants=[claim.merchant])
     by_digits = {key_digest(merchant=claim.merchant, key=key, generation=0): key for key in keys}
-    orphans = OrphanCharge.held().filter(merchant_id=claim.merchant, request_digits__in=by_digits)
+    orphans = OrphanCharge.without_request().filter(
+        merchant_id=claim.merchant, request_digits__in=by_digits, released_at=None
+    )
     if orphan := orphans.order_by("made_at").last():
         return replace(claim, key=by_digits[orphan.request_digits])
     attempts = IdempotencyRecord.objects.filter(

@@ -181,7 +181,7 @@ def _checkout_query() -> QuerySet[Any, Any]:
         .select_related("merchant")
         .annotate(
             order_id_taken=Exists(Order.objects.filter(id=PLANNED_ORDER)),
-            merchant_has_orphans=Exists(OrphanCharge.without_order().filter(merchant_id=MERCHANT)),
+            merchant_has_orphans=Exists(OrphanCharge.objects.filter(merchant_id=MERCHANT)),
             credential=FilteredRelation(
                 "merchant__provider_credentials",
                 condition=Q(merchant__provider_credentials__handler=HANDLER),

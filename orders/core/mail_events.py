@@ -181,7 +181,9 @@ def movement_changed(
         return []
     if movement.status == status.SUCCEEDED:
         age = movement.created_at - (movement.made_at or movement.created_at)
-        if not from_status and age > OLD_REFUND:
+        # The buyer was emailed about a refund that a restore has lost.
+        was_lost = order.merchant.restored_since or "recovered" in (order.noted_holds or ())
+        if not from_status and (age > OLD_REFUND or was_lost or movement.operation_name):
             return []
         refund = {"movement_id": movement.id}
         return _update(Mail.Kind.REFUND, order, refund, traceparent=traceparent)

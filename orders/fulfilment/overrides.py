@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from orders.accounting.shipping_holds import Code, Hold
+from orders.accounting.shipping_holds import AFTER_RESTORE, Code, Hold
 from orders.accounting.store_changes import amount_unpaid
 from orders.core.rules.order_rules import BeingRefunded, InvalidTransition
 from orders.models import Order
@@ -53,4 +53,4 @@ def _is_payment_hold(hold: Hold, order: Order) -> bool:
         return not order.amount_undisputed or hold.is_found
     if hold.code == Code.REFUND_TO_APPROVE:  # the store's staff may have refunded these units
         return amount_unpaid(order) > 0
-    return hold.code in PAYMENT_HOLDS or hold.code == Code.CANCELLED_IN_STORE
+    return hold.code in (*PAYMENT_HOLDS, *AFTER_RESTORE, Code.CANCELLED_IN_STORE)

@@ -13,6 +13,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any, Protocol
 
+from orders.base.lost_orders import OrderRecord
 from orders.base.storable import Storable
 from orders.clock import RemoteClock
 from orders.handlers.amounts import DEFAULT_AMOUNTS, AmountRules
@@ -475,6 +476,12 @@ class Handler(Protocol):
     def provider_url(self, reference: str) -> str:
         """Return a payment's dashboard URL. By default, pages show no link."""
         return ""
+
+    def read_order_record(self, reference: str) -> OrderRecord:
+        """Return the buyer and items of a payment whose order a restore has lost, by default
+        nothing. Raise `ProviderUnreadable` only if a later attempt can succeed.
+        """
+        return OrderRecord()
 
     def cancel_charge(self, request: LookUpRequest) -> Outcome:
         """Cancel an unresolved charge, safely repeatable. Return `DECLINED` once cancelled,

@@ -42,6 +42,7 @@ INHERITED_METHODS = (
     "payment_form",
     "prepare_charge",
     "read_events",
+    "read_order_record",
     "uses_live_account",
     "vault",
 )

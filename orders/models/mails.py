@@ -58,6 +58,7 @@ class Mail(QuickInit):
         ORDER_CANCELLED = "order_cancelled"
         ORDER_EXPIRED = "order_expired"
         PAYMENT_DUE = "payment_due"
+        RESTORED = "restored"
 
     # These come from the shop's name, and replies go to the shop.
     TO_BUYERS = (

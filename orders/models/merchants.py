@@ -126,6 +126,10 @@ class Merchant(models.Model):
     restored_since = models.DateTimeField(null=True, blank=True)
     compared_until = models.DateTimeField(null=True, blank=True)
     closed_at = models.DateTimeField(null=True, blank=True)
+    # The period that the last restores have lost, until a user has checked the orders. Older
+    # unshipped orders may have shipped in it, so they are held.
+    lost_since = models.DateTimeField(null=True, blank=True, editable=False)
+    lost_until = models.DateTimeField(null=True, blank=True, editable=False)
     # Copies of the Stripe `ProviderCredential` for earlier releases, kept equal by triggers.
     stripe_secret_key_sealed = models.TextField(blank=True, default="")
     stripe_webhook_secret_sealed = models.TextField(blank=True, default="")

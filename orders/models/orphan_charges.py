@@ -14,15 +14,18 @@ from orders.models.operations import Operation
 
 # The tolerated clock skew between the provider and the database.
 MAX_CLOCK_SKEW = timedelta(hours=1)
+# The prefix of internal keys, used when a charge's own key is lost or has a final response.
+RECOVERY_KEY_PREFIX = "sarvex:taken-up:"
+IS_RECOVERED = Q(operation__idempotency_key__startswith=RECOVERY_KEY_PREFIX)
 
 
 class OrphanCharge(models.Model):
     """A charge that exists at the provider but has no operation in the database.
 
     This happens when the database loses its latest commits. The charge blocks new payments for its
-    checkout, under any idempotency key, until a retry of the original request or a user recovers
-    its order (`operation`), or a user releases it. It also counts as released once that order's
-    authorisation is released and the checkout reopens, so the original request never pays twice.
+    checkout, under any idempotency key, until `after_restore`, a user or a retry of the original
+    request recovers its order (`operation`), or a user releases it. It also counts as released once
+    that order's authorisation is released and the checkout reopens, so that no retry pays twice.
 
     `operation_name`, `planned_order_id`, `request_digits` and `checkout_session_id` come from the
     charge's metadata at the provider, and may refer to rows that no longer exist. `amount` is in
@@ -48,6 +51,10 @@ class OrphanCharge(models.Model):
         Operation, on_delete=models.PROTECT, related_name="orphan_charges", null=True
     )
     released_at = models.DateTimeField(null=True)
+    # Its order may have shipped in the lost period, so it is held until a user has checked it.
+    needs_check = models.BooleanField(default=False, db_default=False)
+    # For the merchant: where its order came from and what is unknown, or why it has no order.
+    note = models.TextField(blank=True, default="", db_default="")
 
     class Meta:
         constraints = [
@@ -82,8 +89,13 @@ class OrphanCharge(models.Model):
 
     @classmethod
     def without_request(cls) -> QuerySet[OrphanCharge]:
-        """Return the charges that no retry has restored: held, released or recovered by staff."""
-        return cls.objects.filter(Q(operation=None) | Q(operation__actor__startswith="staff:"))
+        """Return the charges that no retry has restored: held, released or `recovered`."""
+        return cls.objects.filter(Q(operation=None) | IS_RECOVERED)
+
+    @classmethod
+    def recovered(cls) -> QuerySet[OrphanCharge]:
+        """Return the charges that were recovered without their request, under an internal key."""
+        return cls.objects.filter(IS_RECOVERED)
 
     @classmethod
     def named(cls, merchant_id: str, names: set[str]) -> QuerySet[OrphanCharge]:
@@ -101,10 +113,11 @@ class OrphanCharge(models.Model):
 
     @classmethod
     def held_for(cls, checkout: CheckoutSession) -> QuerySet[OrphanCharge]:
-        """Return the held charges that may have paid for a checkout.
+        """Return the charges that may have paid for a checkout, and have no order in it.
 
         Older charges carry no checkout id, so they match any checkout of the same amount that
-        existed at the time. A charge whose checkout was also lost is matched by its merchant order.
+        existed at the time. A charge whose checkout was also lost is matched by its merchant order,
+        even once it has an order of its own, if that lacks the merchant's id.
         """
         matches = Q(checkout_session_id=checkout.id) | Q(
             checkout_session_id="",
@@ -113,9 +126,14 @@ class OrphanCharge(models.Model):
             made_at__gte=checkout.created_at - MAX_CLOCK_SKEW,
         )
         allows_one_payment = checkout.merchant.order_payments == Merchant.OrderPayments.ONE
+        is_held = Q(operation=None, released_at=None)
+        matches &= is_held
         if allows_one_payment and checkout.merchant_order_digest:
-            matches |= Q(shop_order_digits=checkout.merchant_order_digest)
-        return cls.held().filter(matches, merchant_id=checkout.merchant_id)
+            lacks_id = Q(operation__checkout__pays_merchant_order=None) & IS_RECOVERED
+            lacks_id &= ~Q(checkout_session_id=checkout.id)
+            lacks_id &= ~Q(operation__order__payment_status__in=["refunded", "voided"])
+            matches |= Q(shop_order_digits=checkout.merchant_order_digest) & (is_held | lacks_id)
+        return cls.objects.filter(matches, merchant_id=checkout.merchant_id)
 
     @property
     def is_held(self) -> bool:

@@ -76,12 +76,14 @@ def lost_charge(
     checkout: CheckoutSession,
     *,
     orphan: OrphanCharge | None = None,
+    is_rebuilt: bool = False,
 ) -> Operation | None:
     """Return the attempt that a new charge continues, allowing for an existing orphan.
 
     If the request has an orphan, return an unsaved operation that represents it, so that the
     payment is recovered and not sent again. Otherwise return `earlier`. The checkout must be
     locked. For a manual recovery, pass `orphan`, because the original request is then unknown.
+    A checkout that `is_rebuilt` from the payment lacks some details of the paid cart.
 
     Raises:
         CheckoutInProgress: a charge that is, or may be, another request's holds the checkout.
@@ -93,6 +95,10 @@ def lost_charge(
         if checkout.status != CheckoutSession.Status.COMPLETED:  # else the response names its order
             _raise_if_held(OrphanCharge.held_for(checkout).first())
         return earlier
+    if orphan.operation_id and checkout.status == CheckoutSession.Status.COMPLETED:
+        return earlier
+    if orphan.operation_id:  # it was recovered for another agent, or a moment ago
+        raise lost_payment_error(orphan.reference)
     is_for_another = orphan.checkout_session_id not in ("", checkout.id)
     if is_for_another and orphan.is_held and _is_lost(orphan.checkout_session_id):
         # The client has recreated the lost checkout and reused the key: it is the same purchase.
@@ -103,7 +109,8 @@ def lost_charge(
             " a new key for a new purchase."
         )
     is_same_price = (orphan.amount, orphan.currency) == (checkout.amount_total, checkout.currency)
-    if not is_same_price or checkout.has_other_cart_than(orphan.shop_order_digits):
+    is_same_cart = is_rebuilt or not checkout.has_other_cart_than(orphan.shop_order_digits)
+    if not (is_same_price and is_same_cart):
         _raise_if_held(orphan)
     return Operation(
         merchant_id=claim.merchant,
@@ -208,7 +215,7 @@ def _release(
 
 def _orphan_of_request(context: AttemptContext) -> OrphanCharge | None:
     claim = context.claim
-    orphans = OrphanCharge.without_order().filter(merchant_id=claim.merchant)
+    orphans = OrphanCharge.without_request().filter(merchant_id=claim.merchant)
     request_digest = key_digest(
         merchant=claim.merchant, key=claim.key, generation=context.key.generation
     )

@@ -124,7 +124,8 @@ def buyer_status(checkout: CheckoutSession, link: BuyerLink, *, now: datetime) -
     zone = ZoneInfo(checkout.merchant.time_zone)
     if order := order_of_checkout(checkout):
         if not link.is_for(order.actor):
-            return _translated(COMPLETED_ELSEWHERE)
+            is_recovered = OrphanCharge.recovered().filter(operation__order=order).exists()
+            return _recovered(order) if is_recovered else _translated(COMPLETED_ELSEWHERE)
         status = order_status(facts_of_orders([order])[order.id], zone)
         return replace(status, order=order)
     facts = facts_of_checkouts([checkout])[checkout.id]
@@ -174,6 +175,17 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
         advice=_("Recent changes may not be shown yet.") if is_restoring else advice,
         is_pending=flag
         in (StatusFlag.BEING_CHECKED, StatusFlag.WAITING_FOR_PROVIDER, StatusFlag.UNDER_WAY),
+    )
+
+
+def _recovered(order: Order) -> BuyerStatus:
+    """The provider does not know who paid, so no link can prove that the order is its own."""
+    message = _("The shop lost some of its records, and has recovered your order as %(order)s.")
+    return BuyerStatus(
+        title=_("Order recovered"),
+        tone="warn",
+        message=message % {"order": order.public_name},
+        advice=_("Do not pay again. Contact the shop about its delivery or a refund."),
     )
 
 

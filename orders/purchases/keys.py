@@ -227,7 +227,7 @@ def _lost(principal: Principal, key: str) -> str:
     digits = key_digest(merchant=principal.merchant_id, key=key, generation=0)
     filters = {"merchant_id": principal.merchant_id, "request_digits": digits}
     charge = OrphanCharge.objects.filter(**filters).first()
-    if charge is not None and charge.is_held:
+    if charge is not None and not charge.released_at:
         return (
             "The provider has a payment for this key, but the request was lost from the database."
             " Retry the original request unchanged. The buyer will not be charged again."
@@ -235,8 +235,8 @@ def _lost(principal: Principal, key: str) -> str:
     if charge is not None:
         return (
             "A payment was made with this key, but the request was lost from the database. The"
-            " merchant has since recovered or abandoned the order. Retrieve the checkout for its"
-            " status. Use a new key for a new purchase."
+            " merchant has since abandoned the order. Retrieve the checkout for its status. Use a"
+            " new key for a new purchase."
         )
     refunds = ExternalMovement.objects.filter(**filters, operation=None)
     if refunds.exclude(status=ExternalMovement.Status.FAILED).exists():

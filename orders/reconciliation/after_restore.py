@@ -15,6 +15,7 @@ from django.conf import settings
 from django.db import transaction
 from django.db.models import F, Q, QuerySet, Value
 from django.db.models.functions import Least, Now
+from django.utils import timezone
 
 from audit.record import record
 from idempotency.models import OutboxEvent
@@ -352,7 +353,7 @@ def check_account(merchant: Merchant, handler: str) -> None:
 
 @transaction.atomic(durable=True)
 def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
-    """Reopen the merchant, and make the work that was deferred meanwhile due now."""
+    """Reopen the merchant, hold its unshipped orders, and make the deferred work due now."""
     locked = locks.merchant(merchant.id)
     assert locked is not None, "merchants are never deleted"
     if locked.closed_at != merchant.closed_at:
@@ -363,8 +364,13 @@ def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
         waits, merchant=merchant.id, topic=ORDER_INTENT, delivered_at=None
     ).update(due_at=Now(), parked_at=None)
     recheck_stores(locked)
-    locked.restored_since = locked.compared_until = locked.closed_at = None
-    locked.save(update_fields=["restored_since", "compared_until", "closed_at"])
+    Merchant.objects.filter(id=locked.id).update(
+        lost_since=Least("lost_since", F("restored_since") + MAX_CLOCK_SKEW),
+        lost_until=timezone.now(),  # by the clock that dates orders
+        restored_since=None,
+        compared_until=None,
+        closed_at=None,
+    )
     now = database_now()
     since = merchant.restored_since and merchant.restored_since.isoformat()
     facts = {"since": since, **({"skipped_handlers": skipped} if skipped else {})}

@@ -7,6 +7,7 @@ from copy import copy
 from django.db import transaction
 
 from audit.record import record
+from orders.anomalies.anomaly_kinds import ORPHAN_CHARGE
 from orders.clock import database_now
 from orders.core.audit_entries import change_entry
 from orders.models import UnreadPeriod
@@ -59,4 +60,6 @@ def _read(period: UnreadPeriod) -> list[str]:
         merchant, [period.handler], until=progress.until, actor=ACTOR
     )
     findings = [*progress.findings, *older.findings, *uncounted_payments(merchant)]
-    return [f"{merchant.id}: {finding.line()}" for finding in findings]
+    return [
+        f"{merchant.id}: {finding.line()}" for finding in findings if finding.kind != ORPHAN_CHARGE
+    ]

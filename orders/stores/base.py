@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import ClassVar, Literal, Protocol, runtime_checkable
 
+from orders.base.lost_orders import OrderRecord
 from orders.base.order_items import ItemQuantity
 from orders.stores.quotes import Cart, ListedProduct, ProductPage, Quote
 from orders.stores.records import (
@@ -213,6 +214,15 @@ class ShippingDetails(Protocol):
 
     def read_shipping(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
         """Return the copy with its `parcels` and `address_edit`. Every sync calls this."""
+        ...
+
+
+@runtime_checkable
+class LostOrders(Protocol):
+    """An optional method of a `Connector` whose copies have the buyer and the prices."""
+
+    def read_lost_order(self, stored: StoredOrder) -> tuple[OrderRecord, Quote]:
+        """Return the copy's buyer and address, and its lines with their discounts and tax."""
         ...
 
 

@@ -29,6 +29,7 @@ from orders.ui.purchases.erase_action import EraseCustomer, find_checkout
 from orders.ui.purchases.held_payments import find_operation
 from orders.ui.purchases.purchase_page import purchase
 from orders.ui.purchases.repeats import confirm
+from orders.ui.purchases.restore_page import restore_page
 from orders.ui.purchases.search_page import search_page
 from orders.ui.snapshots import writes_on_get
 from orders.ui.spending.urls import SPENDING
@@ -97,6 +98,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (f"{PURCHASE}/comments", "comments", comments),
     (f"{PURCHASE}/comments/<comment-id:comment_id>/done", "follow-up", followed_up),
     ("search", "search", search_page),
+    ("restore/<slug:merchant_id>", "restore", restore_page),
     # These three write the journal, and then read their figures from one snapshot.
     ("dashboard", "dashboard", writes_on_get(dashboard)),
     ("totals", "totals", writes_on_get(totals)),

@@ -16,6 +16,7 @@ from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
 from orders.api.buyer.buyer_responses import failure_page, page, shop_context
 from orders.api.buyer.error_messages import problem_text
 from orders.api.buyer.languages import choose_language, translated
+from orders.api.buyer.missing_page import missing_page
 from orders.api.buyer.order_requests.request_forms import FORM_POLICY, requests_context
 from orders.api.buyer.payment.challenges import follow_challenge
 from orders.api.buyer.payment.open_purchases import read_open_purchase
@@ -24,7 +25,6 @@ from orders.api.buyer.prices import price_context
 from orders.api.protocols.shops import shop_of
 from orders.base.actor_names import connection_id_of
 from orders.core.buyers.buyer_links import BuyerLink, account_path, read_link
-from orders.erasure.abandoned_carts import may_be_pruned
 from orders.mails.receipts import receipt
 from orders.models import CheckoutSession, Order
 from orders.printing.contents import Dates, parcel_rows, refund_rows
@@ -67,17 +67,10 @@ def buyer_receipt(request: HttpRequest, link: str) -> HttpResponse:
         return failure_page(error, request)
 
 
-def _missing_page(link: BuyerLink) -> HttpResponse:
-    """The signature proves that the checkout existed, so it was pruned or a restore has lost it."""
-    if may_be_pruned(link.checkout_id, now=timezone.now()):
-        return page("not_found", status=404)
-    return page("unavailable", status=503)
-
-
 def _receipt_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
     checkout = CheckoutSession.objects.filter(id=link.checkout_id).first()
     if checkout is None:
-        return _missing_page(link)
+        return missing_page(request, link)
     choose_language(request, checkout.merchant, checkout)
     order = buyer_status(checkout, link, now=timezone.now()).order
     if order is None:
@@ -90,7 +83,7 @@ def _purchase_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
     checkouts = CheckoutSession.objects.select_related("merchant")
     checkout = checkouts.filter(id=link.checkout_id).first()
     if checkout is None:
-        return _missing_page(link)
+        return missing_page(request, link)
     choose_language(request, checkout.merchant, checkout)
     status = buyer_status(checkout, link, now=timezone.now())
     messages = load_messages(checkout.pricing) if status.is_open else []

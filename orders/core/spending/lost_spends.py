@@ -15,13 +15,19 @@ from orders.models.operations import mandate_id_suffix
 Orphan = OrphanCharge | OrphanPayout
 
 
+def named_mandate(orphan: Orphan) -> Mandate | None:
+    """Return the mandate that the lost operation's id names, unless it was lost too."""
+    digits = mandate_id_suffix(orphan.operation_name)
+    mandates = orphan.merchant.mandates.filter(currency=orphan.currency)
+    return mandates.filter(id__endswith=digits).first() if digits else None
+
+
 def mandate_of(orphan: Orphan) -> Mandate | None:
-    """Return the mandate that the lost operation's id names, or else its predecessor."""
+    """Return the `named_mandate`, or else its predecessor."""
     if not (digits := mandate_id_suffix(orphan.operation_name)):
         return None
     mandates = orphan.merchant.mandates.filter(currency=orphan.currency)
-    named = mandates.filter(id__endswith=digits).first()
-    return named or predecessor_of_lost(digits, among=mandates)
+    return named_mandate(orphan) or predecessor_of_lost(digits, among=mandates)
 
 
 def predecessor_of_lost(id_ending: str, *, among: QuerySet[Mandate]) -> Mandate | None:

@@ -13,6 +13,7 @@ from django.conf import settings
 from django.utils.functional import cached_property
 
 from orders.base.keywords import renamed
+from orders.base.lost_orders import OrderRecord
 from orders.base.refund_reasons import REASON_CODES
 from orders.clock import RemoteClock
 from orders.handlers.balance import BalanceCoverage, BalanceTransactionData
@@ -217,6 +218,10 @@ class StripeHandler(Handler):
     def read_payment(self, reference: str) -> ProviderPayment | None:
         """Read the PaymentIntent, its refunds, disputes and fraud warnings."""
         return lazy.payments.read_payment(self._client, reference) if self._client else None
+
+    def read_order_record(self, reference: str) -> OrderRecord:
+        """Read the PaymentIntent's description and recipient, and its card's email address."""
+        return lazy.payments.read_order_record(self.read_client(), reference)
 
     def payments_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
         """List the PaymentIntents created in the period."""

@@ -10,6 +10,7 @@ from typing import Any
 import stripe
 import structlog
 
+from orders.base.lost_orders import OrderRecord
 from orders.handlers.base import ProviderPayment, Reversal
 from orders.handlers.stripe.challenges import is_provisional
 from orders.handlers.stripe.documents import (
@@ -72,6 +73,19 @@ def read_payment(client: stripe.StripeClient, reference: str) -> ProviderPayment
     except Exception:
         log.exception("stripe_answer_unreadable", payment=reference)
     return None
+
+
+def read_order_record(client: stripe.StripeClient, reference: str) -> OrderRecord:
+    """Raises `ProviderUnreadable`."""
+    with wrap_read_errors():
+        intent, _ = read_intent(client, reference, expand=["latest_charge"])
+    shipping = nested(intent, "shipping")
+    recipient = {name: shipping.get(name) for name in ("name", "phone")}
+    return OrderRecord(
+        description=optional_text(intent.get("description")) or "",
+        buyer={"email": nested(nested(intent, "latest_charge"), "billing_details").get("email")},
+        shipping=nested(shipping, "address") | recipient,
+    )
 
 
 def payments_made(

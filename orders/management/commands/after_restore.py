@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter, defaultdict
+from collections.abc import Iterable
 from datetime import UTC, datetime
 from typing import Any
 
@@ -13,6 +14,7 @@ from django.utils.dateparse import parse_datetime
 
 from audit.management.base import ENVIRONMENT, SarvexCommand
 from idempotency import replay_cache
+from orders.anomalies.anomaly_kinds import ORPHAN_CHARGE
 from orders.buyers.oauth_tokens import count_signed_in_assistants, sign_out_assistants
 from orders.handlers.registry import known_handlers
 from orders.management.restore_options import add_access_options, logs_at
@@ -27,6 +29,8 @@ from orders.reconciliation.after_restore import (
 from orders.reconciliation.restored_mandates import ACTIVE, SUSPENDED
 from orders.reconciliation.restored_mandates import ACTOR as ACTOR
 from orders.reconciliation.unread_periods import end_period, read_skipped
+from orders.recovery.review import merchants_to_review
+from orders.recovery.run import Recovery
 from orders.revocations.lock_down import secure
 from orders.revocations.replay import apply_pending, pending
 
@@ -37,9 +41,9 @@ class Command(SarvexCommand):
     help = (
         "Reconcile with the payment providers after a database restore or a failover that lost"
         " commits. Charges, captures, refunds and voids return 503 for each merchant until its"
-        " payments are reconciled. A charge whose operation was lost blocks its checkout. Logged"
-        " revocations and erasures are applied again, mandates are suspended and sessions end. Run"
-        " the command again without --since to resume."
+        " payments are reconciled. Lost orders are then rebuilt, and unshipped ones are held until"
+        " the merchant has checked them. Logged revocations and erasures are applied again,"
+        " mandates are suspended and sessions end. Run the command again without --since to resume."
     )
 
     stealth_options = ("is_secured",)  # set by `restore`, which has already secured the data
@@ -101,17 +105,18 @@ class Command(SarvexCommand):
             self.stdout.write(f"{active} mandates are active and may allow too much: review them")
         if suspended := discrepancies.pop(SUSPENDED, 0):
             self.stdout.write(f"{suspended} mandates are suspended until their owners resume them")
-        self.stdout.write(
-            f"{discrepancies['orphan_charge']} charges without an operation hold their checkouts;"
-            f" {discrepancies.total()} differences in total"
-        )
+        recovery = Recovery()
+        self._write(recovery.run())
         for lines in apply_pending():
             self._write(lines)
         unread = self._review_unread(skip=skip, given_up=given_up)
+        self._write(recovery.summary())
         if still_closed:
             raise CommandError(f"still closed: {', '.join(still_closed)}. Run after_restore again")
         if unread:
             raise CommandError(f"not counted: {', '.join(unread)}. Run after_restore again")
+        if recovery.may_work_later:
+            raise CommandError("some orders are not recovered yet. Run after_restore again")
 
     def _close(self, options: dict[str, Any]) -> list[str]:
         """Pause payments, secure the restored data, and return the lines to print.
@@ -127,7 +132,9 @@ class Command(SarvexCommand):
                     "Redis did not respond: flush it, or it may replay responses that the"
                     " database lost"
                 )
-        elif not (options["log"] or closed_merchants() or pending() or UnreadPeriod.objects.all()):
+        elif not (
+            options["log"] or merchants_to_review() or pending() or UnreadPeriod.objects.all()
+        ):
             raise CommandError(
                 "no merchant is closed; use --since to give the time from which commits were lost"
             )
@@ -151,10 +158,10 @@ class Command(SarvexCommand):
                 unread.append(str(period))
         return unread
 
-    def _write(self, lines: list[str]) -> None:
+    def _write(self, lines: Iterable[str]) -> None:
         for line in lines:
             self.stdout.write(line)
-        self.stdout.flush()
+            self.stdout.flush()
 
     def _reconcile(
         self,
@@ -171,7 +178,8 @@ class Command(SarvexCommand):
             ):
                 for finding in progress.findings:
                     discrepancies[finding.kind] += 1
-                    self.stdout.write(f"{merchant.id}: {finding.line()}")
+                    if finding.kind != ORPHAN_CHARGE:  # its recovery reports it
+                        self.stdout.write(f"{merchant.id}: {finding.line()}")
                 until = progress.until.isoformat(timespec="minutes")
                 self.stdout.write(f"{merchant.id}: {progress.read} payments read, until {until}")
         except ReconciliationIncomplete as error:

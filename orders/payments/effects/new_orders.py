@@ -9,6 +9,7 @@ from typing import Any
 from django.conf import settings
 
 from idempotency.rows import Rows
+from orders.accounting.shipping_holds import Code
 from orders.core import events, mail_events
 from orders.core.audit_entries import Origin
 from orders.core.order_serials import next_serial
@@ -25,19 +26,24 @@ def create_order(
 
     `fields` are the order's id, merchant, buyer and payment columns.
     """
+    # A lost order's buyer has had its emails, and its parcel may have left.
+    was_lost = bool(
+        charge and charge.root_id != charge.id and charge.orphan_charges.filter(needs_check=True)
+    )
     order = Order(
         checkout=checkout,
         currency=checkout.currency,
         amount_total=checkout.amount_total,
         idempotency_key=origin.idempotency_key,
         generation=origin.generation,
-        actor=origin.actor,
+        actor=charge.handler_request.get("owner", origin.actor) if charge else origin.actor,
         merchant_order_id=checkout.merchant_order_id,
         serial=(charge and charge.planned_serial) or next_serial(checkout.merchant_id),
         line_items=checkout.line_items,
         shipping_address=checkout.shipping_address,
         metadata=checkout.metadata,
         livemode=charge.livemode if charge else None,
+        noted_holds=[Code.RECOVERED.value] if was_lost else None,
         event_sequence=1,
         created_at=origin.now,
         updated_at=origin.now,
@@ -65,7 +71,8 @@ def create_order(
         system = replace(origin, actor="system:auto-confirm")
         rows.append(apply_transition(order, order.confirm, Order.Status.CONFIRMED, origin=system))
     rows.append(events.order_event(events.ORDER_CREATED, order, traceparent=origin.traceparent))
-    rows += mail_events.order_placed(order, charge, traceparent=origin.traceparent)
+    if not was_lost:
+        rows += mail_events.order_placed(order, charge, traceparent=origin.traceparent)
     return order, rows
 
 

@@ -45,6 +45,7 @@ def hold_orphan(
             "currency": payment.currency,
             "made_at": payment.made_at or now,  # the latest possible time holds most checkouts
             "found_at": now,
+            "needs_check": True,
             "operation": charges.filter(reference=payment.reference).first(),
         },
     )

@@ -139,8 +139,8 @@ def _refreshed_operation(record: IdempotencyRecord, *, actor: str) -> Operation:
 def _next_key(attempts: list[IdempotencyRecord], claim: Claim) -> str:
     """Return the next unused generated key for the checkout.
 
-    The key of an orphan charge has no idempotency record. If the orphan still awaits its order,
-    return its key to recover it. If it was released, skip its key, which can no longer be used.
+    The key of an orphan charge has no idempotency record. Return that key, so that the request gets
+    the orphan's order. If the orphan was released, skip its key, which can no longer be used.
     """
     prefix = f"sarvex:checkout:{claim.subject}:"
     numbers = [
@@ -149,7 +149,7 @@ def _next_key(attempts: list[IdempotencyRecord], claim: Claim) -> str:
     first_number = 1 + max(map(int, numbers), default=0)
     orphans = {
         record.request_digits: record
-        for record in OrphanCharge.without_order().filter(
+        for record in OrphanCharge.without_request().filter(
             merchant_id=claim.merchant, checkout_session_id=claim.subject
         )
     }
@@ -159,7 +159,7 @@ def _next_key(attempts: list[IdempotencyRecord], claim: Claim) -> str:
         f"{prefix}{first_number + offset}" for offset in range(len(orphans) + MAX_LOST_ATTEMPTS)
     ]
     charges = {key: orphans.get(_request_digest(key, claim)) for key in unused}
-    held_keys = [key for key, charge in charges.items() if charge is not None and charge.is_held]
+    held_keys = [key for key, charge in charges.items() if charge and not charge.released_at]
     return next(iter(held_keys), None) or next(key for key in unused if charges[key] is None)
 
 

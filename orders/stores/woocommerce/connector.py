@@ -9,6 +9,7 @@ from datetime import timedelta
 from functools import partial
 from typing import ClassVar, Literal
 
+from orders.base.lost_orders import OrderRecord
 from orders.base.order_items import ItemQuantity
 from orders.stores.base import NO_FILTER, ProductFilter, UnknownProducts
 from orders.stores.cache import StoreCache
@@ -26,7 +27,13 @@ from orders.stores.records import (
 from orders.stores.woocommerce.catalogue import known_products, product_list, products
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.connection_check import check
-from orders.stores.woocommerce.order_sync import address_edits, fulfilments, listing, statuses
+from orders.stores.woocommerce.order_sync import (
+    address_edits,
+    fulfilments,
+    listing,
+    lost_orders,
+    statuses,
+)
 from orders.stores.woocommerce.order_sync.order_writer import OrderWriter
 from orders.stores.woocommerce.pricing import carts, read_ahead
 from orders.stores.woocommerce.pricing.quoting import build_quote
@@ -102,6 +109,10 @@ class WooCommerce:
 
     def read_lines(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
         return OrderWriter(self._client).read_lines(order, stored)
+
+    def read_lost_order(self, stored: StoredOrder) -> tuple[OrderRecord, Quote]:
+        with expected_shape():
+            return lost_orders.read(self._client, stored)
 
     def create_order(self, order: OrderSnapshot) -> StoredOrder:
         return OrderWriter(self._client).create_order(order)

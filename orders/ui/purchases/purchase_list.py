@@ -24,6 +24,7 @@ from orders.search.unindexed import is_index_behind
 from orders.ui.purchases.purchase_filters import PurchaseFilterForm
 from orders.ui.purchases.purchase_rows import purchase_rows
 from orders.ui.purchases.purchase_tabs import tabs_of
+from orders.ui.purchases.restore_page import restored_merchants
 from orders.ui.viewer import Viewer
 
 PAGE_SIZE = 50
@@ -36,6 +37,7 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     context: dict[str, Any] = {
         "form": form,
         "views": SavedView.objects.filter(owner=viewer.actor).order_by("name"),
+        "restored": restored_merchants(viewer),
         "may_ship": viewer.has_permission("orders.ship_order"),
         "may_export": viewer.has_permission("orders.export_lists"),
     }

@@ -34,6 +34,7 @@ from orders.ui.purchases.purchase_history import Entry, history_of
 from orders.ui.purchases.purchase_named import get_purchase, title_of
 from orders.ui.purchases.repeats import duplicate_context
 from orders.ui.purchases.request_cards import request_cards
+from orders.ui.purchases.restore_page import recovery_note
 from orders.ui.purchases.transactions import lost_payment, transaction_rows, transactions_of
 from orders.ui.stores.request_actions import STORE_REQUEST_ACTIONS
 from orders.ui.stores.sync_card import sync_context
@@ -72,6 +73,7 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
     context: dict[str, Any] = {
         "purchase": found,
         "title": title_of(found),
+        "recovery_note": recovery_note(found.order) if found.order else "",
         "total": format_amount(found.checkout.amount_total, found.checkout.currency),
         "created": viewer.clock.exact((found.order or found.checkout).created_at),
         "action_links": [*resolve_links(viewer, found.checkout), *links],

@@ -35,6 +35,8 @@ Status = ShipmentLine.Status
 MAX_PADDED_LENGTH = 10  # of an order number with leading zeros
 # A batch offers to override these holds. The others need the order's own form.
 REVIEWABLE = {
+    Code.RESTORED,
+    Code.RECOVERED,
     Code.REFUND_FAILED,
     Code.AMOUNT_UNASSIGNED,
     Code.CANCELLATION_REQUESTED,

@@ -31,15 +31,14 @@ from sarvex.management.backups.programs import find_programs
 from sarvex.management.commands import migrate
 from sarvex.management.owner import add_grant_option, check_app_role, connect_as_owner
 
-RUNBOOK = "docs/runbook.md#recover-lost-purchases"
 REDIS_ATTEMPTS = 3  # its timeout is tuned for requests
 
 
 class Command(SarvexCommand):
     help = (
-        "Restore a backup, migrate it, grant the privileges and run after_restore, which reports"
-        " the payments made since the backup. Stop the services first. A damaged file changes"
-        " nothing."
+        "Restore a backup, migrate it, grant the privileges and run after_restore, which"
+        " recovers the orders paid since the backup. Stop the services first. A damaged file"
+        " changes nothing."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -168,11 +167,10 @@ class Command(SarvexCommand):
             )
         except BaseException:
             self.stderr.write(
-                "The data is restored, but some merchants are still paused. Do not restore again."
+                "The data is restored, but its payments are not all checked. Do not restore again."
                 " Continue with `sarvex after_restore`."
             )
             raise
-        self._write(f"Any charge without an operation is a lost purchase: see {RUNBOOK}.")
 
     def _write(self, line: str) -> None:
         self.stdout.write(line)

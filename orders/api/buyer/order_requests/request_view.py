@@ -20,6 +20,7 @@ from orders.api.buyer.account.pages import is_from_other_origin
 from orders.api.buyer.account.sessions import signed_in_buyer
 from orders.api.buyer.buyer_responses import failure_page, page, redirect, shop_context
 from orders.api.buyer.languages import choose_language
+from orders.api.buyer.missing_page import missing_page
 from orders.api.buyer.order_requests.request_forms import FORM_POLICY, RequestForm
 from orders.api.problems import request_id_of
 from orders.base.digests import Record, encode
@@ -55,8 +56,8 @@ def serve_order(
         return page("not_found", status=404)
     try:
         checkout = CheckoutSession.objects.filter(id=verified.checkout_id).first()
-        if checkout is None:  # the signature proves that it existed, so a restore has lost it
-            return page("unavailable", status=503)
+        if checkout is None:
+            return missing_page(request, verified)
         order = order_of_checkout(checkout)
         if order is None or not verified.is_for(order.actor):
             return page("not_found", status=404)

@@ -1,0 +1,21 @@
+"""A provider's or a store's record of an order that a database restore has lost."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Any
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderRecord:
+    """Leave out whatever the record lacks. Sarvex ignores amounts that do not add up."""
+
+    reference: str = ""  # as in `OrderDetails`
+    description: str = ""  # as in `ChargeRequest`
+    buyer: dict[str, Any] = field(default_factory=dict)  # any of `email`, `name` and `phone`
+    shipping: dict[str, Any] = field(default_factory=dict)  # an address as the API takes it
+    # Each has `name`, `quantity` and `unit_amount`, and can have `sku`.
+    line_items: list[dict[str, Any]] = field(default_factory=list)
+    shipping_amount: int = 0
+    tax_amount: int = 0
+    discount_amount: int = 0

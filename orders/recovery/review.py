@@ -1,0 +1,183 @@
+"""The orders that a merchant must check after a restore: their list, email and release."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from datetime import datetime
+from zoneinfo import ZoneInfo
+
+from django.db import transaction
+from django.db.models import Exists, OuterRef, Q, QuerySet
+from django.template.defaultfilters import pluralize
+from django.urls import reverse
+
+from idempotency.models import OutboxEvent
+from idempotency.rows import write
+from orders.accounting.shipping_holds import Code
+from orders.base.digests import digest_of
+from orders.core import locks
+from orders.core.audit_entries import Origin, change_entry
+from orders.core.mail_events import MAIL_DUE
+from orders.core.noted_holds import record_holds
+from orders.core.rules.restore_rules import reject_after_restore
+from orders.errors import Invalid
+from orders.fulfilment.parcel_contents import left_to_ship
+from orders.mails.notice_content import notice_content
+from orders.mails.notices import manager_emails
+from orders.mails.write import link, write_mail
+from orders.models import Mail, Merchant, Order, OrphanCharge
+from orders.models.orders import is_captured
+from orders.models.orphan_charges import MAX_CLOCK_SKEW
+from orders.payments.effects import balance
+
+WITHOUT_ORDER = Q(operation__order=None, released_at=None)
+UNCHECKED = Q(operation__order__isnull=False, needs_check=True)
+PAUSED = "Payments and shipping are paused until Sarvex has read your payment providers' records."
+ALSO_LOST = (
+    "Count your stock, because the backup lacks later sales, returns and deliveries. Enter later"
+    " changes to products, discount codes, addresses and settings again, and check your inbox for"
+    " buyers' requests."
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Review:
+    """`open_orders` were unshipped in the backup, and `recovered` are charges with new orders."""
+
+    merchant: Merchant
+    recovered: list[OrphanCharge]
+    without_order: list[OrphanCharge]
+    open_orders: QuerySet[Order]
+
+    @classmethod
+    def of(cls, merchant: Merchant) -> Review:
+        orphans = merchant.orphan_charges.select_related("operation__order").order_by("made_at")
+        orders = merchant.orders.filter(status__in=Order.UNSHIPPED).order_by("-created_at", "-id")
+        if merchant.is_live:
+            orders = orders.exclude(livemode=False)
+        until = merchant.lost_until
+        orders = orders.exclude(operations__orphan_charges__needs_check=True)
+        return cls(
+            merchant=merchant,
+            recovered=list(orphans.filter(UNCHECKED)),
+            without_order=list(orphans.filter(WITHOUT_ORDER)),
+            open_orders=orders.filter(created_at__lte=until) if until else orders.none(),
+        )
+
+    @property
+    def version(self) -> str:
+        """Changes when more orders are held."""
+        return digest_of((self.merchant.lost_until, [row.id for row in self.recovered]), length=16)
+
+    @property
+    def needs_release(self) -> bool:
+        return bool(self.merchant.lost_until or self.recovered)
+
+    @property
+    def path(self) -> str:
+        return reverse("pages:restore", kwargs={"merchant_id": self.merchant.id})
+
+    @property
+    def cause(self) -> str:
+        merchant = self.merchant
+        paused_since = merchant.restored_since and merchant.restored_since + MAX_CLOCK_SKEW
+        if not (since := merchant.lost_since or paused_since):
+            return "The database has lost some records."
+        local = since.astimezone(ZoneInfo(merchant.time_zone))
+        return f"The database was restored, and has lost the changes since {local:%F %H:%M %Z}."
+
+    @property
+    def summary(self) -> str:
+        if self.merchant.restored_since:
+            return PAUSED
+        recovered, held = len(self.recovered), self.open_orders.count()
+        charges = len(self.without_order)
+        return (
+            f"{recovered} recovered order{pluralize(recovered)} to check, {held} earlier"
+            f" order{pluralize(held)} on hold, and {charges} charge{pluralize(charges)} without an"
+            " order."
+        )
+
+
+def merchants_to_review() -> QuerySet[Merchant]:
+    orphans = OrphanCharge.objects.filter(WITHOUT_ORDER | UNCHECKED, merchant=OuterRef("pk"))
+    is_restored = Q(restored_since__isnull=False) | Q(lost_until__isnull=False)
+    return Merchant.objects.filter(is_restored | Exists(orphans)).order_by("id")
+
+
+@transaction.atomic(durable=True)
+def notify_managers(review: Review, *, actor: str) -> None:
+    """Email them once about the pause, and once about each new list of orders."""
+    merchant = review.merchant
+    if not (merchant.restored_since or review.needs_release):
+        return
+    cause = f"restore:{merchant.id}:{merchant.restored_since or review.version}"
+    locks.named(cause)
+    news = "payments are paused" if merchant.restored_since else "check your orders"
+    advice = "Do not ship anything before you have checked the list: it may have left already."
+    content = notice_content(
+        Mail.Kind.RESTORED,
+        f"{merchant.name}: {news} after a database restore",
+        review.cause,
+        review.summary,
+        advice,
+        ALSO_LOST,
+        url=link(review.path),
+        label="Check the orders",
+    )
+    recipients = manager_emails(merchant.id)
+    write(
+        write_mail(
+            content, recipients=recipients, merchant=merchant, requested_by=actor, dedupe_key=cause
+        )
+    )
+
+
+def can_have_shipped(order: Order) -> bool:
+    return order.status in Order.UNSHIPPED and is_captured(order) and bool(left_to_ship(order))
+
+
+def release_orders(
+    merchant: Merchant, *, version: str, shipped: Collection[str], actor: str, now: datetime
+) -> None:
+    """Mark the `shipped` orders as such, without an email, and then end the restore's holds.
+
+    Raises:
+        Invalid: the list is no longer at `version`.
+        ClosedAfterRestore
+    """
+    reject_after_restore(merchant)
+    review = Review.of(merchant)
+    origin = Origin(actor=actor, request_id="", traceparent="", now=now)
+    if review.version != version:
+        raise Invalid("The list has changed, and nothing was released. Check it again.")
+    for order_id in merchant.orders.filter(id__in=shipped).values_list("id", flat=True):
+        _mark_shipped(order_id, origin=origin)
+    for orphan in review.recovered:
+        _release_recovered(orphan, origin=origin)
+    with transaction.atomic(durable=True):
+        same = Merchant.objects.filter(id=merchant.id, lost_until=merchant.lost_until)
+        same.update(lost_since=None, lost_until=None)
+        facts = {"recovered": len(review.recovered), "shipped": len(shipped)}
+        name = "release_after_restore"
+        write([change_entry(name, actor=actor, now=now, facts=facts, merchant_id=merchant.id)])
+
+
+@transaction.atomic(durable=True)
+def _mark_shipped(order_id: str, *, origin: Origin) -> None:
+    order = locks.order(order_id)
+    if not can_have_shipped(order):
+        return
+    if order.status == Order.Status.CREATED:
+        order.stock_available = True
+        write(balance.confirm(order, origin=origin))
+    rows = balance.ship(order, None, None, quantities=left_to_ship(order), origin=origin)
+    write(row for row in rows if not (isinstance(row, OutboxEvent) and row.topic == MAIL_DUE))
+
+
+@transaction.atomic(durable=True)
+def _release_recovered(orphan: OrphanCharge, *, origin: Origin) -> None:
+    order = locks.order(Order.objects.get(operations__orphan_charges=orphan).id)
+    OrphanCharge.objects.filter(id=orphan.id).update(needs_check=False)
+    write(record_holds(order, set(order.noted_holds or ()) - {Code.RECOVERED}, origin=origin))

@@ -1,0 +1,44 @@
+"""Recover every merchant's lost orders, tell the merchants, and report to the operator."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from orders.currencies import format_amount
+from orders.mails.write import link
+from orders.reconciliation.restored_mandates import ACTOR
+from orders.recovery.rebuild import recover_lost_orders
+from orders.recovery.review import Review, merchants_to_review, notify_managers
+
+RUNBOOK = "docs/runbook.md#recover-lost-purchases"
+
+
+class Recovery:
+    """One run. `may_work_later` if a provider or a store could not be read."""
+
+    may_work_later = False
+
+    def run(self) -> Iterator[str]:
+        """Yield a line for each recovered order."""
+        for merchant in merchants_to_review():
+            attempts = () if merchant.restored_since else recover_lost_orders(merchant, actor=ACTOR)
+            for orphan, may_work_later in attempts:
+                self.may_work_later |= may_work_later
+                if order_id := orphan.operation and orphan.operation.order_id:
+                    yield f"{merchant.id}: recovered {orphan.reference} as order {order_id}"
+            notify_managers(Review.of(merchant), actor=ACTOR)
+
+    def summary(self) -> Iterator[str]:
+        """Yield everything that is still open, whichever run has found it, and the next step."""
+        yield "Summary:"
+        for merchant in merchants_to_review():
+            review = Review.of(merchant)
+            yield f"  {merchant.id}: {review.summary}"
+            for orphan in review.without_order:
+                money = format_amount(orphan.amount, orphan.currency)
+                reason = orphan.note if orphan.is_held else "A worker is confirming the payment."
+                yield f"    {orphan.reference} ({money}): {reason or 'Not tried yet.'}"
+            if not merchant.restored_since:
+                url = link(review.path) or review.path
+                yield f"    Next, the merchant or staff check and release them at {url}"
+        yield f"  See {RUNBOOK}."
