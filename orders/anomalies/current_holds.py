@@ -54,8 +54,6 @@ def current_holds(orders: Iterable[Order], *, resending: bool = False) -> dict[s
     for order in rows:
         if order.status in Order.UNSHIPPED and order.merchant.restored_since:
             found[order.id][Code.RESTORING] = ""
-        elif order.status in Order.UNSHIPPED and _was_open_at_restore(order):
-            found[order.id][Code.RESTORED] = ""
         holds[order.id] = [
             replace(hold, detail=hold.detail or _detail(hold.code, order))
             for hold in shipping_holds(order, found[order.id], resending=resending)
@@ -68,12 +66,6 @@ def current_holds(orders: Iterable[Order], *, resending: bool = False) -> dict[s
                 for hold in holds[order_id]
             ]
     return holds
-
-
-def _was_open_at_restore(order: Order) -> bool:
-    """No event announces this hold. Stores and warehouses have not lost their own shipments."""
-    lost_until = order.merchant.lost_until
-    return lost_until is not None and order.created_at <= lost_until
 
 
 def holds_of(order: Order, *, resending: bool = False) -> list[Hold]:
@@ -157,11 +149,15 @@ def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
         pending__reversal_status__in=("inquiry", "open", "lost"),
     ).exclude(payment="")
     disputed = orders.filter(Exists(reports)).values_list("pk", Value(Code.DISPUTED.value))
+    restored = orders.filter(
+        merchant__lost_until__gte=F("created_at"), status__in=[*map(Inline, Order.UNSHIPPED)]
+    )
     return disputed.union(
+        restored.values_list("pk", Value(Code.RESTORED.value)),
         *(
             rows.filter(order__in=orders).values_list("order", Value(code.value))
             for code, rows in sources
-        )
+        ),
     )
 
 

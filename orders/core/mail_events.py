@@ -9,6 +9,7 @@ from django.conf import settings
 
 from idempotency.models import URGENT, OutboxEvent, new_event_id
 from idempotency.rows import Rows, write_time
+from orders.accounting.shipping_holds import Code
 from orders.base.order_items import PENDING, Parcel
 from orders.core.rules.address_request_rules import needs_buyer
 from orders.models import (
@@ -181,9 +182,7 @@ def movement_changed(
         return []
     if movement.status == status.SUCCEEDED:
         age = movement.created_at - (movement.made_at or movement.created_at)
-        # The buyer was emailed about a refund that a restore has lost.
-        was_lost = order.merchant.restored_since or "recovered" in (order.noted_holds or ())
-        if not from_status and (age > OLD_REFUND or was_lost or movement.operation_name):
+        if not from_status and (age > OLD_REFUND or _was_lost(movement, order)):
             return []
         refund = {"movement_id": movement.id}
         return _update(Mail.Kind.REFUND, order, refund, traceparent=traceparent)
@@ -196,6 +195,14 @@ def movement_changed(
         return []
     details = {"movement_id": movement.id, "status": movement.status}
     return _due(kind, order, details, traceparent=traceparent)
+
+
+def _was_lost(refund: ExternalMovement, order: Order) -> bool:
+    """Whether a restore has lost the refund, whose buyer has then had an email about it."""
+    if refund.operation_name or order.merchant.restored_since:
+        return True
+    is_older = refund.made_at is not None and refund.made_at < order.created_at
+    return is_older and Code.RECOVERED in (order.noted_holds or ())
 
 
 def order_request(request: OrderRequest, *, traceparent: str) -> Rows:

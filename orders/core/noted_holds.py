@@ -22,10 +22,10 @@ from orders.models import Order, OrderRequest
 UNANNOUNCED = "unannounced"
 
 
-def announce_later(orders: QuerySet[Order]) -> None:
-    """Schedule an event for each open order, after a setting has changed its holds."""
+def announce_later(orders: QuerySet[Order], *added: Code) -> None:
+    """Schedule an event for each open order, after a setting has changed or `added` holds."""
     noted = Coalesce(F("noted_holds"), Value([], JSONField()))
-    marked = Func(noted, Value([UNANNOUNCED], JSONField()), function="jsonb_concat")
+    marked = Func(noted, Value([*added, UNANNOUNCED], JSONField()), function="jsonb_concat")
     orders.filter(status__in=Order.UNSHIPPED).update(noted_holds=marked)
 
 

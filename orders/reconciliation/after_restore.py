@@ -20,10 +20,12 @@ from django.utils import timezone
 from audit.record import record
 from idempotency.models import OutboxEvent
 from idempotency.rows import write
+from orders.accounting.shipping_holds import Code
 from orders.anomalies.anomaly_kinds import NOT_RECONCILED
 from orders.clock import database_now
 from orders.core import audit_entries, locks
 from orders.core.events import ORDER_INTENT
+from orders.core.noted_holds import announce_later
 from orders.core.order_serials import skip_lost_numbers
 from orders.core.revocation_log import Kind
 from orders.handlers import look_up_request
@@ -363,6 +365,7 @@ def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
     OutboxEvent.objects.filter(
         waits, merchant=merchant.id, topic=ORDER_INTENT, delivered_at=None
     ).update(due_at=Now(), parked_at=None)
+    announce_later(locked.orders.all(), Code.RESTORED)
     recheck_stores(locked)
     Merchant.objects.filter(id=locked.id).update(
         lost_since=Least("lost_since", F("restored_since") + MAX_CLOCK_SKEW),

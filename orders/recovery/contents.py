@@ -53,7 +53,7 @@ class StoreCopies:
 
     def __init__(self, merchant: Merchant, *, now: datetime) -> None:
         self._merchant, self._now = merchant, now
-        self._connector = merchant.store and connector_for(merchant.store)
+        self._connector = connector_for(merchant.store) if merchant.store else None
 
     def read(self, orphan: OrphanCharge) -> tuple[OrderRecord, Quote | None]:
         """Return the copy, with its prices unless staff have changed them. Raises `StoreError`."""

@@ -14,12 +14,10 @@ from django.urls import reverse
 
 from idempotency.models import OutboxEvent
 from idempotency.rows import write
-from orders.accounting.shipping_holds import Code
 from orders.base.digests import digest_of
 from orders.core import locks
 from orders.core.audit_entries import Origin, change_entry
 from orders.core.mail_events import MAIL_DUE
-from orders.core.noted_holds import record_holds
 from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import Invalid
 from orders.fulfilment.parcel_contents import left_to_ship
@@ -154,9 +152,9 @@ def release_orders(
         raise Invalid("The list has changed, and nothing was released. Check it again.")
     for order_id in merchant.orders.filter(id__in=shipped).values_list("id", flat=True):
         _mark_shipped(order_id, origin=origin)
-    for orphan in review.recovered:
-        _release_recovered(orphan, origin=origin)
-    with transaction.atomic(durable=True):
+    with transaction.atomic(durable=True):  # `announce_holds` then sends the events
+        checked = [orphan.id for orphan in review.recovered]
+        OrphanCharge.objects.filter(id__in=checked).update(needs_check=False)
         same = Merchant.objects.filter(id=merchant.id, lost_until=merchant.lost_until)
         same.update(lost_since=None, lost_until=None)
         facts = {"recovered": len(review.recovered), "shipped": len(shipped)}
@@ -174,10 +172,3 @@ def _mark_shipped(order_id: str, *, origin: Origin) -> None:
         write(balance.confirm(order, origin=origin))
     rows = balance.ship(order, None, None, quantities=left_to_ship(order), origin=origin)
     write(row for row in rows if not (isinstance(row, OutboxEvent) and row.topic == MAIL_DUE))
-
-
-@transaction.atomic(durable=True)
-def _release_recovered(orphan: OrphanCharge, *, origin: Origin) -> None:
-    order = locks.order(Order.objects.get(operations__orphan_charges=orphan).id)
-    OrphanCharge.objects.filter(id=orphan.id).update(needs_check=False)
-    write(record_holds(order, set(order.noted_holds or ()) - {Code.RECOVERED}, origin=origin))

@@ -34,6 +34,7 @@ STRIPE_KEY = "sk_test_golive"
 MANAGER = {"username": "mia", "password": "a long password for tests"}
 MCP, ACCOUNT = "/merchants/acme/mcp", "/account/acme"
 IMPORT = "/orders/store/products/import"
+RESTORE, RELEASE = "/orders/restore/acme", "Release all orders"
 
 
 @pytest.fixture(scope="module")
@@ -61,8 +62,8 @@ def server(installations, stripe_url, mails):
 def api_key(server):
     merchant = ("acme", "--name=Acme", "--currency=usd", f"--stripe-secret-key={STRIPE_KEY}")
     keys = json.loads(server.sarvex("create_merchant", *merchant, "--json"))["api_keys"]
-    password = f"--password={MANAGER['password']}"
-    server.sarvex("create_member", "acme", MANAGER["username"], "--role=manager", password)
+    password, email = f"--password={MANAGER['password']}", "--email=mia@example.com"
+    server.sarvex("create_member", "acme", MANAGER["username"], "--role=manager", password, email)
     return keys["merchant"]
 
 
@@ -89,6 +90,17 @@ class Client:
         return checkout_id, partial(
             self.api, f"/checkout/{checkout_id}/complete", PAYMENT, **headers
         )
+
+    def act(self, order_id, action, **body):
+        headers = {"Authorization": f"Bearer {self.api_key}", "Idempotency-Key": new_key()}
+        path = f"/merchants/acme/orders/{order_id}/{action}"
+        return self.request("POST", path, json=body, headers=headers)
+
+    def orders(self):
+        """Return each payment's order and its amounts."""
+        names = ("order_id", "amount_captured", "amount_refunded")
+        orders = self.api("/merchants/acme/orders?limit=100").json()["data"]
+        return {order["payment"]["reference"]: [*map(order.get, names)] for order in orders}
 
     def submit(self, page, button, fields=(), **options):
         assert page.ok, page.text
@@ -316,9 +328,7 @@ def buyers(server, client, mails, stripe_url):
 
 
 @pytest.mark.extended
-def test_a_restore_repeats_no_charge_and_keeps_revocations(
-    server, client, buyers, mails, stripe_url
-):
+def test_a_restore_loses_no_order_and_keeps_revocations(server, client, buyers, mails, stripe_url):
     spender, erased, disconnected = buyers
     created = server.sarvex("create_api_key", "acme", "--role=merchant")
     leaked_key, prefix = re.search(r"((svx_merchant_\w{8})_[\w-]+)", created).groups()
@@ -327,8 +337,12 @@ def test_a_restore_repeats_no_charge_and_keeps_revocations(
     checkout_id, pay_later = client.new_payment()
     server.follow("Back up")
     later = pay_later().json()
-    later_order = client.api(f"/merchants/acme/orders/{later['order_id']}").json()
     assert '"completed"' in spender.spend(6)
+    lost = client.new_payment()[1]().json()
+    shipped = [earlier["order_id"], lost["order_id"]]
+    assert all(client.act(order_id, "ship").ok for order_id in shipped)
+    assert client.act(later["order_id"], "refund", amount=100).ok
+    before = client.orders()
     spender.press("Pause budget")
     disconnected.press("Disconnect")
     server.sarvex("revoke_api_key", prefix)
@@ -339,9 +353,17 @@ def test_a_restore_repeats_no_charge_and_keeps_revocations(
     # By default, the restore waits a minute for requests that are still in flight.
     server.follow("Restore", SARVEX_PROVIDER_TIMEOUT="5", SARVEX_STALE_AFTER="5.1")
 
-    assert later_order["payment"]["reference"] in server.output["restore"]
-    assert "2 charges without an operation" in server.output["restore"]
-    assert client.api(f"/merchants/acme/orders/{later['order_id']}").status_code != 200
+    assert "3 recovered orders to check" in server.output["restore"]
+    assert server.output["restore"].count(lost["payment"]["reference"]) == 1
+    payments = SandboxControl(stripe_url).provider("stripe", STRIPE_KEY).payments()
+    assert sorted(client.orders()) == sorted(each.reference for each in payments if each.captured)
+    assert client.orders() == before
+    assert [client.act(order_id, "ship").status_code for order_id in shipped] == [409, 409]
+    eventually(lambda: any("check your orders" in mail["Subject"] for mail in mails.received))
+    page = client.submit(client.request("GET", RESTORE), "Sign in", MANAGER)
+    assert "The orders are released" in client.submit(page, RELEASE, {"shipped": shipped}).text
+    assert [client.act(order_id, "ship").status_code for order_id in shipped] == [409, 409]
+    assert client.act(later["order_id"], "ship", despite_holds=["amount_unassigned"]).ok
     assert pay_earlier().json() == earlier
     assert pay_later().json()["order_id"] == later["order_id"]
     summary = SandboxControl(stripe_url).summary(

@@ -17,6 +17,7 @@ from idempotency.rows import Rows, write
 from orders.accounting.order_account import uncaptured_reference
 from orders.accounting.order_units import is_fully_shipped, parcel_id, parcels_of, units_of
 from orders.accounting.shipped_refunds import ships_despite_refund
+from orders.accounting.shipping_holds import AFTER_RESTORE
 from orders.accounting.store_lines import goods_for
 from orders.base.json_documents import time_text
 from orders.base.order_items import Parcel, Substitute
@@ -151,6 +152,8 @@ def ship(
         entry = audit_entries.of_order(order, "ship", origin=origin)
         rows = [entry, *order_updated(order, origin=origin)]
     order.search = shipping_search(order)
+    if is_from_store and not replaces and AFTER_RESTORE.intersection(order.noted_holds or ()):
+        return rows  # the buyer may have had this email before the restore
     return rows + mail_events.parcel_shipped(order, parcel["id"], traceparent=origin.traceparent)
 
 

@@ -53,7 +53,8 @@ class TestACatalogueOrder:
     def test_tells_variants_and_delivery_options_apart(self, acme):
         vat_shop.stock_shelves(acme)
         for size in ("S", "L"):
-            add_product(acme, f"TOP-{size}", name="Top (new), 2 pack", options={"Size": size})
+            fields = {"name": "Top (new), 2 pack", "options": {"Size": size}, "unit_amount": 900}
+            german_shop.add(acme, "products", sku=f"TOP-{size}", **fields)
         express = german_shop.add(acme, "shipping-options", name="Express", amount=995)
         backup = Backup()
         fields = {"shipping_address": vat_shop.ADDRESS, "shipping_option": express["id"]}
@@ -76,7 +77,7 @@ class TestACatalogueOrder:
 
         order = acme.order(order_id)
         [line] = order["line_items"]
-        assert (line["name"], line["quantity"], line["unit_amount"]) == ("2 × Mug", 1, 2895)
+        assert (line["name"], line["quantity"], line["unit_amount"]) == ("2 × The mug", 1, 2895)
         assert order["shipping_address"]["line1"] == vat_shop.ADDRESS["line1"]
         assert "Unknown: the prices, shipping and tax" in note_of(order_id)
         assert Product.objects.get(sku="MUG").stock == 10
@@ -232,7 +233,7 @@ class TestARetry:
 
     def test_by_another_agent_does_not_take_the_order(self, stripe):
         shop = open_shop("easy", idempotency="optional")
-        add_product(shop, requires_shipping=False)
+        add_product(shop)
         cart = create_cart(shop, items(MUG=1)).json()["id"]
         CheckoutSession.objects.update(
             pricing=CheckoutSession.objects.get().pricing | {"is_shared": True}

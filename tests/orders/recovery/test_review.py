@@ -1,10 +1,14 @@
 """After a restore, nothing ships until the merchant has checked one list."""
 
+from datetime import timedelta
+
 import pytest
 
+from orders.fulfilment.announce_holds import announce_holds
 from orders.models import Merchant, Order
 from tests.orders.recovery.steps import holds, manager_of, new_mails, page_of, text_of
 from tests.orders.revocations.conftest import Backup
+from tests.orders.webhooks.test_publish import published
 from tests.support.database.restores import after_restore, close_all
 from tests.support.shops.shop import open_shop
 from tests.support.shops.users import member_of, staff_of
@@ -34,7 +38,7 @@ def test_no_parcel_leaves_twice(acme):
     assert [holds(acme, each) for each in orders] == [["restored"]] * 2 + [["recovered"]] * 2
     assert {acme.order_action(each, "ship").status for each in orders} == {409}
     assert page_of(acme) in manager.see("/orders/")
-    assert "2 × Mug" in text_of(manager, page_of(acme))
+    assert "2 × The mug" in text_of(manager, page_of(acme))
 
     manager.do(page_of(acme), shipped=[shipped, lost_shipped])
 
@@ -57,17 +61,19 @@ def test_a_program_can_ship_an_order_that_it_has_checked(acme):
     assert acme.order_action(order_id, "ship", {"despite_holds": ["restored"]}).status == 200
 
 
-def test_a_recovered_orders_events_carry_its_hold(acme):
-    backup = Backup()
-    order_id = acme.bought()
+def test_a_warehouse_sees_the_holds_in_lists_and_events(acme):
+    def announced():
+        announce_holds(time_limit=timedelta(minutes=1))
+        orders = [event["data"] for event in published(Merchant.objects.get())]
+        return {order["order_id"]: len(order["shipping_holds"]) for order in orders}
+
+    earlier, backup, lost = acme.bought(), Backup(), acme.bought()
     backup.recover()
-    staff_of("operations").do(f"/admin/purchases/restore/{acme.id}/")
-    new_mails()
 
-    events = [event["data"] for event in acme.get("{m}/events").json()["data"]]
-
-    assert {event["order_id"] for event in events} == {order_id}
-    assert [len(event["shipping_holds"]) for event in (events[0], events[-1])] == [1, 0]
+    assert [len(order["shipping_holds"]) for order in acme.orders()] == [1, 1]
+    assert announced() == {earlier: 1, lost: 1}
+    staff_of("support").do(f"/admin/purchases/restore/{acme.id}/")
+    assert announced() == {earlier: 0, lost: 0}
 
 
 def test_an_unconfirmed_order_can_be_marked_as_shipped(stripe):

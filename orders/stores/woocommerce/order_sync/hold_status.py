@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.accounting.shipping_holds import Code
+from orders.accounting.shipping_holds import AFTER_RESTORE
 from orders.stores.compare import is_closed
 from orders.stores.records import HoldStatus, HoldsUpdate, OrderSnapshot, StoredOrder
 from orders.stores.woocommerce.order_sync.copies import (
@@ -48,7 +48,7 @@ def holds_change(
         return change(markers | _after_lifting(record), "" if status == ON_HOLD else ON_HOLD)
     unshown = set(codes) - (_codes(record, CODES_KEY) - _codes(record, DEFERRED_KEY))
     # The shop knows what it has shipped, and the end of a hold can email the buyer again.
-    unshown -= {Code.RECOVERED}
+    unshown -= AFTER_RESTORE
     if unshown and can_be_packed(record):
         return change(markers | {RESUME_KEY: status, REPEATS_EMAIL_KEY: "yes"}, ON_HOLD)
     return change(markers | {DEFERRED_KEY: ",".join(sorted(unshown))})
