@@ -213,4 +213,5 @@ class AdyenHandler(HttpHandler):
             secrets=self.secrets,
             history=self.history,
             clock=self.clock,
+            is_after_restore=self.is_after_restore,
         )

@@ -49,9 +49,11 @@ class Reports:
         secrets: Mapping[str, str],
         history: EventHistory,
         clock: RemoteClock,
+        is_after_restore: bool = False,
     ) -> None:
         self._api_base, self._secrets = api_base, secrets
         self._history, self._clock = history, clock
+        self._is_after_restore = is_after_restore
         self.zone = ZoneInfo(secrets.get("time_zone", DEFAULT_TIME_ZONE))
         self._days: dict[date, list[Record]] = {}
 
@@ -127,7 +129,8 @@ class Reports:
         rows: list[Record] = []
         first = self._history.first_received_at() or timezone.now()
         first_day = min([self._day_of(first), *self._announced])
-        day = max(self._day_of(begin), first_day)
+        # A restore can have lost the merchant's first events.
+        day = self._day_of(begin) if self._is_after_restore else max(self._day_of(begin), first_day)
         try:
             listed_until = self.listed_until()
             while self._start_of(day) < min(end, listed_until):
