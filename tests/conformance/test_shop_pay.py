@@ -15,7 +15,14 @@ from graphql import build_schema, execute_sync, parse, validate
 from orders.base.decline_codes import CONFIDENTIAL_CODES
 from orders.handlers.shop_pay import charges, documents, events, payments, records, tokens
 from orders.handlers.shop_pay.client import API_VERSION
-from tests.orders.handlers.shop_pay.shops import authorize, edited, handler_of, pay
+from tests.orders.handlers.shop_pay.shops import (
+    BASKET,
+    authorize,
+    edited,
+    handler_of,
+    pay,
+    with_request,
+)
 from tests.support.shops.shop import open_shop
 
 FILES = {
@@ -89,6 +96,7 @@ def test_every_exchange_matches_the_schemas(shopify, stripe, monkeypatch):
     pay(shop)
     shop.order_action(shop.buy("slow_refund"), "refund", {"amount": 100, "reason": "duplicate"})
     control.end_refund(shop.operations()[0]["reference"], succeeded=False)
+    itemised = pay(shop, with_request(shop.token(), **BASKET)).json()
     disputed = shop.buy()
     dispute = control.dispute(shop.order(disputed)["payment"]["reference"])
     shop.order_action(disputed, "refund", {"amount": 100})
@@ -99,7 +107,8 @@ def test_every_exchange_matches_the_schemas(shopify, stripe, monkeypatch):
     shop.catch_up()
     handler, period = handler_of(shop), (now - timedelta(hours=1), now + timedelta(hours=1))
     handler.check_key()
-    assert len(list(handler.payments_made(*period))) == 10
+    assert handler.read_order_record(itemised["payment"]["reference"]).line_items
+    assert len(list(handler.payments_made(*period))) == 11
     assert len(set(handler.payments_reversed(*period))) == 2
 
     [payout] = control.act("pay_out")["payouts"]

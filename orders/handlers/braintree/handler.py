@@ -7,6 +7,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from urllib.parse import quote
 
+from orders.base.lost_orders import OrderRecord
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import (
     ChargeRequest,
@@ -23,6 +24,7 @@ from orders.handlers.braintree.client import Client
 from orders.handlers.braintree.credentials import SCHEMA, merchant_accounts
 from orders.handlers.braintree.errors import READ_ERRORS, failed_look_up
 from orders.handlers.braintree.form import BraintreeForm
+from orders.handlers.braintree.lost_orders import read_record
 from orders.handlers.braintree.transactions import AMOUNTS, LEGACY_ID
 from orders.handlers.braintree.vault import BraintreeVault
 from orders.handlers.declarations import Capabilities, Proof
@@ -140,6 +142,10 @@ class BraintreeHandler(HttpHandler):
             return self._client().transaction(reference, queries.PAYMENT).with_reversals()
         except READ_ERRORS:
             return None
+
+    def read_order_record(self, reference: str) -> OrderRecord:
+        """Read the transaction's order number and shipping address."""
+        return read_record(self._client(), reference)
 
     def payments_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
         """Yield the period's transactions."""

@@ -73,6 +73,11 @@ REVERSE = mutation(
 GLOBAL_ID = "query ($id: ID!) { idFromLegacyId(legacyId: $id, type: TRANSACTION) }"
 TRANSACTION = _node(_TRANSACTION)
 PAYMENT = _node(_TRANSACTION + _DISPUTES)
+PURCHASE = _node("""purchaseOrderNumber shipping {
+  shippingAddress {
+    firstName lastName streetAddress extendedAddress locality region postalCode countryCode
+  }
+}""")
 _VAULTED = "id usage details { ... on CreditCardDetails { brandCode last4 origin { type } } }"
 SAVING_TRANSACTION = _node(f"""{_TRANSACTION}
   paymentMethod {{ {_VAULTED} }}

@@ -8,6 +8,7 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 from types import MappingProxyType
 
+from orders.base.lost_orders import OrderRecord
 from orders.clock import Stopwatch
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import (
@@ -32,6 +33,7 @@ from orders.handlers.paypal import (
     charges,
     events,
     lists,
+    lost_orders,
     modifications,
     old_orders,
     payments,
@@ -161,6 +163,10 @@ class PayPalHandler(HttpHandler):
             return payments.read(self.client, reference, self.merchant_id)
         except PayPalError:
             return None
+
+    def read_order_record(self, reference: str) -> OrderRecord:
+        with _reading():
+            return lost_orders.read_record(self.client, reference)
 
     def listed_until(self, now: datetime) -> datetime:
         with _reading():

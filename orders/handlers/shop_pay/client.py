@@ -26,10 +26,13 @@ _access_tokens: dict[tuple[str, str], tuple[str, float]] = {}
 
 
 class Client:
-    """The requests of one handler call. Every method raises `ShopifyError`."""
+    """The requests of one handler call. Every method raises `ShopifyError`.
 
-    def __init__(self, handler: HttpHandler) -> None:
-        self._handler = handler
+    With `omits_denied`, a forbidden field, such as protected customer data, is null.
+    """
+
+    def __init__(self, handler: HttpHandler, *, omits_denied: bool = False) -> None:
+        self._handler, self._omits_denied = handler, omits_denied
         self._token_key = (handler.address, handler.credentials)
         self._cost: Any = None
         self._started_at: datetime | None = None
@@ -108,7 +111,7 @@ class Client:
         request = {"query": document, "variables": variables}
         body = self._post(f"{api}/graphql.json", headers=headers, json=request)
         with parsing():
-            if body.get("errors"):
+            if body.get("errors") and not (self._omits_denied and errors.are_denials(body)):
                 raise ShopifyError(errors.outcome_of_errors(body["errors"], body.get("data") or {}))
             self._cost = (body.get("extensions") or {}).get("cost")
             (value,) = body["data"].values()

@@ -54,6 +54,20 @@ query Receipt($token: String!) {{
     ...Receipt order {{ refunds {{ ...Refund }} disputes {{ id }} }}
   }}
 }}{_RECEIPT}{_REFUND}"""
+_MONEY = "{ amount currencyCode }"
+PURCHASE = f"""
+query Purchase($token: String!) {{
+  shopPayPaymentRequestReceipt(token: $token) {{
+    order {{ email }}
+    paymentRequest {{
+      lineItems {{ label sku quantity finalItemPrice {_MONEY} finalLinePrice {_MONEY} }}
+      discounts {{ amount {_MONEY} }} totalShippingPrice {{ finalTotal {_MONEY} }} totalTax {_MONEY}
+      shippingAddress {{
+        firstName lastName address1 address2 city provinceCode postalCode countryCode phone
+      }}
+    }}
+  }}
+}}"""
 # A page must cost less than 1,000 points, Shopify's limit for one query.
 RECEIPTS = f"""
 query Receipts($query: String!, $after: String) {{

@@ -76,6 +76,12 @@ def outcome_of_status(status: int) -> Outcome:
     )
 
 
+def are_denials(body: dict[str, Any]) -> bool:
+    """Whether a response has data, and its only errors are fields that the app may not read."""
+    codes = {(error.get("extensions") or {}).get("code") for error in body["errors"]}
+    return bool(body.get("data")) and codes == {"ACCESS_DENIED"}
+
+
 def outcome_of_errors(errors: list[dict[str, Any]], data: dict[str, Any]) -> Outcome:
     """Classify the `errors` of a 200 response.
 

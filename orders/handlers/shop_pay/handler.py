@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timedelta
 
+from orders.base.lost_orders import OrderRecord
 from orders.base.refund_reasons import REASON_CODES
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import (
@@ -28,6 +29,7 @@ from orders.handlers.shop_pay import (
     charges,
     events,
     key_check,
+    lost_orders,
     payments,
     refunds,
     tokens,
@@ -105,6 +107,10 @@ class ShopPayHandler(HttpHandler):
             return payments.read(Client(self), reference)
         except ShopifyError:
             return None
+
+    def read_order_record(self, reference: str) -> OrderRecord:
+        with _reading():
+            return lost_orders.read_record(Client(self, omits_denied=True), reference)
 
     def payments_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
         with _reading():

@@ -38,6 +38,8 @@ def sale(
     behaviour = _when_vaulted(account, behaviour, fields) if vaulted else behaviour
     original = _duplicate_of(account, details)
     details |= {
+        "order_number": fields.get("purchaseOrderNumber"),
+        "address": (fields.get("shipping") or {}).get("shippingAddress"),
         "method": card["method"],
         "authenticated": authenticated,
         "customer": customer,

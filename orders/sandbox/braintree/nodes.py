@@ -15,6 +15,8 @@ EVENT_TYPES = {
     "PROCESSOR_DECLINED": "ProcessorDeclinedEvent",
     "GATEWAY_REJECTED": "GatewayRejectedEvent",
 }
+# API versions before 2021-02-01 return three letters. Other countries keep their two here.
+COUNTRY_CODES = {"DE": "DEU", "GB": "GBR", "US": "USA"}
 RESPONSE_TIME = 14 * 24 * 3600  # seconds to respond to a dispute
 
 
@@ -66,6 +68,8 @@ def render(account: Account, record: Record) -> Record:
     if record.get("is_card_mutation"):
         card = {"__typename": "CreditCardTransactionDetails", "creditCard": card}
     return node | {
+        "purchaseOrderNumber": record.get("order_number"),
+        "shipping": {"shippingAddress": _address(record.get("address") or {})},
         "paymentMethodSnapshot": card,
         "paymentMethod": lambda _: vaulted_card(account, record.get("card")),
         "customer": lambda _: customer(account, record.get("customer")),
@@ -113,6 +117,11 @@ def vaulted_card(account: Account, legacy_id: str | None) -> Record | None:
         "customer": {"id": global_id(CUSTOMER, record["customer"]), "legacyId": record["customer"]},
         "details": _card(record),
     }
+
+
+def _address(address: Record) -> Record:
+    country = address.get("countryCodeAlpha2", "")
+    return address | {"countryCode": COUNTRY_CODES.get(country, country) or None}
 
 
 def _card(record: Record) -> Record:

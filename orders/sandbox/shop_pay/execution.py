@@ -5,6 +5,7 @@ A record's field is a value, or a function of the field's arguments.
 
 from __future__ import annotations
 
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
@@ -18,6 +19,18 @@ def failure(message: str, code: str, **extensions: Any) -> Response:
     """Return a top-level error, which Shopify sends with status 200."""
     error = {"message": message, "extensions": {"code": code, **extensions}}
     return Response.json(200, {"errors": [error]})
+
+
+def withhold(data: Record, names: Collection[str], *path: str) -> Iterator[Record]:
+    """Replace protected customer data with null, and yield an error for each field."""
+    for name, value in data.items():
+        if name in names:
+            data[name] = None
+            message = f"This app is not approved to use the {name} field."
+            extensions = {"code": "ACCESS_DENIED"}
+            yield {"message": message, "path": [*path, name], "extensions": extensions}
+        elif isinstance(value, dict):
+            yield from withhold(value, names, *path, name)
 
 
 @lru_cache(maxsize=64)

@@ -22,6 +22,16 @@ TIME_FILTERS = {
     "updated_at": "updated",
 }
 EVIDENCE_PERIOD = 7 * 86400  # seconds
+ADDRESS = {
+    "firstName": "Sam",
+    "lastName": "Buyer",
+    "address1": "1 Main Street",
+    "city": "Boston",
+    "provinceCode": "MA",
+    "postalCode": "02134",
+    "countryCode": "US",
+    **dict.fromkeys(("address2", "phone")),
+}
 
 
 def transaction_node(order: Record, transaction: Record) -> Record:
@@ -52,6 +62,7 @@ def order_node(order: Record) -> Record:
     return {
         "id": order["id"],
         "name": order["name"],
+        "email": "buyer@example.com",
         "sourceIdentifier": order["source"],
         "createdAt": iso(order["created"]),
         "updatedAt": iso(order["updated"]),
@@ -66,13 +77,24 @@ def order_node(order: Record) -> Record:
     }
 
 
+def _request_node(receipt: Record) -> Record:
+    """Return the submitted payment request, with the address that the buyer chose in the pop-up."""
+    request = receipt.get("request", {})
+    return {
+        **{name: request.get(name) for name in ("discounts", "totalShippingPrice", "totalTax")},
+        "lineItems": [{"sku": None, **item} for item in request.get("lineItems", ())],
+        "shippingAddress": ADDRESS,
+        "total": money(receipt["amount"], receipt["currency"]),
+    }
+
+
 def _receipt_node(account: Account, receipt: Record) -> Record:
     return {
         "token": receipt["id"],
         "sourceIdentifier": receipt["source"],
         "createdAt": iso(receipt["created"]),
         "processingStatus": {"state": receipt["state"], "errorCode": receipt["error_code"]},
-        "paymentRequest": {"total": money(receipt["amount"], receipt["currency"])},
+        "paymentRequest": _request_node(receipt),
         "order": order(account, {"id": receipt["order"]}),
     }
 

@@ -80,6 +80,7 @@ def submit(account: Account, arguments: Record, request: Request) -> Record:
     receipt = {
         "id": secrets.token_hex(16),
         **{name: session[name] for name in ("source", "amount", "currency", "behaviour")},
+        "request": payment_request,
         "charged": session["amount"] + request.wrong_amount,
         "capture_mode": account.options["capture_mode"],
         "order_name": arguments.get("orderName") if account.options["keeps_order_names"] else None,

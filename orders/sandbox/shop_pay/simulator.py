@@ -22,7 +22,7 @@ from ..simulator import (
 )
 from ..state import derived_secret
 from . import balance, ledger, mutations, queries, sessions
-from .execution import Operation, Record, failure
+from .execution import Operation, Record, failure, withhold
 from .formats import gid, new_number
 
 VERSION = "2026-10"
@@ -70,6 +70,7 @@ class ShopPaySimulator(Simulator):
         "capture_mode": "automatic",  # the shop's setting; `credentials` reports it
         "search_lags": False,  # searches miss new receipts until `settle`
         "transaction_status": "SUCCESS",  # of captures, voids and transactions after `settle`
+        "protected_fields": [],  # nested fields with customer data that the app may not read
         "denied_fields": [],  # root fields for which the app lacks the scope
     }
 
@@ -128,7 +129,9 @@ class ShopPaySimulator(Simulator):
             value = MUTATIONS[route][1](account, operation.arguments, request)
         else:
             return failure(f"Field '{operation.field}' doesn't exist", "undefinedField")
-        response = Response.json(200, {"data": operation.select(value)})
+        body = {"data": operation.select(value)}
+        denials = list(withhold(body["data"], account.options["protected_fields"]))
+        response = Response.json(200, {**body, "errors": denials} if denials else body)
         response.headers["X-Request-Id"] = f"{new_number():x}"
         return response
 

@@ -12,6 +12,24 @@ from orders.payments.look_up import look_up
 from tests.support.shops.shop import new_key
 
 
+def usd(amount):
+    return {"amount": amount, "currencyCode": "USD"}
+
+
+def line(label, quantity, price, total, **fields):
+    prices = {"finalItemPrice": usd(price), "finalLinePrice": usd(total)}
+    return {"label": label, "quantity": quantity, **prices, **fields}
+
+
+# The parts of a payment request for 35.00 USD.
+BASKET = {
+    "lineItems": [line("Mug", 2, 10, 20, sku="MUG"), line("Pen", 3, 3.33, 10)],
+    "discounts": [{"label": "TWO", "amount": usd(2)}],
+    "totalShippingPrice": {"finalTotal": usd(4.5)},
+    "totalTax": usd(2.5),
+}
+
+
 def handler_of(shop):
     return handler_for("shop_pay", Merchant.objects.get(id=shop.id))
 
