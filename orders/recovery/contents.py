@@ -87,8 +87,10 @@ def read_contents(
     if quote:
         source = "the store's copy"
     elif may_be_cart and not orphan.merchant.store_id:
-        named = [{"quantity": int(count), "name": name} for count, name in ITEM.findall(summary)]
-        quotes = matching_quotes(orphan, paid.line_items or named, fields["shipping_address"])
+        address = fields["shipping_address"]
+        quotes = matching_quotes(orphan, paid.line_items, address) or matching_quotes(
+            orphan, _named_items(summary) or _unrounded(paid.line_items), address
+        )
         if quote := next(iter(quotes), None):
             source += ". Your catalogue's current prices, shipping and tax give the amount paid"
             unknown += ["the delivery option or discount code"] * (len(quotes) > 1)
@@ -112,6 +114,20 @@ def is_erased(orphan: OrphanCharge) -> bool:
     entries = Revocation.objects.filter(kind=Kind.ERASE_BUYER, merchant_id=orphan.merchant_id)
     ids = [orphan.checkout_session_id]
     return any(entries.filter(details__contains={name: ids}).exists() for name in ("own", "shared"))
+
+
+def _named_items(text: str) -> list[dict[str, Any]]:
+    return [{"quantity": int(count), "name": name} for count, name in ITEM.findall(text)]
+
+
+def _unrounded(lines: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """PayPal has a line whose total was rounded as one unit, with the quantity in its name."""
+    return [
+        _named_items(line["name"])[0]
+        if line["quantity"] == 1 and ITEM.fullmatch(line["name"])
+        else line
+        for line in lines
+    ]
 
 
 def _contact(*records: OrderRecord) -> dict[str, Any]:
@@ -149,7 +165,9 @@ def _pricing(orphan: OrphanCharge, quote: Quote, *, owner: str, now: datetime) -
 
 def _recorded_amounts(orphan: OrphanCharge, record: OrderRecord) -> dict[str, Any] | None:
     amounts = _amounts(record)
-    return amounts if record.line_items and amounts["amount_total"] == orphan.amount else None
+    parts = (amounts["amount_subtotal"], record.shipping_amount, record.tax_amount)
+    adds_up = amounts["amount_total"] == orphan.amount and min(*parts, record.discount_amount) >= 0
+    return amounts if record.line_items and adds_up else None
 
 
 def _amounts(record: OrderRecord) -> dict[str, Any]:

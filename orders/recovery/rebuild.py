@@ -129,7 +129,10 @@ def _store_checkout(
     ):
         _replace_cart(checkout, contents.fields)
     elif checkout.expires_at != checkout.created_at:  # else an earlier attempt has rebuilt it
-        contents = Contents(fields=contents.fields, source="its checkout, which the backup has")
+        is_unproven = checkout.pricing is not None and not orphan.shop_order_digits
+        unknown = ["whether the cart or its address changed after the backup"] * is_unproven
+        source = "its checkout, which the backup has"
+        contents = Contents(fields=contents.fields, source=source, unknown=unknown)
     if checkout.status == Status.OPEN:
         checkout.begin()
     write([checkout])

@@ -204,6 +204,7 @@ def test_a_cart_that_the_backup_has_is_used_only_if_unchanged(handler, state):
     order = period.restore()
 
     assert_same_purchase(shop, order, before)
+    assert ("whether the cart" in note()) == ((handler, state) == ("adyen", "unchanged"))
     if state == "unchanged" or handler in ("paypal", "shop_pay"):
         assert order["line_items"] == before["line_items"]
     else:
@@ -219,10 +220,9 @@ def test_a_rounded_line_at_paypal_is_not_taken_for_one_unit():
     order_id = shop.complete(cart, new_key(), shop.token(amount=5492)).json()["order_id"]
     before = contents(shop, order_id)
 
-    order = period.restore()
+    period.restore()
 
-    assert {line.get("sku"): line["quantity"] for line in order["line_items"]}.get("MUG") != 1
-    assert contents(shop, order_id) | {"line_items": []} == before | {"line_items": []}
+    assert contents(shop, order_id) == before
 
 
 @pytest.mark.extended
