@@ -6,6 +6,7 @@ import stripe
 import structlog
 
 from orders.handlers.base import CredentialsRefused
+from orders.handlers.stripe.errors import missing_permissions
 
 log = structlog.get_logger(__name__)
 
@@ -19,7 +20,12 @@ def read_account(client: stripe.StripeClient, secret_key: str) -> str:
     try:
         account = client.v1.accounts.retrieve_current().to_dict()
     except stripe.StripeError as error:
-        log.warning("stripe_account_not_read", status=error.http_status, code=error.code)
+        log.warning(
+            "stripe_account_not_read",
+            status=error.http_status,
+            code=error.code,
+            permissions=missing_permissions(error),
+        )
         if error.http_status == 401:
             raise CredentialsRefused("Stripe does not recognise the key") from error
         return ""

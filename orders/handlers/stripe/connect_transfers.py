@@ -26,7 +26,7 @@ from orders.handlers.stripe.documents import (
     operation_of,
     wrong_object,
 )
-from orders.handlers.stripe.errors import query, sending
+from orders.handlers.stripe.errors import missing_permissions, query, sending
 from orders.handlers.stripe.lists import Listing, wrap_read_errors
 from orders.handlers.stripe.rejections import AMOUNT_CODES, misconfigured
 
@@ -117,8 +117,8 @@ def reversed_in(client: stripe.StripeClient, begin: datetime, end: datetime) -> 
         try:
             for event in events:
                 yield id_of(nested(event.get("data"), "object"))
-        except stripe.PermissionError:
-            log.warning("stripe_events_forbidden")
+        except stripe.PermissionError as error:
+            log.warning("stripe_events_forbidden", permissions=missing_permissions(error))
 
 
 def _period(begin: datetime, end: datetime) -> dict[str, int]:

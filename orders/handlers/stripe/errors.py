@@ -25,6 +25,11 @@ log = structlog.get_logger(__name__)
 # Maps an error body and its allow-listed facts to an outcome.
 Classifier = Callable[[dict[str, Any], dict[str, Any]], Outcome]
 
+# A 403 names a permission as 'rak_event_read', or as Enabling "Events Read" ('event_read').
+PERMISSION = re.compile(
+    r"""\brak_[a-z_]+|(?:\b(?!Enabling)[A-Z][A-Za-z ]{0,80}"? )?\('[a-z_]+_(?:read|write)'\)"""
+)
+
 
 @dataclass(slots=True)
 class Attempt:
@@ -78,6 +83,24 @@ def body_of(error: stripe.StripeError) -> dict[str, Any]:
     return nested(error.json_body, "error")
 
 
+def missing_permissions(error: stripe.StripeError) -> list[str]:
+    """Return the permissions that an error names. The rest of its message quotes the key."""
+    names = PERMISSION.findall(str(body_of(error).get("message")))
+    return [re.sub("['\"]", "", name) for name in names]
+
+
+def permission_hint(*errors: stripe.StripeError) -> str:
+    """Return a sentence to append to a message, or "" if the errors name no permission."""
+    names = dict.fromkeys(name for error in errors for name in missing_permissions(error))
+    return f" Stripe asks for {', '.join(names)}." if names else ""
+
+
+def describe_status(error: stripe.StripeError) -> str:
+    """Return the response's HTTP status, followed by any permission that it names."""
+    hint = permission_hint(error)
+    return f"{error.http_status}.{hint}" if hint else str(error.http_status or "no response")
+
+
 def is_rejection(error: stripe.StripeError) -> bool:
     """Whether Stripe definitively rejected the request."""
     kind = body_of(error).get("type")
@@ -102,9 +125,7 @@ def outcome_of_error(error: stripe.StripeError, classify: Classifier = declined)
     # https://docs.stripe.com/api/idempotent_requests
     is_replay = (error.headers or {}).get("Idempotent-Replayed") == "true"
     if status in {401, 403} and kind:
-        permissions = ", ".join(re.findall(r"\brak_[a-z_]+", str(error_body.get("message"))))
-        hint = f" The key needs {permissions}." if permissions else ""
-        return misconfigured(f"Stripe returned HTTP {status}.{hint}", response)
+        return misconfigured(f"Stripe returned HTTP {status}.{permission_hint(error)}", response)
     if (status == 429 and kind) or (status, code) == (400, "rate_limit"):
         return Outcome(
             result=Result.NOT_SENT,

@@ -15,6 +15,7 @@ import stripe
 
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.stripe.documents import nested
+from orders.handlers.stripe.errors import describe_status
 from orders.handlers.stripe.lists import wrap_read_errors
 
 INTERVALS = {
@@ -75,7 +76,7 @@ def set_limits(
         try:
             card = cards.update(reference, params).to_dict()
         except stripe.StripeError as error:
-            status = error.http_status or "no response"
+            status = describe_status(error)
             raise ProviderUnreadable(f"Stripe did not confirm the limits: {status}") from error
         if _limits_of(card) != wanted:
             raise ProviderUnreadable("Stripe returned different limits.")

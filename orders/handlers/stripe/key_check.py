@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 import stripe
 
 from orders.handlers.base import CredentialsRefused, KeyCheck
-from orders.handlers.stripe.errors import body_of
+from orders.handlers.stripe.errors import body_of, permission_hint
 
 
 class Probe(NamedTuple):
@@ -19,7 +19,9 @@ class Probe(NamedTuple):
     is_required: bool = False
 
 
-ACCOUNT = Probe("Accounts: read", "resolving unknown outcomes", "/v1/account")
+ACCOUNT = Probe(
+    "Basic Business Contact Information: read", "resolving unknown outcomes", "/v1/account"
+)
 # Write access is probed with an empty update of an object that does not exist.
 PROBES = (
     Probe("PaymentIntents: write", "charges", "/v1/payment_intents/pi_sarvexKeyCheck", True),
@@ -48,16 +50,17 @@ PROBES = (
 
 def check_key(client: stripe.StripeClient, secret_key: str) -> KeyCheck:
     """Check the account and a restricted key's permissions. Raises `CredentialsRefused`."""
-    can_read_account, account = _send(client, ACCOUNT)
+    denials: list[stripe.StripeError] = []
+    can_read_account, account = _send(client, ACCOUNT, denials)
     if can_read_account is None:
         return KeyCheck(problems=("The key was not checked: Stripe gave no usable response.",))
     allowed: dict[Probe, bool | None] = {ACCOUNT: can_read_account}
     if secret_key.startswith("rk_") or not can_read_account:
-        allowed |= {probe: _send(client, probe)[0] for probe in PROBES}
+        allowed |= {probe: _send(client, probe, denials)[0] for probe in PROBES}
     problems = []
     if missing := [probe for probe, is_allowed in allowed.items() if is_allowed is False]:
         names = "; ".join(f"{probe.permission} (for {probe.purpose})" for probe in missing)
-        problems.append(f"The key lacks these permissions: {names}.")
+        problems.append(f"The key lacks these permissions: {names}.{permission_hint(*denials)}")
     charges_enabled, is_live = account.get("charges_enabled"), "_live_" in secret_key
     if charges_enabled is False:
         problems.append(
@@ -76,8 +79,13 @@ def check_key(client: stripe.StripeClient, secret_key: str) -> KeyCheck:
     )
 
 
-def _send(client: stripe.StripeClient, probe: Probe) -> tuple[bool | None, dict[str, Any]]:
-    """Return whether the key has the permission (None if unknown), and the response body."""
+def _send(
+    client: stripe.StripeClient, probe: Probe, denials: list[stripe.StripeError]
+) -> tuple[bool | None, dict[str, Any]]:
+    """Return whether the key has the permission (None if unknown), and the response body.
+
+    A 403 is added to `denials`.
+    """
     method = "post" if probe.permission.endswith("write") else "get"
     try:
         body = client.raw_request(method, probe.path).data
@@ -86,6 +94,7 @@ def _send(client: stripe.StripeClient, probe: Probe) -> tuple[bool | None, dict[
         if details and error.http_status == 401:
             raise CredentialsRefused("Stripe does not recognise the key") from None
         if details and error.http_status == 403:
+            denials.append(error)
             return False, {}
         return (True if details.get("code") == "resource_missing" else None), {}
     except Exception:  # noqa: BLE001 (the SDK could not parse the response: reported as unchecked)

@@ -12,6 +12,7 @@ import structlog
 from stripe import ListObject
 
 from orders.handlers.base import ProviderUnreadable
+from orders.handlers.stripe.errors import describe_status
 from orders.handlers.transport import response_date
 
 log = structlog.get_logger(__name__)
@@ -26,7 +27,7 @@ def wrap_read_errors() -> Iterator[None]:
         yield
     except stripe.StripeError as error:
         raise ProviderUnreadable(
-            f"Stripe's list could not be read: {error.http_status or 'no response'}"
+            f"Stripe's list could not be read: {describe_status(error)}"
         ) from error
     except ProviderUnreadable:
         raise

@@ -23,6 +23,7 @@ from orders.handlers.stripe.documents import (
     request_digest_of,
     trace_reference_of,
 )
+from orders.handlers.stripe.errors import missing_permissions
 from orders.handlers.stripe.events import DISPUTE_STATUSES, REFUND_STATUSES, payment_of
 from orders.handlers.stripe.lists import Listing, wrap_read_errors
 from orders.handlers.stripe.look_ups import read_intent
@@ -68,7 +69,11 @@ def read_payment(client: stripe.StripeClient, reference: str) -> ProviderPayment
         )
     except stripe.StripeError as error:
         log.warning(
-            "stripe_payment_not_read", payment=reference, status=error.http_status, code=error.code
+            "stripe_payment_not_read",
+            payment=reference,
+            status=error.http_status,
+            code=error.code,
+            permissions=missing_permissions(error),
         )
     except Exception:
         log.exception("stripe_answer_unreadable", payment=reference)
@@ -141,8 +146,8 @@ def _payments_in_events(
     try:
         for event in events:
             yield payment_of(nested(event.get("data"), "object"))
-    except stripe.PermissionError:
-        log.warning("stripe_events_forbidden")
+    except stripe.PermissionError as error:
+        log.warning("stripe_events_forbidden", permissions=missing_permissions(error))
 
 
 def _refunds(client: stripe.StripeClient, intent: dict[str, Any]) -> list[Reversal]:

@@ -109,7 +109,10 @@ def test_a_key_that_cannot_save_cards_is_reported_but_can_pay(stripe_provider, s
     check = check_key(client_for(key, stripe.base_url), key)
 
     assert check.problems == (
-        "The key lacks these permissions: Customers: write (for saving cards).",
+        (
+            "The key lacks these permissions: Customers: write (for saving cards)."
+            " Stripe asks for rak_customer_write."
+        ),
     )
     assert not check.blocks_payments
 

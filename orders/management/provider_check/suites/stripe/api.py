@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, cast
 
 from orders.handlers.base import (
     Outcome,
@@ -28,7 +28,7 @@ def call(run: Run, method: str, path: str, *, key: str = "", **params: Any) -> A
         status = getattr(error, "http_status", None)
         message = f"Stripe's response to {method.upper()} {path}: {status or 'none'}."
         if status in (401, 403) or (status == 400 and method == "get"):
-            raise NotEnabled(message) from error
+            raise NotEnabled(message + lazy.errors.permission_hint(cast("Any", error))) from error
         raise (NotCheckable if status in (400, 402, 404) else Pending)(message) from error
 
 
