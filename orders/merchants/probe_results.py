@@ -22,13 +22,22 @@ class Feature(StrEnum):
     WEBHOOKS = "Webhooks"
     BUYER_PAGE = "Buyer's page"
     WALLETS = "Wallets and agents' tokens"
+    LINK = "Link"
     THREE_D_SECURE = "3-D Secure"
     SAVED_METHODS = "Saved methods and budgets"
+    ONE_TAP = "One-tap approval"
+    WALLET_BUDGETS = "Budgets on Apple Pay or Google Pay"
+    LINK_BUDGETS = "Budgets on Link"
     DISPUTES = "Disputes"
     RECONCILIATION = "Reconciliation"
     FEES = "Fees and bank payouts"
     CARDS = "Virtual cards"
     PAYOUTS = "Payouts to suppliers"
+
+
+# Version 0.5.0 stored these probes' results under a broader feature.
+MOVED_PROBES = {"one_tap": Feature.ONE_TAP, "page_link": Feature.LINK}
+REMOVED_PROBES = {("paypal", "one_tap")}
 
 
 class Verdict(StrEnum):
@@ -79,9 +88,18 @@ def account_digest(handler: Handler) -> str:
     return sha256(f"{handler.credentials} {api_base(handler.name)}".encode()).hexdigest()
 
 
+def results_of(run: ProbeRun) -> list[ProbeResult]:
+    """Return the stored results, each under the feature that its probe now judges."""
+    return [
+        ProbeResult(**result | {"feature": MOVED_PROBES.get(result["name"], result["feature"])})
+        for result in run.results
+        if (run.handler, result["name"]) not in REMOVED_PROBES
+    ]
+
+
 def features_of(run: ProbeRun) -> list[FeatureResult]:
     """Judge each feature that has probes. All but cards and payouts also depend on payments."""
-    results = [ProbeResult(**result) for result in run.results]
+    results = results_of(run)
     payments = _safety([result for result in results if _affects_payments(result)])
     passing = (Safety.SAFE, Safety.PARTLY_PROVEN)
     features = []

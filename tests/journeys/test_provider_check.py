@@ -33,6 +33,20 @@ def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler)
     buyer.see("This check has ended")
 
 
+def test_the_printed_link_approves_a_saved_card_at_braintree(buyer, settings):
+    settings.SARVEX_URL = buyer.url
+    shop = new_shop(buyer.url, "braintree")
+
+    def approve(_):
+        buyer.go(ProbeRun.objects.get(merchant=shop.id).path)
+        buyer.press("Pay with the test card")
+        buyer.see("Keep the command running")
+
+    report = probe(shop, "--only=one_tap", person=approve)
+
+    assert report.verdicts["one_tap"] == "agrees", report.output
+
+
 @pytest.mark.extended
 def test_setup_shows_the_last_result_before_going_live(acme, phone):
     def show():

@@ -12,6 +12,7 @@ from django.utils import timezone
 from orders.handlers.base import BUYER, OTHER_PAYMENT, Outcome, Result
 from orders.handlers.defaults import implements
 from orders.handlers.payment_forms import Browser, CardForm, RedirectForm, Visit
+from orders.handlers.vaults import SavedMethod
 from orders.management.provider_check import journal, purchase
 from orders.management.provider_check.attempts import Attempt, poll
 from orders.management.provider_check.probes import NotCheckable, Pending, expect
@@ -56,6 +57,18 @@ def enter(run: Run, visit: Visit, instruction: str) -> tuple[str, Browser]:
     else:
         raise NotCheckable("The handler's form is neither card fields nor a redirect.")
     return reply["token"], Browser(**reply["browser"], wants_challenge=visit.wants_challenge)
+
+
+def approve_saved(run: Run, name: str, method: SavedMethod) -> Attempt:
+    """Charge a saved method as a tap does, after the user has run the handler's module, if any."""
+    token, browser = "", purchase.sample_browser({})
+    if fields := run.form.saved_fields(replace(run.visit(), customer=method.customer)):
+        instruction = "Approve a payment with the saved test card, and pass any challenge."
+        card = {"fields": asdict(fields), "email": purchase.BUYER["email"]}
+        reply = _prompt(run, instruction, run.new_return_url(), **card)
+        token, browser = reply["token"], Browser(**reply["browser"])
+    method = replace(method, token=run.form.saved_token(method, token))
+    return run.charge_saved(name, method, is_present=True, browser=browser)
 
 
 def authenticate(run: Run, name: str) -> None:

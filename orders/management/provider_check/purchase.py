@@ -87,7 +87,7 @@ class Purchase:
             shipping=fields["shipping"],
             wants_challenge=challenge or saves,
             saves_method=saves,
-            takes_wallets=not (challenge or saves),
+            takes_wallets=not challenge,
             ip_address=IP_ADDRESS,
         )
 

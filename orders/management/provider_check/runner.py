@@ -22,7 +22,7 @@ from orders.management.provider_check.attempts import Attempt
 from orders.management.provider_check.probes import Check, Probe, Unconfirmed
 from orders.management.provider_check.run import BY_CLEANUP, Run
 from orders.management.provider_check.transcript import Redactor
-from orders.merchants.probe_results import ProbeResult, Verdict, account_digest
+from orders.merchants.probe_results import ProbeResult, Verdict, account_digest, results_of
 from orders.models import Merchant, ProbeRun
 
 LOOPBACK = {"localhost", "127.0.0.1", "::1"}
@@ -48,9 +48,10 @@ def start(merchant: Merchant, handler: Handler, *, amount: int, currency: str) -
 
 def run_probes(run: Run, only: Collection[str]) -> Iterator[ProbeResult]:
     """Yield each probe's result once it is stored. A result other than `pending` is final."""
-    stored = {result["name"]: result for result in run.row.results}
+    # An assumption that had no check in the stored run may have one now.
+    stored = {result.name: result for result in results_of(run.row) if result.has_check}
     results = {
-        probe.name: stored.get(probe.name) or asdict(_initial(probe)) for probe in run.suite.probes
+        probe.name: asdict(stored.get(probe.name) or _initial(probe)) for probe in run.suite.probes
     }
     journal.save(run.row, results=list(results.values()), link_expires_at=None)
     for probe in run.suite.probes:

@@ -20,6 +20,7 @@ from django.test import Client, override_settings
 
 from orders.handlers.connections import POOLS
 from orders.management.provider_check import attempts
+from orders.merchants.probe_results import features_of
 from orders.models import (
     Finding,
     Merchant,
@@ -50,6 +51,9 @@ class Report:
         """The verdict of each probe that has a check and does not agree."""
         checked = [result["name"] for result in self.row.results if result["has_check"]]
         return {name: self.verdicts[name] for name in checked if self.verdicts[name] != "agrees"}
+
+    def features_that_are(self, safety):
+        return [each.feature for each in features_of(self.row) if each.safety == safety]
 
 
 def probe(shop, *arguments, person=None, meanwhile=None):

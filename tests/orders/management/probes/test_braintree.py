@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import base64
+import json
 from functools import partial
 
 import pytest
+import requests
 
 from orders.management.provider_check.suites.braintree import suite
 from tests.orders.handlers.braintree.steps import reconfigure
 from tests.orders.management.probes.probing import Reversal, probe
 from tests.support.providers.braintree_fields import enter_card
 from tests.support.providers.provider_books import DAY, sell
+from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
@@ -27,7 +31,21 @@ def shop(stripe):
 
 
 def person(prompt):
-    return {"token": enter_card(prompt["fields"]["config"], "succeed")}
+    config = prompt["fields"]["config"]
+    is_tap = prompt["fields"]["module"].endswith("saved.js")
+    return {"token": verify_saved_card(config) if is_tap else enter_card(config, "succeed")}
+
+
+def verify_saved_card(config):
+    """Fetch a nonce of the client token's card and pass 3-D Secure, as `saved.js` does."""
+    client = json.loads(base64.b64decode(config["clientToken"]))
+
+    def post(path, **body):
+        url = f"{client['clientApiUrl']}/{path}"
+        return requests.post(url, json=client | body, timeout=TEST_TIMEOUT).json()
+
+    [card] = post("saved")["cards"]
+    return post("verify", nonce=card["nonce"], amount=config["amount"], authenticated=True)["nonce"]
 
 
 def configure(shop, **options):
@@ -62,6 +80,8 @@ REVERSALS = [
     Reversal(
         "saved_card", "createCustomer", response=error("AUTHORIZATION"), verdict="not enabled"
     ),
+    Reversal("one_tap", "usage createdAt", response=(r'"customer":\{.*?\}', '"customer":null')),
+    Reversal("one_tap", "createClientToken", response=error("VALIDATION")),
     Reversal(
         "legacy_token", "PaymentMethod { legacyId", response=('"legacyId":"', '"legacyId":"x')
     ),
@@ -89,7 +109,8 @@ def test_an_account_with_every_feature_agrees(shop):
     disburse(shop, api_request_key=True)
 
     report = probe(shop)
-    assert report.unconfirmed == {"hosted_fields": "pending", "challenge": "pending"}, report.output
+    in_browser = ("hosted_fields", "challenge", "one_tap")
+    assert report.unconfirmed == dict.fromkeys(in_browser, "pending"), report.output
     report = probe(shop, "--resume", person=person)
 
     assert report.unconfirmed == {}, report.output
@@ -108,6 +129,38 @@ def test_a_plain_account_only_lacks_the_optional_features(shop):
 
     lacking = dict.fromkeys(KEYS + THREE_D_SECURE, "not enabled")
     assert report.unconfirmed == lacking | {"fees": "not checkable"}, report.output
+
+
+class TestOneTap:
+    def test_needs_no_browser_without_3d_secure(self, shop):
+        configure(shop, three_d_secure=False)
+
+        report = probe(shop, "--only=one_tap")
+
+        assert (report.verdicts["one_tap"], report.error) == ("agrees", "")
+        assert "paymentInitiator" not in shop.provider().requests(kind="charge")[-1]["body"]
+
+    def test_charges_nothing_until_a_person_is_there(self, shop):
+        assert probe(shop, "--only=one_tap").verdicts["one_tap"] == "pending"
+        assert shop.provider().requests(kind="charge") == []
+
+    def test_can_be_resumed_after_its_card_was_removed(self, shop):
+        assert probe(shop, "--only=one_tap", person=lambda _: None).verdicts["one_tap"] == "pending"
+
+        report = probe(shop, "--resume", "--only=one_tap", person=person)
+
+        assert (report.verdicts["one_tap"], report.error) == ("agrees", "")
+
+    def test_runs_when_a_check_of_0_5_0_is_resumed(self, shop):
+        row = probe(shop, "--only=charge").row
+        [tap] = [result for result in row.results if result["name"] == "one_tap"]
+        tap |= {"feature": "Saved methods and budgets", "verdict": "not checkable"}
+        tap["has_check"] = False
+        row.save()
+
+        report = probe(shop, "--resume", "--only=one_tap", person=person)
+
+        assert report.verdicts["one_tap"] == "agrees"
 
 
 def test_requiring_3d_secure_fails_no_probe(shop):

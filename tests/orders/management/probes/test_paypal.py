@@ -77,7 +77,6 @@ REVERSALS = [
     Reversal("find_wallet", prepare=option(customer_ids="rejected")),
     Reversal("vault_id_at_capture", prepare=option(vault_id_at_capture=False)),
     Reversal("vault_id_at_authorize", prepare=option(vault_id_at_capture=False)),
-    Reversal("one_tap", "/capture", request=('"CUSTOMER"', '"OTHER"')),
     Reversal("deleted_wallet", "GET .*/v3/vault/payment-tokens/", status=403),
     Reversal("wallet_webhook", prepare=option(customer_ids="ignored")),
     Reversal("payout", prepare=option(payouts=False), verdict="not enabled"),
@@ -96,7 +95,6 @@ REVERSALS = [
     "save_wallet",
     "find_wallet",
     "vault_id_at_capture",
-    "one_tap",
     "deleted_wallet",
     "payout0",
 )

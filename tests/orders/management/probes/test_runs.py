@@ -160,6 +160,30 @@ def test_a_feature_is_safe_only_with_evidence(payments, refunds, is_simulated, s
 
 
 @pytest.mark.parametrize(
+    ("handler", "name", "feature", "condemned"),
+    [
+        ("adyen", "one_tap", "Saved methods and budgets", ["One-tap approval"]),
+        ("paypal", "one_tap", "Saved methods and budgets", []),
+        ("stripe", "page_link", "Wallets and agents' tokens", ["Link"]),
+    ],
+)
+def test_a_result_of_0_5_0_counts_for_its_own_feature(handler, name, feature, condemned):
+    stored = [("charge", "Payments", "agrees"), ("other", feature, "agrees")]
+    results = [
+        {"name": name, "feature": feature, "verdict": verdict, "assumption": "", "detail": ""}
+        for name, feature, verdict in (*stored, (name, feature, "differs"))
+    ]
+
+    features = features_of(ProbeRun(handler=handler, results=results, is_simulated=False))
+
+    assert {each.feature: each.safety for each in features} == {
+        "Payments": "safe to use",
+        feature: "safe to use",
+        **dict.fromkeys(condemned, "do not use"),
+    }
+
+
+@pytest.mark.parametrize(
     ("body", "private"),
     [
         ({"new_field": "Lovelace"}, "Lovelace"),

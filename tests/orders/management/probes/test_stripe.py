@@ -76,6 +76,8 @@ REVERSALS = [
     ),
     Reversal("off_session_refusal", CHARGE, request=ORDINARY_CARD),
     Reversal("saved_on_page", "off_session=true", request=BANK_WANTS_BUYER),
+    Reversal("saved_wallet", "off_session=true", request=BANK_WANTS_BUYER),
+    Reversal("saved_link", "off_session=true", request=BANK_WANTS_BUYER),
     Reversal("card_listed", r"GET /v1/issuing/cards\?", response=EMPTY_LIST),
     Reversal(
         "card_cancelled",
@@ -121,6 +123,7 @@ def person(stripe):
 
 def test_agrees_with_the_simulator_in_three_stages(shop, person):
     in_browser = {"card_fields", "page_wallet", "page_link", "passed_challenge", "saved_on_page"}
+    in_browser |= {"saved_wallet", "saved_link"}
 
     first = probe(shop, "--wait=0")
     assert set(first.unconfirmed.values()) == {"pending"}, first.output
@@ -151,6 +154,32 @@ def test_agrees_with_the_simulator_in_three_stages(shop, person):
     now, merchant = datetime.now(UTC), Merchant.objects.get(id=shop.id)
     period = now - timedelta(hours=1), now + timedelta(hours=1)
     assert list(reconcile_cards(merchant, *period, "system:test")) == []
+
+
+def test_a_failed_tap_does_not_condemn_saved_methods(shop):
+    [tap] = [reversal for reversal in REVERSALS if reversal.probe == "one_tap"]
+
+    with tap.applied():
+        report = probe(shop, "--only=one_tap", "--only=removed_card")
+
+    assert report.features_that_are("do not use") == ["One-tap approval"]
+
+
+@pytest.mark.parametrize(
+    ("name", "feature"),
+    [("saved_wallet", "Budgets on Apple Pay or Google Pay"), ("saved_link", "Budgets on Link")],
+)
+def test_a_typed_card_does_not_prove_a_budget_on_a_wallet(shop, stripe, name, feature):
+    def type_a_card(prompt):
+        if "url" in prompt:
+            return pass_challenge(prompt["url"])
+        assert (prompt["fields"]["config"]["wallets"], prompt["saves"]) == ("auto", True)
+        return {"token": enter_card(stripe.base_url, prompt["fields"]["config"])}
+
+    report = probe(shop, f"--only={name}", person=type_a_card)
+
+    assert report.features_that_are("not enabled") == [feature]
+    assert api(shop, "get", "payment_methods")["data"] == []
 
 
 def test_passes_without_optional_features(acme):

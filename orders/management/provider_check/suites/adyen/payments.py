@@ -161,7 +161,7 @@ def saved_card(run: Run) -> str:
     return card_checks.reuse(run, "reuse", card_checks.save(run, "save", card()))
 
 
-@suite.probe(Feature.SAVED_METHODS, "A stored card pays as `CardOnFile` without its security code.")
+@suite.probe(Feature.ONE_TAP, "A stored card pays as `CardOnFile` without its security code.")
 def one_tap(run: Run) -> str:
     return card_checks.one_tap(run, card_checks.save(run, "save", card()))
 

@@ -15,7 +15,7 @@ from orders.handlers.braintree.outcomes import charge_outcome
 from orders.handlers.braintree.vault import global_ids_of
 from orders.handlers.payment_forms import CardForm
 from orders.management.provider_check.attempts import Attempt
-from orders.management.provider_check.browser import pay_on_page
+from orders.management.provider_check.browser import approve_saved, pay_on_page, require_browser
 from orders.management.provider_check.probes import (
     Feature,
     NotCheckable,
@@ -119,19 +119,28 @@ def deleted_card(run: Run) -> str:
     return "Deleted twice, and then unusable."
 
 
+@suite.probe(
+    Feature.ONE_TAP,
+    "A saved card pays without its security code. With 3-D Secure, a client token takes the"
+    " customer's GraphQL ID, and the verified nonce still names that customer.",
+    Stage.BROWSER,
+)
+def one_tap(run: Run) -> str:
+    if "one_tap" not in run.attempts:
+        if sandbox.has_3ds(run):
+            require_browser(run)
+        # Each command removes the cards that it saved, so `--resume` needs a new one.
+        saving = run.given(run.charge(f"tap_card:{run.row.version}", saves=True))
+        approve_saved(run, "one_tap", run.saved_method(saving))
+    return f"Charged again as {run.succeeded(run.charge('one_tap')).outcome.reference}."
+
+
 suite.not_checkable(
     "vaulted_nonce",
     Feature.THREE_D_SECURE,
     "A nonce made from a vaulted card names its customer, which exempts off-session charges from"
     " `require_three_d_secure`.",
     "The check cannot create such a nonce.",
-)
-suite.not_checkable(
-    "one_tap",
-    Feature.SAVED_METHODS,
-    "A client token takes a customer's GraphQL ID, and the saved card's nonce still names that"
-    " customer after 3-D Secure.",
-    "The check cannot create such a nonce. Approve a test order with one tap.",
 )
 
 

@@ -64,11 +64,6 @@ def vault_id_at_authorize(run: Run) -> str:
     return f"Authorised as {charge.outcome.reference}."
 
 
-@suite.probe(SAVED, "A saved wallet pays as customer-initiated without a redirect.", Stage.BROWSER)
-def one_tap(run: Run) -> str:
-    return f"Charged as {_reuse(run, 'one_tap', capture=True, is_present=True).outcome.reference}."
-
-
 @suite.probe(
     SAVED, "A deleted token is refused, and can be told from a missing permission.", Stage.BROWSER
 )
@@ -115,9 +110,9 @@ def _without_response(run: Run) -> SavingCharge:
     )
 
 
-def _reuse(run: Run, name: str, *, capture: bool, is_present: bool = False) -> Attempt:
+def _reuse(run: Run, name: str, *, capture: bool) -> Attempt:
     """Charge the saved wallet. A rejected field is a Sarvex bug; a missing permission is not."""
-    charge = run.charge_saved(name, _wallet(run), capture=capture, is_present=is_present)
+    charge = run.charge_saved(name, _wallet(run), capture=capture)
     error = charge.outcome.response
     is_rejected = error.get("issue") in saved_orders.REJECTED_ISSUES - {NOT_ENABLED}
     if is_rejected or error.get("status") in (400, 404):

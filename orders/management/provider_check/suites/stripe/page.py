@@ -14,6 +14,7 @@ from orders.handlers.payment_forms import CardForm, TokenRejected, Visit
 from orders.handlers.stripe.form import NO_CHALLENGE
 from orders.handlers.vaults import SavedMethod
 from orders.management.provider_check import browser
+from orders.management.provider_check.attempts import Attempt
 from orders.management.provider_check.probes import (
     Contradicted,
     Feature,
@@ -30,6 +31,8 @@ from orders.management.provider_check.suites.stripe.api import call
 
 CHALLENGED = "pm_card_threeDSecure2Required"
 NEEDS_CHALLENGE = {"needs_challenge": True}
+DEVICE_WALLETS = {"apple_pay": "Apple Pay", "google_pay": "Google Pay"}
+LINK = {"link": "Link"}
 
 suite = Suite()
 
@@ -65,25 +68,28 @@ def card_fields(run: Run) -> str:
     Stage.BROWSER,
 )
 def page_wallet(run: Run) -> str:
-    return _pay_with_wallet(run, "Apple Pay or Google Pay", "apple_pay", "google_pay")
+    return f"Charged as {_pay_with_wallet(run, 'apple_pay', DEVICE_WALLETS).outcome.reference}."
 
 
 @suite.probe(
-    Feature.WALLETS,
+    Feature.LINK,
     "On the page, Link returns a new card that keeps the visit's id.",
     Stage.BROWSER,
 )
 def page_link(run: Run) -> str:
-    return _pay_with_wallet(run, "Link", "link")
+    return f"Charged as {_pay_with_wallet(run, 'link', LINK).outcome.reference}."
 
 
-def _pay_with_wallet(run: Run, label: str, *wallets: str) -> str:
+def _pay_with_wallet(
+    run: Run, name: str, wallets: dict[str, str], *, saves: bool = False
+) -> Attempt:
+    label = " or ".join(wallets.values())
     setup = "turn it on at Stripe, and add Sarvex's HTTPS host to your payment method domains"
-    instruction = f"Pay with {label}. If it is missing, {setup}."
-    outcome = run.succeeded(browser.pay_on_page(run, wallets[0], instruction)).outcome
-    if (wallet := outcome.payment_method.get("wallet")) not in wallets:
+    instruction = f"Pay with a card in {label}. If it is missing, {setup}."
+    charge = run.succeeded(browser.pay_on_page(run, name, instruction, saves=saves))
+    if charge.outcome.payment_method.get("wallet") not in wallets:
         raise NotEnabled(f"The payment did not use {label}. To offer it, {setup}.")
-    return f"Charged as {outcome.reference}, with {wallet}."
+    return charge
 
 
 @suite.probe(Feature.THREE_D_SECURE, "A PaymentMethod says if its card lacks 3-D Secure.")
@@ -155,7 +161,7 @@ def saved_card(run: Run) -> str:
     return card_checks.reuse(run, "reuse", _save(run, "save"))
 
 
-@suite.probe(Feature.SAVED_METHODS, "A saved card pays on session without its security code.")
+@suite.probe(Feature.ONE_TAP, "A saved card pays on session without its security code.")
 def one_tap(run: Run) -> str:
     return card_checks.one_tap(run, _save(run, "save"))
 
@@ -183,6 +189,26 @@ def off_session_refusal(run: Run) -> str:
 )
 def saved_on_page(run: Run) -> str:
     return card_checks.challenged_save(run, "4000 0025 0000 3155, with any future date and code")
+
+
+@suite.probe(
+    Feature.WALLET_BUDGETS,
+    "A payment with Apple Pay or Google Pay saves a card, which then pays off session.",
+    Stage.BROWSER,
+)
+def saved_wallet(run: Run) -> str:
+    charge = _pay_with_wallet(run, "wallet_save", DEVICE_WALLETS, saves=True)
+    return card_checks.reuse(run, "wallet_reuse", run.saved_method(charge))
+
+
+@suite.probe(
+    Feature.LINK_BUDGETS,
+    "A payment with a card in Link saves it, and it then pays off session.",
+    Stage.BROWSER,
+)
+def saved_link(run: Run) -> str:
+    charge = _pay_with_wallet(run, "link_save", LINK, saves=True)
+    return card_checks.reuse(run, "link_reuse", run.saved_method(charge))
 
 
 def _save(run: Run, name: str) -> SavedMethod:
