@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterable
 from datetime import timedelta
 from functools import partial
@@ -20,7 +21,7 @@ from orders.management.provider_check.run import Run
 from orders.management.provider_check.steps import ProviderCheck, Status, Step
 from orders.management.provider_check.suites import suite_of
 from orders.management.provider_check.tokens import MissingTokens, find_tokens, sandbox_account
-from orders.merchants.probe_results import account_digest
+from orders.merchants.probe_results import Verdict, account_digest
 from orders.models import Merchant, ProbeRun, ProviderCredential
 
 DEFAULT_AMOUNT = 1000
@@ -29,6 +30,7 @@ SHOP_PAY_WARNING = (
     " stored environment. Unless Shopify Payments is in test mode, this check moves real money."
 )
 PROBE_OPTIONS = ("probes", "browser", "resume", "only", "report", "transcript")
+RUNNING = "Running the probes, which can take a few minutes. --verbosity 2 lists each one."
 ROW = "{:<10} {:<14} {:<30} {}"
 
 
@@ -38,6 +40,8 @@ class Command(SarvexCommand):
         " account, and print each result. Refuses live credentials and creates no orders. Exits"
         " with an error if a step fails or cannot be confirmed. With --probes, check each of"
         " Sarvex's assumptions about the provider, and report which features are safe to use."
+        " Pending probes do not fail a new run, but --resume and --only exit with status 1 until"
+        " their probes have a result."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -116,7 +120,7 @@ class Command(SarvexCommand):
             run = self._open_run(
                 merchant, handler, options | {"amount": amount, "currency": currency}
             )
-            self._probe(run, options["only"], options["transcript"])
+            self._probe(run, options)
             return
         self.stderr.write("This is the short check. Before you go live, run it with --probes.")
         sandbox = sandbox_account(merchant, handler.name)
@@ -157,31 +161,49 @@ class Command(SarvexCommand):
         amount, currency = options["amount"], options["currency"]
         return run_of(row=runner.start(merchant, handler, amount=amount, currency=currency))
 
-    def _probe(self, run: Run, only: list[str], transcript: Path | None) -> None:
-        self.stdout.write(report.HEADING)
+    def _probe(self, run: Run, options: dict[str, Any]) -> None:
+        is_detailed = options["verbosity"] > 1 or bool(options["only"])
+        self.stdout.write(report.HEADING if is_detailed else RUNNING)
         results = []
+        # Probes provoke errors on purpose, which handlers log as information.
+        logging.disable(logging.NOTSET if is_detailed else logging.INFO)
         try:
-            for result in runner.run_probes(run, only):
-                self.stdout.write("\n".join(report.result_lines(result)))
+            for result in runner.run_probes(run, options["only"]):
+                if is_detailed:
+                    self.stdout.write("\n".join(report.result_lines(result)))
                 results.append(result)
         finally:
-            real_payments = runner.reverse_real_payments(run)
-            is_clean = self._clean_up(run)
-        self.stdout.write("\n".join(report.summary_lines(run.row)))
-        problems = [*real_payments, *report.problems(results)]
-        if not is_clean:
-            problems.append("A saved method may remain. --resume tries to remove it again.")
-        path = transcript or Path(f"check-{run.merchant.id}-{run.handler.name}.json")
+            logging.disable(logging.NOTSET)
+            errors = runner.reverse_real_payments(run)
+            if not self._clean_up(run):
+                errors.append("A saved method may remain. --resume tries to remove it again.")
+        if not is_detailed:
+            self._write(report.unconfirmed_lines(results))
+        self._write(report.summary_lines(run.row, is_detailed=is_detailed))
+        errors += self._write_transcript(run.row, options["transcript"])
+        errors += report.problems(list(filter(report.is_failure, results)))
+        self._write(report.verdict_lines(run.row, has_failed=bool(errors)))
+        if errors:
+            raise CommandError("\n".join(errors))
+        # A new run is expected to leave probes for the later stages, but not to prove nothing.
+        has_evidence = any(result.verdict == Verdict.AGREES for result in results)
+        must_finish = options["resume"] or options["only"] or not has_evidence
+        if must_finish and (missing := report.problems(results)):
+            raise report.Incomplete(" ".join(missing))
+
+    def _write(self, lines: Iterable[str]) -> None:
+        for line in lines:
+            self.stdout.write(line)
+
+    def _write_transcript(self, row: ProbeRun, path: Path | None) -> list[str]:
+        """Return the errors."""
+        path = path or Path(f"check-{row.merchant_id}-{row.handler}.json")
         try:
-            path.write_bytes(report.transcript(run.row))
+            path.write_bytes(report.transcript(row))
         except OSError as error:
-            problems.append(
-                f"Cannot write {path}: {error.strerror}. Use --resume --transcript FILE."
-            )
-        else:
-            self.stdout.write(f"\nRedacted transcript for a bug report: {path}")
-        if problems:
-            raise CommandError("\n".join(problems))
+            return [f"Cannot write {path}: {error.strerror}. Use --resume --transcript FILE."]
+        self.stdout.write(f"\nEvery probe's result, with a redacted transcript: {path}")
+        return []
 
     def _clean_up(self, run: Run) -> bool:
         customers = runner.clean_up(run)
@@ -216,7 +238,7 @@ class Command(SarvexCommand):
                 f"{merchant.id}/events on this installation, or raise --wait."
             )
         if problems:
-            raise CommandError(" ".join(problems))
+            raise (CommandError if failed else report.Incomplete)(" ".join(problems))
 
 
 def _validate_probe_options(handler: Handler, options: dict[str, Any]) -> None:

@@ -29,7 +29,7 @@ from orders.management.provider_check.purchase import Purchase
 T = TypeVar("T")
 
 POLL_INTERVAL = 0.5  # seconds
-PROGRESS_INTERVAL = 5.0  # seconds
+PROGRESS_DELAY, PROGRESS_INTERVAL = 2.0, 30.0  # seconds
 ID_LENGTH = len("op_") + 32
 NO_RESPONSE = Outcome(result=Result.UNKNOWN)
 
@@ -166,7 +166,7 @@ def poll(
     max_delay: float = 60,
 ) -> T | None:
     """Return the first true value of `find`, or None after the timeout."""
-    started, reported = monotonic(), -PROGRESS_INTERVAL
+    started, reported = monotonic(), PROGRESS_DELAY - PROGRESS_INTERVAL
     while not (found := find()):
         elapsed = monotonic() - started
         remaining = timeout.total_seconds() - elapsed
