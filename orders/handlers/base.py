@@ -35,6 +35,8 @@ PAYMENT_METHOD_UNUSABLE = "payment_method_unusable"
 AMOUNT_NOT_ALLOWED = "amount_not_allowed"
 # `DECLINED`: the buyer must correct the shipping address.
 ADDRESS_INVALID = "shipping_address_invalid"
+# A `decline_code`, with `misconfigured`: the account takes no saved card without its security code.
+SECURITY_CODE_REQUIRED = "security_code_required"
 # `DECLINED`: the provider created the payment but never attempted it. Held for `key_window`.
 NOT_CONFIRMED = "payment_not_confirmed"
 # `DECLINED`: the authorisation was released or expired before the capture.

@@ -20,7 +20,7 @@ from orders.mails import budget_notices, card_notices, order_notices, payment_no
 from orders.mails.approval_notices import approval_requested
 from orders.mails.batches import can_lead_batch, write_batch
 from orders.mails.buyer_mails import awaits_store, buyer_mail, buyer_recipients, store_emails_buyer
-from orders.mails.credential_notices import credentials_failed
+from orders.mails.credential_notices import charge_misconfigured
 from orders.mails.held_payments import held_payment
 from orders.mails.notices import manager_emails
 from orders.mails.order_facts import awaits_number, lock_unchanged, read_orders
@@ -67,8 +67,7 @@ def _write_single(event: OutboxEvent) -> None:
     elif kind == Kind.HELD_PAYMENT:
         write(held_payment(event))
     elif kind == Kind.MISSING_CREDENTIALS:
-        charge = Operation.objects.get(id=event.payload["operation_id"])
-        write(credentials_failed(charge.merchant, charge.handler, charge.error_message))
+        write(charge_misconfigured(Operation.objects.get(id=event.payload["operation_id"])))
     else:
         [order] = read_orders([event.payload["order_id"]]).values()
         _write_unless_stale(order, _order_mail(event, order))

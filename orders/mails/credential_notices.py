@@ -12,6 +12,7 @@ from django.urls import reverse
 from idempotency.rows import Rows, write
 from orders.clock import database_now
 from orders.core import locks
+from orders.core.buyers import rejected_taps
 from orders.handlers.payment_forms import FormUnavailable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
 from orders.mails.notice_content import notice_content
@@ -29,6 +30,22 @@ def credentials_failed(merchant: Merchant, handler: str, reason: str) -> Rows:
     ]
     subject = f"A purchase failed: check your {provider} setup"
     return _daily(merchant, f"credentials:{merchant.id}:{handler}", subject, paragraphs)
+
+
+def charge_misconfigured(charge: Operation) -> Rows:
+    if not rejected_taps.stops_all_taps(charge):
+        return credentials_failed(charge.merchant, charge.handler, charge.error_message)
+    provider = label_of(charge.handler)
+    remedy = (
+        "Buyers now get the usual payment form instead. Once the account is fixed, save your"
+        f" {provider} credentials again under Setup, even if they have not changed. Otherwise,"
+        f" Sarvex offers one-tap approval again in {rejected_taps.RETRY_AFTER.days} days."
+    )
+    summary = "A buyer's one-tap approval failed, and nothing was charged."
+    paragraphs = [summary, charge.error_message, remedy]
+    subject = f"One-tap approval is off: check your {provider} setup"
+    cause = f"tap:{charge.merchant_id}:{charge.handler}"
+    return _daily(charge.merchant, cause, subject, paragraphs)
 
 
 def mode_differs(charge: Operation, detail: str) -> Rows:

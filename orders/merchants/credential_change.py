@@ -7,6 +7,8 @@ from copy import copy
 from dataclasses import dataclass, field
 from datetime import datetime
 
+from django.db.models.functions import Now
+
 from orders.handlers.base import CredentialsRefused, Handler, KeyCheck
 from orders.handlers.registry import handler_for, label_of
 from orders.mails.security_notices import notify_managers
@@ -117,6 +119,8 @@ class CredentialChange:
             raise ConcurrentKeyChange("the key was changed by another user; try again")
         if self.fields:
             write_row(merchant_id, handler, self._new.sealed)
+        else:  # saving them again ends the account's rejections of one-tap approvals
+            ProviderCredential.objects.filter(id=self._stored.id).update(updated_at=Now())
 
     def notify(self, accounts: Accounts | None, *, actor: str, now: datetime) -> None:
         """Email the managers which fields were stored, and which account now gets the money."""

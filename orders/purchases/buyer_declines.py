@@ -52,6 +52,7 @@ _CODES_BY_REASON = CODES_BY_BUYER_MESSAGE | {
     gettext_noop("The payment did not reach the payment provider."): (base.Result.NOT_SENT.value,),
 }
 REASONS = {code: reason for reason, codes in _CODES_BY_REASON.items() for code in codes}
+NO_TAP = gettext_noop("One-tap approval is unavailable, so enter your payment details instead.")
 
 
 def decline_text(code: str, *, is_card: bool = True) -> str:
@@ -71,7 +72,8 @@ def failure_text(charge: Operation) -> str:
     if charge.error_code == base.SETTLED_MANUALLY and charge.mismatch_amount is None:
         return _("A manual check found no charge at the payment provider.")
     if charge.misconfigured:
-        return _("The shop's payment setup is not working.")
+        is_tap = charge.uses_saved_method and not charge.is_budget_purchase
+        return _(NO_TAP) if is_tap else _("The shop's payment setup is not working.")
     code = charge.error_code if charge.error_code in REASONS else charge.decline_code
     if code in REASONS or code == GENERIC_CODE or charge.error_code == "card_declined":
         return decline_text(code, is_card=is_card)

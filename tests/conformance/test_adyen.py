@@ -71,6 +71,7 @@ def use_every_call(shop):
     for method in ("google_pay", "apple_pay"):
         payment = {"handler": "adyen", "token": shop.token(method=method), "method": method}
         shop.complete(shop.checkout(), new_key(), payment=payment)
+    adyen.configure(skips_cvc=True)
     for card in (adyen.act("store_card", shopper="ada")["token"], "UNKNOWN"):
         shop.complete(shop.checkout(provider_customers={"adyen": "ada"}), new_key(), card)
     sale, captured, voided, expired = shop.buy(), *(shop.buy(capture="manual") for _ in range(3))

@@ -13,13 +13,8 @@ from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.shops.shop import open_shop
 
 
-@pytest.mark.parametrize("handler", ["adyen", "braintree"])
-def test_one_tap_leads_through_3d_secure(buyer, handler):
-    shop, page = stocked(open_shop("acme", handlers=(handler,))), buyer.page
-    assistant, response = Assistant.of(shop), HttpResponse()
-    assistant.grant("20", "challenge_later")
-    if handler == "adyen":
-        shop.provider().configure(needs_browser_info=True)
+def open_link(buyer, assistant):
+    page, response = buyer.page, HttpResponse()
     start_session(response, assistant.connection.buyer)
     [session] = response.cookies.values()
     cookie = {"name": session.key, "value": session.value, "sameSite": session["samesite"]}
@@ -27,8 +22,18 @@ def test_one_tap_leads_through_3d_secure(buyer, handler):
     cart = assistant.cart(shipping_address=ELSEWHERE)
     link = buyer_url(cart, actor=assistant.connection.actor, base_url=buyer.url)
     page.goto(f'data:text/html,<a href="{link}">Open</a>')
-
     page.get_by_role("link").click()
+
+
+@pytest.mark.parametrize("handler", ["adyen", "braintree"])
+def test_one_tap_leads_through_3d_secure(buyer, handler):
+    shop = stocked(open_shop("acme", handlers=(handler,)))
+    assistant = Assistant.of(shop)
+    assistant.grant("20", "challenge_later")
+    if handler == "adyen":
+        shop.provider().configure(needs_browser_info=True, skips_cvc=True)
+
+    open_link(buyer, assistant)
     buyer.see("Visa ending in")
     buyer.examine()
     buyer.press(re.compile("^Pay "))
@@ -36,3 +41,15 @@ def test_one_tap_leads_through_3d_secure(buyer, handler):
 
     buyer.see("Order confirmed")
     assert len(shop.orders()) == 2
+
+
+def test_a_tap_that_the_account_rejects_gives_way_to_the_card_fields(buyer):
+    assistant = Assistant.of(stocked(open_shop("acme", handlers=("adyen",))))
+    assistant.grant("20")
+
+    open_link(buyer, assistant)
+    buyer.press(re.compile("^Pay "))
+
+    buyer.see("One-tap approval is unavailable")
+    buyer.see("Card number")
+    buyer.examine()

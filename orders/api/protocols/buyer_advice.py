@@ -45,10 +45,7 @@ PAY_ON_PAGE = (
 WITHOUT_TOKEN = f"If you have no payment token, the buyer can {PAY_ON_PAGE}"
 ALTERNATIVE = f"The buyer can also {PAY_ON_PAGE}"
 BUY_AGAIN = f"Tell the buyer. Only if they want a second order, they can {PAY_ON_PAGE}"
-ONE_TAP = (
-    "Signed in there, they can approve this order with one tap on their saved method, or in Apple"
-    " Pay if they saved that."
-)
+ONE_TAP = "Signed in there, they can approve this order, with one tap if their saved card is shown."
 MESSAGES = {NO_TOKEN: WITHOUT_TOKEN, RepeatedPurchase.code: BUY_AGAIN}
 NO_FORM = "The buyer's page cannot take payments for this merchant, so you need a payment token."
 

@@ -7,11 +7,11 @@ from typing import Any
 
 from orders.handlers.adyen import cards
 from orders.handlers.adyen.client import NO_ACQUIRER, Client
-from orders.handlers.adyen.tokens import STORED_ID_FORMAT
+from orders.handlers.adyen.tokens import STORED_ID, STORED_ID_FORMAT, payment_fields
 from orders.handlers.base import ChargeRequest, Outcome, Result
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
 
-NOT_ENABLED = "107"
+NOT_ENABLED, NO_SECURITY_CODE = "107", "14_029"
 NOT_STORED = ("800", "803")  # the shopper has no stored card, or not this one
 GONE = Outcome(
     result=Result.DECLINED,
@@ -23,6 +23,15 @@ CANNOT_SAVE = Outcome(
     result=Result.DECLINED,
     code="saving_not_enabled",
     message="The shop cannot save cards. Pay without saving your card.",
+)
+NEEDS_SECURITY_CODE = Outcome(
+    result=Result.NOT_SENT,
+    code="misconfigured",
+    message=(
+        f"The shop's Adyen account requires a security code for stored cards ({NO_SECURITY_CODE})."
+        " The shop can ask Adyen Support to waive it (SkipCvCForOneClick)."
+    ),
+    misconfigured=True,
 )
 
 
@@ -71,6 +80,8 @@ def explain(error: Outcome, request: ChargeRequest) -> Outcome:
     """Return a charge's error, in the buyer's terms if it is about saving or the saved card."""
     if request.is_saved_method and _is_not_stored(error):
         return replace(GONE, response=error.response)
+    if _lacks_security_code(error) and STORED_ID in payment_fields(request)["paymentMethod"]:
+        return replace(NEEDS_SECURITY_CODE, response=error.response)
     if request.is_saved_method and _is_setup_error(error):
         return replace(error, misconfigured=True)
     had_no_effect = error.result is not Result.UNKNOWN
@@ -81,6 +92,10 @@ def explain(error: Outcome, request: ChargeRequest) -> Outcome:
 
 def _is_not_stored(error: Outcome) -> bool:
     return error.result is Result.DECLINED and error.response.get("error_code") in NOT_STORED
+
+
+def _lacks_security_code(error: Outcome) -> bool:
+    return error.result is Result.DECLINED and error.response.get("error_code") == NO_SECURITY_CODE
 
 
 def _is_setup_error(error: Outcome) -> bool:

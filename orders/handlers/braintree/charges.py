@@ -12,6 +12,7 @@ from orders.handlers.base import (
     AMOUNT_NOT_ALLOWED,
     PAYMENT_METHOD_UNKNOWN,
     PAYMENT_METHOD_UNUSABLE,
+    SECURITY_CODE_REQUIRED,
     ChargeRequest,
     Outcome,
     Result,
@@ -30,6 +31,7 @@ NONCE = re.compile(r"[A-Za-z0-9_-]{1,255}")
 # "paymentmethod_" in base64. A vaulted card could be charged twice, or by another buyer's agent.
 VAULTED = "cGF5bWVudG1ldGhvZF"
 DUPLICATE = errors.unknown("duplicate", "Braintree rejected the charge as a duplicate.")
+CVV_RULES = ("CVV", "AVS_AND_CVV")  # reasons for a gateway rejection
 
 
 def prepare(client: Client, request: ChargeRequest, accounts: Mapping[str, str]) -> str | Outcome:
@@ -100,6 +102,20 @@ def look_up_charge(client: Client, request: LookUpRequest) -> Outcome:
     if transaction.metadata.operation not in ("", request.operation_id):
         return OTHER_TRANSACTION
     return _outcome(client, [transaction])
+
+
+def explain_saved(outcome: Outcome) -> Outcome:
+    """A saved card is sent without its security code, so a CVV rejection is the account's rule."""
+    if outcome.result is not Result.DECLINED or outcome.response.get("reason") not in CVV_RULES:
+        return outcome
+    return replace(
+        outcome,
+        code=PAYMENT_METHOD_UNUSABLE,
+        decline_code=SECURITY_CODE_REQUIRED,
+        message="The shop's Braintree account requires a security code for saved cards. The shop"
+        " can exempt vaulted cards from its CVV rules.",
+        misconfigured=True,
+    )
 
 
 def _vault_fields(request: ChargeRequest) -> Node:

@@ -84,7 +84,8 @@ class BraintreeForm(CardForm):
         except READ_ERRORS as error:
             raise _unavailable(error) from None
         if client.requires_3ds and not has_3ds:
-            raise FormUnavailable("3-D Secure is required, but the merchant account lacks it.")
+            message = "3-D Secure is required, but the merchant account lacks it."
+            raise FormUnavailable(message, misconfigured=True)
         host = self.simulator or SCRIPT_HOST
         components = (*COMPONENTS, "three-d-secure") if has_3ds else COMPONENTS
         return CardFields(

@@ -96,7 +96,8 @@ class BraintreeHandler(HttpHandler):
         """Charge or authorise a nonce or a saved card."""
         if not self.secrets:
             return self.no_credentials
-        return charges.charge(self._client(), request, merchant_accounts(self.secrets))
+        outcome = charges.charge(self._client(), request, merchant_accounts(self.secrets))
+        return charges.explain_saved(outcome) if request.is_saved_method else outcome
 
     def payment_form(self, public: Mapping[str, str]) -> BraintreeForm | None:
         """Return Hosted Fields, which need no public key."""
@@ -122,7 +123,8 @@ class BraintreeHandler(HttpHandler):
 
     def look_up_charge(self, request: LookUpRequest) -> Outcome:
         """Find a charge's outcome."""
-        return self._look_up(charges.look_up_charge, request)
+        outcome = self._look_up(charges.look_up_charge, request)
+        return charges.explain_saved(outcome) if request.is_saved_method else outcome
 
     def look_up_capture(self, request: LookUpRequest) -> Outcome:
         """Find a capture's outcome."""

@@ -52,6 +52,7 @@ class AdyenSimulator(Simulator):
         "manual_capture": False,  # the account's capture setting, which a request can override
         "test_mode": True,
         "recurring": True,  # the account and its API credential may store cards
+        "skips_cvc": False,  # `CardOnFile` needs no security code, which Adyen enables on request
         # Adyen's documentation leaves these three open.
         "needs_browser_info": False,  # a challenge without it is rejected
         "needs_details": True,  # only `/payments/details` authorises after a challenge

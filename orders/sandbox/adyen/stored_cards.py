@@ -49,10 +49,11 @@ def behaviour_of(account: Account, body: dict[str, Any]) -> str:
     card_id = body["paymentMethod"]["storedPaymentMethodId"]
     behaviour = str(_find(account, card_id, body.get("shopperReference"))["behaviour"])
     _check_model(body)
-    is_unattended = (
-        body.get("shopperInteraction") == "ContAuth"
-        and body["recurringProcessingModel"] != "CardOnFile"
-    )
+    is_card_on_file = body["recurringProcessingModel"] == "CardOnFile"
+    has_code = "encryptedSecurityCode" in body["paymentMethod"]
+    if is_card_on_file and not (has_code or account.options["skips_cvc"]):
+        raise wire.invalid("14_029", "Required field 'cvc' is not provided.")
+    is_unattended = body.get("shopperInteraction") == "ContAuth" and not is_card_on_file
     if behaviour == "authentication_required" and not is_unattended:
         return "challenge"
     return "succeed" if behaviour == "challenge" and is_unattended else behaviour

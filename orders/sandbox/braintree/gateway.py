@@ -53,8 +53,9 @@ def sale(
         move(account, transaction, "GATEWAY_REJECTED", reason="THREE_D_SECURE")
     elif behaviour == "challenge" and not authenticated:
         move(account, transaction, "PROCESSOR_DECLINED", code="2099")
-    elif behaviour == "fraud":
-        move(account, transaction, "GATEWAY_REJECTED", reason="FRAUD")
+    elif behaviour == "fraud" or (vaulted and account.options["vault_needs_cvv"]):
+        reason = "FRAUD" if behaviour == "fraud" else "CVV"
+        move(account, transaction, "GATEWAY_REJECTED", reason=reason)
     elif code := account.options.get("decline_code") or DECLINE_CODES.get(behaviour):
         move(account, transaction, "PROCESSOR_DECLINED", code=code)
     elif card.get("declines_by_amount") and 2000 <= Decimal(details["amount"]) < 3000:

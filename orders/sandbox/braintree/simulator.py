@@ -64,6 +64,7 @@ class BraintreeSimulator(Simulator):
         "three_d_secure": True,
         # The account's AVS rules need a postal code.
         "postal_code": False,
+        "vault_needs_cvv": False,  # the account's CVV rules also apply to vaulted cards
         # Braintree documents `createdAt` only for vaulted payment methods.
         "nonce_times": True,
         # Braintree documents a transaction's `paymentMethod` only for cards vaulted before it.

@@ -10,6 +10,7 @@ from tests.orders.mails.test_buyer_updates import new_mails
 from tests.orders.mails.test_notices import add_email
 from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.protocols.entry_points import ENTRY_POINTS
+from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.buyers.buyer import Tab, add_public_keys
 from tests.support.shops.shop import new_key, open_shop
 from tests.support.shops.stores import add_product, open_cart
@@ -78,6 +79,19 @@ def test_missing_credentials_are_reported_once_a_day(acme, mails, protocol):
     [mail] = new_mails(acme, mails, manager)
     assert mail.startswith("A purchase failed: check your Stripe setup")
     assert "https://sarvex.example.com/orders/setup" in mail
+
+
+def test_a_tap_that_the_account_rejects_is_reported_with_its_remedy(mails, stripe):
+    shop = stocked(open_shop("acme", handlers=("adyen",)))
+    assistant, manager = Assistant.of(shop), manager_of(shop)
+    assistant.grant("20")
+    new_mails(shop, mails, manager)
+
+    assistant.tab(assistant.cart(), saved=True).pay()
+
+    [mail] = new_mails(shop, mails, manager)
+    assert mail.startswith("One-tap approval is off: check your Adyen setup")
+    assert all(text in mail for text in ("14_029", "SkipCvCForOneClick", "credentials again"))
 
 
 def test_credentials_that_the_buyers_page_finds_rejected_are_reported(mails, stripe):

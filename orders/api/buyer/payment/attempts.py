@@ -215,7 +215,7 @@ def _saved_payment(
     """Return the payment that a budget's owner approves. The completion checks it again."""
     if not is_signed_in(purchase, attempt):
         raise BudgetInvalid(_(SIGN_IN_AGAIN))
-    consent, merchant_id = purchase.saved_method, purchase.checkout.merchant_id
+    consent, merchant_id = purchase.tap, purchase.checkout.merchant_id
     if consent is None or consent.id != attempt.get("consent"):
         raise _method_changed()
     check_ip_decline_limit(merchant_id, page.browser.ip_address)

@@ -27,7 +27,7 @@ from orders.mails.credential_notices import notifying_if_rejected
 
 def approval_context(purchase: OpenPurchase, methods: dict[str, str]) -> dict[str, Any]:
     """Say why the buyer is here, and add the saved method to `methods` for its owner."""
-    consent = purchase.saved_method
+    consent = purchase.tap
     context: dict[str, Any] = {"budget_reasons": budget_reasons(purchase)}
     if consent and purchase.account_id:
         label = saved_method_name(consent.payment_method)
@@ -38,8 +38,8 @@ def approval_context(purchase: OpenPurchase, methods: dict[str, str]) -> dict[st
 
 
 def tap_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
-    """Return the saved method's form, or nothing if the page shows another method."""
-    checkout, consent = purchase.checkout, purchase.saved_method
+    """Return the saved method's form, or nothing if the page shows another method instead."""
+    checkout, consent = purchase.checkout, purchase.tap
     if not (consent and purchase.account_id and _is_chosen(request, purchase)):
         return {}
     book, address = read_book(purchase.account_id), checkout.shipping_address
@@ -60,7 +60,8 @@ def tap_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) ->
         ):
             fields = purchase.forms[consent.handler].saved_fields(visit)
     except (FormUnavailable, ServiceUnavailable) as error:
-        return context | {"notice": message_for(error)}
+        notice = message_for(error)  # also logs it
+        return context | {"notice": notice} if request.GET.get("method") else {}
     if fields:
         context |= fields_context(fields, {})
     total = local_amount(checkout.amount_total, checkout.currency)

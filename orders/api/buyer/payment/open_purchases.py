@@ -24,6 +24,7 @@ from orders.checkouts.terms import default_mandate
 from orders.core.access import Principal
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.buyers.connection_buyers import buyer_id_of
+from orders.core.buyers.rejected_taps import is_tap_stopped
 from orders.core.charge_details import Payment, order_details, shipping_details
 from orders.core.rules.checkout_rules import require_supported_payment
 from orders.core.spending.mandate_requirement import is_required
@@ -82,11 +83,19 @@ class OpenPurchase:
 
     @cached_property
     def saved_method(self) -> Consent | None:
-        """The consent whose method its buyer can pay with here, once they are signed in."""
+        """The consent whose method is usable, at one of the page's providers."""
         consent = self.approval.consent if self.approval else None
         if consent is None or consent.handler not in self.forms:
             return None
         return consent if is_approvable(consent, self.checkout.merchant) else None
+
+    @cached_property
+    def tap(self) -> Consent | None:
+        """The consent whose method its buyer can pay with here, once they are signed in."""
+        consent = self.saved_method
+        if consent is None or is_tap_stopped(consent, self.checkout.merchant_id):
+            return None
+        return consent
 
     @property
     def account_id(self) -> str:

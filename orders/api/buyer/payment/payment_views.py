@@ -35,10 +35,13 @@ from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.guest_carts import current_link
 from orders.checkouts.offers import PriceChanged
 from orders.checkouts.repeats import RepeatedPurchase
+from orders.core.charge_details import SAVED
+from orders.core.purchase_status.labels import NO_MONEY_TAKEN
 from orders.core.rate_counters import RATE_LIMITED, Limit, RateCounter
 from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
 from orders.errors import ServiceError, ServiceUnavailable
 from orders.handlers.payment_forms import RedirectForm
+from orders.purchases.buyer_declines import NO_TAP
 
 # For one checkout. Each request can reach a provider or the store.
 REQUEST_LIMIT = Limit(120, 60)
@@ -129,6 +132,8 @@ def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
             result = _complete(request, purchase, ticket, attempt)
     except EXPECTED_ERRORS as error:
         result = _after_error(request, purchase, ticket, error, method)
+    if result.error and method == SAVED and _lacks_tap(ticket):
+        result = Next(_page_url(ticket, notice=f"{_(NO_TAP)} {_(NO_MONEY_TAKEN)}"))
     return _json(result)
 
 
@@ -182,6 +187,12 @@ def _after_error(
     if isinstance(error, AmountChanged | OutOfStock | CheckoutNotReady | RepeatedPurchase):
         return Next(_page_url(ticket, method=method, notice=message_for(error)))
     return Next(error=message_for(error))
+
+
+def _lacks_tap(ticket: Ticket) -> bool:
+    """Whether the purchase is still open, and its page now leaves out a usable saved method."""
+    current = read_open_purchase(ticket.link, now=timezone.now())
+    return bool(current and current.saved_method and not current.tap)
 
 
 def _page_url(ticket: Ticket, *, notice: str = "", **choices: str) -> str:

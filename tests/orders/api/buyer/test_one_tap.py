@@ -37,6 +37,8 @@ def test_pays_outside_the_budget_and_records_the_approval(stripe, handler):
     consent, cart = assistant.grant("20"), assistant.cart()
     if handler == "braintree":
         shop.provider().configure(three_d_secure=False)
+    if handler == "adyen":
+        shop.provider().configure(skips_cvc=True)
     assert "one tap" in assistant.pay_saved(cart)["next_step"]
     tab = assistant.tab(cart, saved=True)
     assert "can still spend this month. Available: 20.00 USD." in tab.text

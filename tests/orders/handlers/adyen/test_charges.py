@@ -61,6 +61,7 @@ class TestTokens:
     def test_a_stored_card_is_charged_only_for_the_checkouts_customer(self, shop):
         card = shop.provider().act("store_card", shopper="ada")["token"]
         claiming = json.dumps({"storedPaymentMethodId": card, "shopperReference": "ada"})
+        shop.provider().configure(skips_cvc=True)
 
         assert pay(shop, claiming).status == 400
         assert pay(shop, claiming, provider_customers={"adyen": "eve"}).status == 400
