@@ -112,6 +112,8 @@ class PaymentForm(ABC):
     # Whether `check_token` rejects every token that was not created for this visit. If it does
     # not, the payment is subject to the mandate of the link's agent, who may have sent the token.
     verifies_entry: bool = False
+    # Whether a signed-in buyer can pay with their saved method. If not, they get the usual form.
+    offers_tap: bool = True
 
     @abstractmethod
     def check_token(self, token: str, visit: Visit) -> None:

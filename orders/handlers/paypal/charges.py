@@ -72,8 +72,10 @@ def prepare_saved(client: Client, request: ChargeRequest) -> str | Outcome:
             if order.charge and order.charge.metadata.operation != operation_id:
                 # A restore lost its operation. Commit the id: the order cannot be charged again.
                 return order.id
-            outcome = _existing_outcome(order, request) or _update(client, order, request)
-            return outcome or order.id
+            outcome = _existing_outcome(order, request)
+            if request.browser:  # a tap that an earlier release accepted
+                return outcome or _unusable("The buyer must approve this payment at PayPal.")
+            return outcome or _update(client, order, request) or order.id
     except PayPalError as error:
         is_rejected = error.outcome.result is Result.DECLINED and error.status == UNPROCESSABLE
         # No request has named the wallet yet, so it cannot be the cause.

@@ -28,6 +28,7 @@ from orders.handlers.vaults import VaultUnavailable
 
 class PayPalForm(RedirectForm):
     verifies_entry = True  # the page completes only with the id that `start` returned
+    offers_tap = False  # PayPal wants its own risk data when the buyer of a saved wallet is present
 
     def __init__(self, client: Client) -> None:
         self.client = client

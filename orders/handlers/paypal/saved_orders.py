@@ -30,7 +30,6 @@ STORED_CREDENTIAL = {
     "usage": "SUBSEQUENT",
     "usage_pattern": "UNSCHEDULED_PREPAID",
 }
-APPROVED_CREDENTIAL = {"payment_initiator": "CUSTOMER", "usage": "SUBSEQUENT"}
 GONE_ISSUES = frozenset(
     {
         "AGREEMENT_ALREADY_CANCELLED",
@@ -98,8 +97,7 @@ def is_marked(order: Order) -> bool:
 
 
 def charge_body(request: ChargeRequest) -> dict[str, Any]:
-    credential = APPROVED_CREDENTIAL if request.browser else STORED_CREDENTIAL
-    wallet = {"vault_id": request.token, "stored_credential": credential}
+    wallet = {"vault_id": request.token, "stored_credential": STORED_CREDENTIAL}
     return {"payment_source": {"paypal": wallet}}
 
 

@@ -62,7 +62,7 @@ def _missing_data(order: Order, request: ChargeRequest) -> list[Patch]:
     unit = order.units[0]
     patches = []
     # An order that the page created already has all that PayPal accepted.
-    if request.browser is None or request.is_saved_method:
+    if request.browser is None:
         basket = order_data.basket(request.order, request.amount, request.currency)
         patches = [_items(unit, basket), _address(unit, request.shipping)]
     invoice_id = text(unit, "invoice_id")

@@ -74,7 +74,7 @@ def attach(account: Account, order: Record, source: Record) -> None:
     if token["status"] == "cancelled":
         raise reject(422, "AGREEMENT_ALREADY_CANCELLED")
     initiator = wallet.get("stored_credential", {}).get("payment_initiator")
-    behaviour = token["behaviour"] if initiator in ("MERCHANT", "CUSTOMER") else "payer_action"
+    behaviour = token["behaviour"] if initiator == "MERCHANT" else "payer_action"
     order |= {"source": "paypal", "status": "APPROVED", "behaviour": behaviour}
 
 

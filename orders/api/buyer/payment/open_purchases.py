@@ -93,9 +93,9 @@ class OpenPurchase:
     def tap(self) -> Consent | None:
         """The consent whose method its buyer can pay with here, once they are signed in."""
         consent = self.saved_method
-        if consent is None or is_tap_stopped(consent, self.checkout.merchant_id):
+        if consent is None or not self.forms[consent.handler].offers_tap:
             return None
-        return consent
+        return None if is_tap_stopped(consent, self.checkout.merchant_id) else consent
 
     @property
     def account_id(self) -> str:

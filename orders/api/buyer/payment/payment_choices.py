@@ -36,6 +36,8 @@ def payment_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket
     if not purchase.checkout.amount_total:
         return {"button": _("Place order")}
     ranked, chosen = _ranked(purchase), request.GET.get("method", "")
+    if not chosen and purchase.account_id and purchase.saved_method and not purchase.tap:
+        chosen = purchase.saved_method.handler
     handler = chosen if chosen in ranked else ranked[0]
     cards = _cards(purchase, ranked)
     can_choose = _can_choose(purchase, cards)

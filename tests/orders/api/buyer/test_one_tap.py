@@ -15,7 +15,13 @@ from orders.models import CheckoutSession, Merchant, Order
 from orders.reports.evidence_blocks import evidence_blocks
 from orders.reports.purchase_evidence import purchase_evidence
 from tests.orders.buyers.test_budgets import ELSEWHERE, charges, code_of, look_up_unknown
-from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked, sync_consents
+from tests.support.buyers.budgets import (
+    Assistant,
+    pay_at_paypal,
+    pay_at_stripe,
+    stocked,
+    sync_consents,
+)
 from tests.support.buyers.buyer_accounts import a_buyer
 from tests.support.database.threads import at_once
 from tests.support.shops.shop import open_shop
@@ -30,7 +36,7 @@ def assistant(acme):
 
 
 @pytest.mark.sample("braintree")
-@pytest.mark.parametrize("handler", ["stripe", "adyen", "paypal", "braintree"])
+@pytest.mark.parametrize("handler", ["stripe", "adyen", "braintree"])
 def test_pays_outside_the_budget_and_records_the_approval(stripe, handler):
     shop = stocked(open_shop("acme", handlers=(handler,)))
     assistant = Assistant.of(shop)
@@ -152,13 +158,36 @@ def test_asks_for_a_challenge_under_an_enforced_mandate(assistant):
 
 
 def test_another_method_pays_after_a_decline(stripe):
-    assistant = Assistant.of(stocked(open_shop("acme", handlers=("paypal",))))
+    assistant = Assistant.of(stocked(open_shop("acme", handlers=("adyen",))))
+    assistant.shop.provider().configure(skips_cvc=True)
     assistant.grant("20", "decline_later")
     cart = assistant.cart()
 
-    assert "declined" in assistant.tab(cart, saved=True).pay()["error"]
+    assert "insufficient funds" in assistant.tab(cart, saved=True).pay()["error"]
+    assert 'data-handler="saved"' in assistant.tab(cart, saved=True).text
     assert not assistant.buyer_pays(cart)["error"]
     assert charges(assistant.shop) == [1500, 3000]
+
+
+def test_a_saved_paypal_account_gets_paypals_button_and_pays_from_the_budget(stripe):
+    shop = stocked(open_shop("acme", handlers=("paypal", "stripe")))
+    assistant = Assistant.of(shop)
+    first = assistant.tab(assistant.new_cart(1))
+    first.go(f"{first.url}?method=paypal")
+    pay_at_paypal(first, "succeed", budget="20")
+    sync_consents()
+    consent, cart = assistant.connection.consents.get(), assistant.cart()
+    tab = assistant.tab(cart, saved=True)
+
+    assert "Continue to PayPal" in tab.text
+    assert "method=saved" not in tab.text
+    assert "one tap" not in assistant.tab(cart, signed_in=False).text
+    from_old_page = tab.pay(handler="saved", consent=consent.id)
+    assert "One-tap approval is unavailable" in tab.go(from_old_page["url"])
+    assert not pay_at_paypal(tab, "succeed")["error"]
+    assert assistant.pay_saved(assistant.new_cart(1))["status"] == "completed"
+    assert charges(shop) == [1500, 1500, 3000]
+    assert spent_and_held(shop, consent.mandate_id) == (1500, 0)
 
 
 def test_braintree_takes_only_the_saved_card_after_3d_secure(stripe):

@@ -111,15 +111,6 @@ def test_a_card_type_that_the_account_rejects_stops_only_its_owner(stripe):
     assert (offers_tap(ada), offers_tap(bo)) == (False, True)
 
 
-def test_a_decline_keeps_the_tap(stripe):
-    ada = Assistant.of(stocked(open_shop("acme", handlers=("adyen",))))
-    ada.shop.provider().configure(skips_cvc=True)
-    ada.grant("20", "decline_later")
-
-    assert "insufficient funds" in tap(ada)["error"]
-    assert offers_tap(ada)
-
-
 def test_a_rejection_that_a_look_up_finds_counts_too(stripe):
     ada = with_budget("braintree")
     break_taps(ada.shop)

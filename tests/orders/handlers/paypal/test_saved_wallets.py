@@ -9,6 +9,10 @@ from datetime import timedelta
 import pytest
 
 from orders.handlers.base import Result
+from orders.handlers.payment_forms import Browser
+from orders.handlers.paypal.charges import prepare_saved
+from orders.handlers.paypal.form import PayPalForm
+from orders.handlers.paypal.handler import PayPalHandler
 from orders.handlers.vaults import REPORTED, SavedMethod, SavingCharge, VaultUnavailable
 from orders.models import Operation
 from tests.orders.buyers.test_succession import grant
@@ -194,6 +198,43 @@ class TestCharging:
         lose_purchase(cart)
 
         assert assistant.pay_saved(cart, key)["order_id"] == order_id
+        assert captured(paypal) == [1500, 3000]
+
+
+class TestATapThatAnEarlierReleaseStored:
+    BROWSER = Browser(origin="https://pay.example")
+
+    def test_is_not_sent_as_the_merchants_own_payment(self, shop, paypal):
+        request = charge_request(saved_wallet(shop).token, is_saved_method=True)
+
+        outcome = handler_of(shop).charge(replace(request, browser=self.BROWSER))
+
+        assert (outcome.result, outcome.forbids_retry) == (Result.DECLINED, False)
+        assert captured(paypal) == [3500]
+
+    def test_finds_the_payment_that_it_made(self, shop, paypal):
+        request = charge_request(saved_wallet(shop).token, is_saved_method=True)
+        paid = handler_of(shop).charge(request)
+
+        outcome = handler_of(shop).charge(replace(request, browser=self.BROWSER))
+
+        assert (outcome.result, outcome.reference) == (Result.SUCCEEDED, paid.reference)
+        assert captured(paypal) == [3500, 3500]
+
+    @pytest.mark.usefixtures("consent")
+    def test_is_resolved_by_a_look_up(self, shop, paypal, assistant, monkeypatch):
+        def prepare_without_browser(handler, request):
+            return prepare_saved(handler.client, replace(request, browser=None))
+
+        paypal.fault("drop_after", kind="charge")
+        with monkeypatch.context() as earlier_release:
+            earlier_release.setattr(PayPalForm, "offers_tap", True)
+            earlier_release.setattr(PayPalHandler, "prepare_charge", prepare_without_browser)
+            assistant.tab(assistant.cart(), saved=True).pay()
+        charge = last_operation(shop)
+        assert (charge.status, charge.is_budget_purchase) == ("indeterminate", False)
+
+        assert look_up(shop, after=600).status == "succeeded"
         assert captured(paypal) == [1500, 3000]
 
 
