@@ -73,6 +73,8 @@ class Visit:
     # False if only a bank's challenge can waive the agent's mandate. A wallet rarely gets one, and
     # the agent's own wallet token looks like the buyer's.
     takes_wallets: bool = False
+    # For `check_token`: false if no mandate is waived because the token was created in this visit.
+    needs_entry_proof: bool = True
 
     @property
     def cardholder(self) -> str:
@@ -109,8 +111,9 @@ class PaymentForm(ABC):
     The buyer's language is Django's active one while a method runs.
     """
 
-    # Whether `check_token` rejects every token that was not created for this visit. If it does
-    # not, the payment is subject to the mandate of the link's agent, who may have sent the token.
+    # Whether `check_token` rejects every token that was not created for this visit, given
+    # `needs_entry_proof`. If not, the payment is subject to the mandate of the link's agent, who
+    # may have sent the token.
     verifies_entry: bool = False
     # Whether a signed-in buyer can pay with their saved method. If not, they get the usual form.
     offers_tap: bool = True

@@ -76,23 +76,26 @@ class StripeForm(CardForm):
         )
 
     def check_token(self, token: str, visit: Visit) -> None:
-        """Accept only an unsaved card that was created for this visit. Wallets return cards too."""
+        """Accept only an unsaved card from this visit. Wallets return cards too."""
         if not PAYMENT_METHOD_ID.fullmatch(token):
             raise TokenRejected(NOT_ENTERED)
         found = lazy.payment_methods.read_with_age(self.get_client(), token)
         if found is None:
             raise TokenRejected(NOT_ENTERED)
         method, age = found
+        wallet = nested(method, "card").get("wallet")
+        # Link may drop the metadata. A wallet is taken only if it fits any mandate that applies.
+        needs_id = visit.needs_entry_proof and not (wallet and visit.takes_wallets)
+        visit_id = nested(method, "metadata").get(VISIT_KEY, None if needs_id else visit.id)
         if (
             method["type"] != "card"
             or method.get("customer")
             or method.get("customer_account")
-            or nested(method, "metadata").get(VISIT_KEY) != visit.id
+            or visit_id != visit.id
             # Each age is measured on one clock, so Stripe's and ours may differ.
             or age > timezone.now() - visit.opened_at + CLOCK_TOLERANCE
         ):
             raise TokenRejected(NOT_ENTERED)
-        wallet = nested(method, "card").get("wallet")
         if wallet and not visit.takes_wallets:
             raise TokenRejected(NO_WALLET)
         # An agent can turn an unused `tok_` into such a card, and then only the bank can stop it.

@@ -126,9 +126,13 @@ def complete_attempt(
         visit = purchase.visit(ticket, saves_method=consent is not None)
         uses_mandate = falls_back_to_mandate(purchase, handler, now=timezone.now())
         accepts_any_card = consent is None and (approval["signed_in"] or uses_mandate)
-        checked = replace(visit, wants_challenge=False) if accepts_any_card else visit
-        if approval["signed_in"] or uses_mandate or not purchase.principal.requires_mandate:
-            checked = replace(checked, takes_wallets=True)
+        needs_proof = purchase.principal.requires_mandate and not approval["signed_in"]
+        checked = replace(
+            visit,
+            wants_challenge=visit.wants_challenge and not accepts_any_card,
+            takes_wallets=uses_mandate or not needs_proof,
+            needs_entry_proof=needs_proof,
+        )
         connection.close()
         with (
             notifying_if_rejected(checkout.merchant_id, handler),

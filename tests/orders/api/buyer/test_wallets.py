@@ -6,7 +6,7 @@ from orders.core.messages.operation_messages import saved_method_name
 from orders.handlers.stripe.documents import payment_method_of
 from orders.models import Merchant
 from orders.sandbox.stripe.cards import stored_card
-from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked
+from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked, sync_consents
 from tests.support.buyers.buyer import ADDRESS, Tab
 from tests.support.shops.stores import open_cart
 from tests.support.spending.mandates import new_mandate, spent_and_held
@@ -68,3 +68,34 @@ def test_only_the_signed_in_buyer_pays_with_a_wallet_outside_a_mandate_and_saves
     assistant.grant(behaviour="apple_pay")
 
     assert assistant.pay_saved(cart)["order_id"]
+
+
+class TestAMethodWithoutTheVisitsId:
+    def pay(self, tab, behaviour, **fields):
+        tab.text = tab.text.replace("sarvex_visit", "other")
+        return pay_at_stripe(tab, behaviour, **fields)["error"]
+
+    @pytest.mark.parametrize("behaviour", ["link", "succeed"])
+    def test_pays_if_the_agent_needs_no_mandate(self, acme, behaviour):
+        assert not self.pay(Tab(stocked(acme), acme.checkout()), behaviour)
+
+    def test_is_saved_for_the_signed_in_buyer(self, acme):
+        assistant = Assistant.of(stocked(acme))
+        Merchant.objects.filter(id=acme.id).update(enforced_agents=[assistant.connection.agent])
+
+        assert not self.pay(assistant.tab(assistant.new_cart(1)), "link", budget="100")
+        sync_consents()
+
+        assert assistant.pay_saved(assistant.cart())["order_id"]
+
+    def test_under_a_mandate_must_be_a_wallet_that_fits_it(self, acme):
+        mandate = new_mandate(stocked(acme), max_total=5000, enforce=True)
+        within, over = (Tab(acme, open_cart(acme, shipping_address=ADDRESS)) for _ in range(2))
+
+        assert "could not be verified" in self.pay(within, "challenge")
+        assert not self.pay(within, "link_bank")  # which no bank challenges
+
+        assert "could not be verified" in self.pay(over, "challenge")
+        assert "could not be verified" in self.pay(over, "link")
+        assert spent_and_held(acme, mandate) == (3000, 0)
+        assert len(acme.provider().payments()) == 1
