@@ -87,6 +87,7 @@ REVERSALS = [
 @pytest.fixture
 def shop(stripe):
     shop = open_shop("acme", handlers=("adyen",))
+    shop.provider().configure(skips_cvc=True)
     add_public_keys(shop)
     return shop
 

@@ -51,7 +51,9 @@ REVERSALS = [
     Reversal("balance", "GET /v1/balance_tr", response=(r'"fee": ?', '"fee": -')),
     Reversal("page_token", "POST /v1/payment_methods", request=NO_VISIT),
     Reversal("card_fields", "GET /v1/payment_methods/", response=NO_VISIT),
-    Reversal("page_wallet", "GET /v1/payment_methods/", response=NO_VISIT),
+    Reversal(
+        "page_wallet", "GET /v1/payment_methods/", response=('"type": ?"card"', '"type": "x"')
+    ),
     Reversal(
         "page_link", "GET /v1/payment_methods/", response=('"type": ?"card"', '"type": "link"')
     ),
