@@ -64,7 +64,7 @@ def card_fields(run: Run) -> str:
 
 @suite.probe(
     Feature.WALLETS,
-    "The page's button opens Apple Pay or Google Pay, whose card keeps the visit's id.",
+    "The page's button opens Apple Pay or Google Pay, which returns a new card.",
     Stage.BROWSER,
 )
 def page_wallet(run: Run) -> str:
@@ -73,7 +73,7 @@ def page_wallet(run: Run) -> str:
 
 @suite.probe(
     Feature.LINK,
-    "On the page, Link returns a new card that keeps the visit's id.",
+    "On the page, Link returns a new card that names its wallet.",
     Stage.BROWSER,
 )
 def page_link(run: Run) -> str:
