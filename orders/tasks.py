@@ -30,6 +30,7 @@ from orders.reconciliation.read_balances import read_due_balances
 from orders.reconciliation.receive_event import recover_due_events
 from orders.reconciliation.store_schedule import LOCK, reconcile_due_stores
 from orders.reconciliation.unread_periods import read_skipped
+from orders.recovery.review import Review, merchants_to_review, notify_managers
 from orders.recovery.run import Recovery
 from orders.reports.attempt_rollups import roll_up_due
 from orders.reports.rollups import roll_up
@@ -131,6 +132,8 @@ def finish_restore() -> None:
     unread, messages = UnreadPeriod.objects.count(), read_skipped()
     if unread and UnreadPeriod.objects.count() < unread:
         messages += Recovery().run()
+    for merchant in merchants_to_review():  # a retry or reconciliation may have added to its list
+        notify_managers(Review.of(merchant))
     for message in [*messages, *apply_pending()[1]]:
         log.warning("finishing_restore", detail=message)
 

@@ -150,7 +150,9 @@ def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
     ).exclude(payment="")
     disputed = orders.filter(Exists(reports)).values_list("pk", Value(Code.DISPUTED.value))
     restored = orders.filter(
-        merchant__lost_until__gte=F("created_at"), status__in=[*map(Inline, Order.UNSHIPPED)]
+        merchant__lost_since__isnull=False,
+        merchant__lost_until__gte=F("created_at"),
+        status__in=[*map(Inline, Order.UNSHIPPED)],
     )
     return disputed.union(
         restored.values_list("pk", Value(Code.RESTORED.value)),

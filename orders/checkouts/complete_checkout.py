@@ -11,11 +11,12 @@ from idempotency.responses import ActionResponse, Claim
 from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import place_free_order
 from orders.checkouts.completions import Completion
-from orders.checkouts.recover_charge import recover_charge
+from orders.checkouts.recover_charge import adopt_order, recover_charge
 from orders.checkouts.repeats import AGENT, Purchaser
 from orders.checkouts.seen_totals import TotalSnapshot
 from orders.core.charge_details import Payment as Payment
 from orders.core.rules.decline_limits import agent_wait
+from orders.errors import NotFound
 from orders.payments.accept import move_money
 from orders.payments.retries.keyless import complete_without_key
 
@@ -78,6 +79,11 @@ def place_order(request: Completion, claim: Claim) -> ActionResponse:
             if paid.late_charge:  # it keeps its mandate, whichever one the retry's header names
                 attempt = replace(attempt, mandate_id=paid.late_charge.mandate_id or "")
             return recover_charge(attempt, claim, respond_async=respond_async)
+        except NotFound:  # a rebuilt checkout is private until a client's own key identifies it
+            is_own_key = claim.key and not claim.key.startswith("sarvex:")
+            if is_own_key and (response := adopt_order(attempt, claim)):
+                return response
+            raise
         except charge.NothingToCharge:
             pass
     if claim.key:

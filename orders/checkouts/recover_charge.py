@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
-from typing import NoReturn
+from typing import Any, NoReturn
 
 from django.db.models import Q
 
@@ -56,13 +56,14 @@ class RecoveringCharge(Charge):
     """A charge that adopts its request's existing payment, if there is one.
 
     `late_charge` or `orphan` names that payment when it is recovered under a different key.
-    `owner` is the agent that gets the orphan's order.
+    `owner` is the agent that gets the orphan's order. With `may_be_in_shop`, no store gets it.
     """
 
     late_charge: Operation | None = None
     orphan: OrphanCharge | None = None
     is_rebuilt: bool = False
     owner: str = ""
+    may_be_in_shop: bool = False
 
     def read_unlocked(self, claim: Claim, operation_id: str) -> NoReturn:
         """Always take locks: an unlocked read would not find the existing payment."""
@@ -102,8 +103,9 @@ class RecoveringCharge(Charge):
         if self.orphan and plan.mandate and plan.spend:
             day = day_of(self.orphan.made_at, plan.mandate.time_zone)
             plan = replace(plan, spend=replace(plan.spend, day=day))
-        owner = {"owner": self.owner} if self.owner else {}
-        return replace(plan, handler_request=plan.handler_request | owner)
+        details = {"owner": self.owner, "may_be_in_shop": self.may_be_in_shop}
+        given = {name: value for name, value in details.items() if value}
+        return replace(plan, handler_request=plan.handler_request | given)
 
 
 def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> ActionResponse:
@@ -111,24 +113,29 @@ def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> Acti
     recovery, now = RecoveringCharge(**vars(charge)), charge.now
 
     def pay(claim: Claim) -> ActionResponse:
-        digest = key_digest(merchant=claim.merchant, key=claim.key, generation=0)
-        orphans = OrphanCharge.recovered().filter(merchant=claim.merchant, request_digits=digest)
-        if claim.actor.startswith("agent:"):  # a generated key is no secret
-            is_owned = Q(operation__order__actor__startswith="agent:")
-            orphans = orphans.filter(~is_owned | Q(operation__order__actor=claim.actor))
-        if orphan := orphans.select_related("operation").last():
-            return keys.respond_once(claim, partial(_adopt, orphan, charge, claim), now=now)
-        return move_money(recovery, claim, respond_async=respond_async, now=now)
+        adopted = adopt_order(charge, claim)
+        return adopted or move_money(recovery, claim, respond_async=respond_async, now=now)
 
     return pay(claim) if claim.key else complete_without_key(claim, pay, now=now)
 
 
-def _adopt(orphan: OrphanCharge, charge: Charge, claim: Claim, _: ClaimedKey | None) -> keys.Change:
-    """Give a recovered order to the retry of its lost request, which its key identifies.
+def adopt_order(charge: Charge, claim: Claim) -> ActionResponse | None:
+    """Give a recovered order to the retry of its lost request. None if the key has no such order.
 
     Raises:
         CheckoutInProgress, KeyReused, AmountChanged
     """
+    digest = key_digest(merchant=claim.merchant, key=claim.key, generation=0)
+    orphans = OrphanCharge.recovered().filter(merchant=claim.merchant, request_digits=digest)
+    if claim.actor.startswith("agent:"):  # a generated key is no secret
+        is_owned = Q(operation__order__actor__startswith="agent:")
+        orphans = orphans.filter(~is_owned | Q(operation__order__actor=claim.actor))
+    if orphan := orphans.select_related("operation").last():
+        return keys.respond_once(claim, partial(_adopt, orphan, charge, claim), now=charge.now)
+    return None
+
+
+def _adopt(orphan: OrphanCharge, charge: Charge, claim: Claim, _: ClaimedKey | None) -> keys.Change:
     if not (orphan.operation and orphan.operation.order_id):
         raise lost_payment_error(orphan.reference)
     order = locks.order(orphan.operation.order_id)
@@ -140,6 +147,8 @@ def _adopt(orphan: OrphanCharge, charge: Charge, claim: Claim, _: ClaimedKey | N
     check_expected_amount(order.checkout, charge.expected_amount_total)
     if not order.actor.startswith("agent:"):
         order.actor = claim.actor
+    if charge.buyer and not (order.buyer.get("email") or orphan.is_buyer_erased()):
+        order.buyer, order.search = charge.buyer, None
     response = success_response(order_document(order))
     return keys.Change(rows=[order], response=response, result_id=order.id)
 
@@ -167,18 +176,11 @@ def recover_late_charge(operation_id: str, *, actor: str, now: datetime) -> None
 
 
 def recover_orphan(
-    *,
-    orphan_id: int,
-    claim: Claim,
-    buyer: dict[str, str] | None = None,
-    owner: str = "",
-    is_rebuilt: bool = False,
-    now: datetime,
+    *, orphan_id: int, claim: Claim, now: datetime, **details: Any
 ) -> ActionResponse:
     """Create the order for an orphan without its request; 200 with the order.
 
-    If `owner` paid under a mandate, the order counts towards it. `is_rebuilt` is as in
-    `lost_charge`.
+    `details` are fields of `RecoveringCharge`. The order counts towards the payment's mandate.
 
     Raises:
         NotFound: no such charge, or its checkout is lost too.
@@ -201,12 +203,10 @@ def recover_orphan(
     mandate = named_mandate(orphan)
     charge = RecoveringCharge(
         payment=Payment(handler=orphan.handler, token=""),
-        buyer=buyer,
         mandate_id=mandate.id if mandate else "",
         orphan=orphan,
-        is_rebuilt=is_rebuilt,
-        owner=owner,
         now=now,
+        **details,
     )
     return move_money(charge, recovery_claim, now=now)
 

@@ -64,6 +64,8 @@ def visible_checkout(row: CheckoutSession | None, *, actor: str) -> CheckoutSess
 
 
 def _is_private(row: CheckoutSession, actor: str) -> bool:
+    if row.is_rebuilt and actor.startswith("agent:"):
+        return not row.orders.filter(actor=actor).exists()
     if connection_id_of(actor) or is_guest(actor):  # anyone can become one of these
         return (row.pricing or {}).get("agent") != actor
     if not row.belongs_to_other_agent(actor) or (row.pricing or {}).get("is_shared"):

@@ -38,6 +38,8 @@ RETRY_GRACE = timedelta(minutes=10)
 HOLD_GRACE = timedelta(minutes=10)
 # Buyers are not emailed about dashboard refunds that Sarvex detects later than this.
 OLD_REFUND = timedelta(days=2)
+# Reconciliation after a restore repeats the changes that buyers have had these emails about.
+REPEATED_BY_RESTORE = set(Mail.TO_BUYERS) - {Mail.Kind.REQUEST_DECIDED, Mail.Kind.BUDGET_GRANTED}
 
 
 def order_placed(order: Order, charge: Operation | None, *, traceparent: str) -> Rows:
@@ -199,7 +201,7 @@ def movement_changed(
 
 def _was_lost(refund: ExternalMovement, order: Order) -> bool:
     """Whether a restore has lost the refund, whose buyer has then had an email about it."""
-    if refund.operation_name or order.merchant.restored_since:
+    if refund.operation_name:
         return True
     is_older = refund.made_at is not None and refund.made_at < order.created_at
     return is_older and Code.RECOVERED in (order.noted_holds or ())
@@ -252,6 +254,8 @@ def _due(
     traceparent: str,
 ) -> Rows:
     if not settings.SENDS_MAIL:
+        return []
+    if kind in REPEATED_BY_RESTORE and subject.merchant.restored_since:
         return []
     payload = {"kind": kind.value, ID_FIELDS.get(kind, "order_id"): subject.id, **details}
     if kind in Mail.URGENT_KINDS:

@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from orders.accounting.shipping_holds import AFTER_RESTORE, Code, Hold
 from orders.accounting.store_changes import amount_unpaid
 from orders.core.rules.order_rules import BeingRefunded, InvalidTransition
-from orders.models import Order
+from orders.models import ExternalMovement, Order
 
 # The holds that always stop the API: their released preconditions and flags.
 PAYMENT_HOLDS = {
@@ -53,4 +53,6 @@ def _is_payment_hold(hold: Hold, order: Order) -> bool:
         return not order.amount_undisputed or hold.is_found
     if hold.code == Code.REFUND_TO_APPROVE:  # the store's staff may have refunded these units
         return amount_unpaid(order) > 0
+    if hold.code == Code.AMOUNT_UNASSIGNED:  # a refund may have lost its items in a restore
+        return ExternalMovement.lost_refunds(order).exists()
     return hold.code in (*PAYMENT_HOLDS, *AFTER_RESTORE, Code.CANCELLED_IN_STORE)

@@ -227,6 +227,11 @@ class CheckoutSession(QuickTransitions, QuickInit):
         return self.pricing["store_id"] if self.pricing else None
 
     @property
+    def is_rebuilt(self) -> bool:
+        """Whether it was rebuilt from its payment after a restore. Such a one was never open."""
+        return self.expires_at == self.created_at
+
+    @property
     def is_merchant_owned(self) -> bool:
         """Whether it is for the merchant's own order or customer, so no agent may change it."""
         return bool(self.merchant_order_id or self.provider_customers)

@@ -126,8 +126,8 @@ class Merchant(models.Model):
     restored_since = models.DateTimeField(null=True, blank=True)
     compared_until = models.DateTimeField(null=True, blank=True)
     closed_at = models.DateTimeField(null=True, blank=True)
-    # The period that the last restores have lost, until a user has checked the orders. Older
-    # unshipped orders may have shipped in it, so they are held.
+    # The period that the last restores have lost. Older unshipped orders may have shipped in it, so
+    # they are held until a user has checked them, which clears `lost_since`.
     lost_since = models.DateTimeField(null=True, blank=True, editable=False)
     lost_until = models.DateTimeField(null=True, blank=True, editable=False)
     # Copies of the Stripe `ProviderCredential` for earlier releases, kept equal by triggers.

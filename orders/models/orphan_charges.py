@@ -11,6 +11,7 @@ from django.db.models.functions import Now
 from orders.models.checkouts import CheckoutSession
 from orders.models.merchants import Merchant, merchant_foreign_key
 from orders.models.operations import Operation
+from orders.models.restores import Revocation
 
 # The tolerated clock skew between the provider and the database.
 MAX_CLOCK_SKEW = timedelta(hours=1)
@@ -139,3 +140,10 @@ class OrphanCharge(models.Model):
     def is_held(self) -> bool:
         """Whether the charge is neither recovered nor released."""
         return self.operation_id is None and self.released_at is None
+
+    def is_buyer_erased(self) -> bool:
+        """Whether the revocation log has an erasure that covers the charge's checkout."""
+        ids = [self.checkout_session_id]
+        names = Q(details__contains={"own": ids}) | Q(details__contains={"shared": ids})
+        entries = Revocation.objects.filter(kind="erase_buyer", merchant_id=self.merchant_id)
+        return entries.filter(names).exists()

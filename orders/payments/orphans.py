@@ -15,7 +15,11 @@ from orders.base.id_formats import ORDER_ID
 from orders.core.api_objects.provider_documents import OrphanChargeDocument
 from orders.core.locks import CheckoutToPay
 from orders.core.responses import success_response
-from orders.core.rules.checkout_rules import CheckoutInProgress, lost_payment_error
+from orders.core.rules.checkout_rules import (
+    CheckoutInProgress,
+    MerchantOrderAlreadyPaid,
+    lost_payment_error,
+)
 from orders.core.spending.lost_spends import release_lost
 from orders.errors import Invalid, NotFound, ServiceError, ServiceUnavailable, first_or_404
 from orders.handlers.registry import handler_for
@@ -227,6 +231,12 @@ def _is_lost(checkout_id: str) -> bool:
 
 
 def _raise_if_held(orphan: OrphanCharge | None) -> None:
+    if orphan and orphan.operation and (order_id := orphan.operation.order_id):
+        raise MerchantOrderAlreadyPaid(
+            f"Another checkout has already paid for this merchant order. Its order is {order_id}."
+            " Nothing was charged by this request.",
+            order_id=order_id,
+        )
     if orphan is not None:
         raise CheckoutInProgress(
             f"The provider has payment {orphan.reference}, which may be for this checkout and"

@@ -15,16 +15,13 @@ from orders.stores.quotes import Cart, CartItem, Quote
 MAX_CODES = 50  # the newest are tried
 
 
-def matching_quotes(
+def matching_quote(
     orphan: OrphanCharge, items: Sequence[Mapping[str, Any]], address: dict[str, str] | None
-) -> list[Quote]:
-    """Return a quote for each choice that gives the paid amount, deliveries before pickups.
-
-    Discount codes are tried only if there is no such choice without one.
-    """
+) -> Quote | None:
+    """Return a quote with the paid total, preferably without a discount code or a pickup."""
     skus = [item.get("sku") or _sku_named(orphan.merchant_id, item["name"]) for item in items]
     if not (skus and all(skus)) or len(set(skus)) < len(skus):
-        return []
+        return None
     lines = (CartItem(sku=sku, quantity=i["quantity"]) for sku, i in zip(skus, items, strict=True))
     cart = Cart(items=tuple(lines), address=address)
     discounts = DiscountCode.objects.filter(merchant=orphan.merchant_id).order_by("-id")
@@ -35,8 +32,8 @@ def matching_quotes(
             for quote in _with_paid_total(orphan, replace(cart, discount_codes=(code,)))
         ]
     except UnknownProducts:
-        return []
-    return sorted(quotes, key=lambda quote: quote.is_pickup)
+        return None
+    return min(quotes, key=lambda quote: quote.is_pickup, default=None)
 
 
 def _with_paid_total(orphan: OrphanCharge, cart: Cart) -> list[Quote]:

@@ -14,12 +14,11 @@ from orders.base import storable
 from orders.base.lost_orders import OrderRecord
 from orders.checkouts import pricing
 from orders.checkouts.quoter import DatedQuote
-from orders.core.revocation_log import Kind
 from orders.erasure.redaction import Redactor
 from orders.handlers.registry import handler_for, label_of
-from orders.models import CheckoutSession, Merchant, OrphanCharge, Revocation
+from orders.models import CheckoutSession, Merchant, OrphanCharge
 from orders.models.orphan_charges import MAX_CLOCK_SKEW
-from orders.recovery.catalogue_quotes import matching_quotes
+from orders.recovery.catalogue_quotes import matching_quote
 from orders.stores.base import LostOrders
 from orders.stores.quotes import Cart, Quote
 from orders.stores.records import StoredOrder, StoredStatus
@@ -37,66 +36,83 @@ ADDRESS_FIELDS = {
 DESCRIPTION = re.compile(r"Order (.+?): (\d+ × .+)")
 ITEM = re.compile(r"(\d{1,7}) × (.+?)(?:, (?=\d+ × )|$)")
 UNKNOWN_PRICES = "the prices, shipping and tax (reports count the total as sales without tax)"
+INFERRED = (
+    "Its delivery option, discount and tax are inferred: at your catalogue's current prices, they"
+    " give the amount paid."
+)
+NOT_WRITTEN = "It is not written to your store, which may have it under your own number."
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Contents:
-    """A lost checkout's `fields`, and for the merchant their `source` and what is `unknown`."""
+    """A checkout's `fields`. For the merchant, `notes` say where they came from."""
 
     fields: dict[str, Any]
-    source: str
+    notes: list[str]
     unknown: list[str] = field(default_factory=list)
+    may_be_in_shop: bool = False  # under the merchant's own number, which is lost
 
 
 class StoreCopies:
-    """The copies in a merchant's store since its oldest held orphan. They are listed once."""
+    """The copies in a merchant's store since its oldest held orphan. Raises `StoreError`."""
 
     def __init__(self, merchant: Merchant, *, now: datetime) -> None:
         self._merchant, self._now = merchant, now
         self._connector = connector_for(merchant.store) if merchant.store else None
 
+    def find(self, orphan: OrphanCharge) -> StoredOrder | None:
+        """An order's id ends with its request's digest, which every provider has."""
+        return self._copies.get(orphan.planned_order_id[8:] or orphan.request_digits)
+
     def read(self, orphan: OrphanCharge) -> tuple[OrderRecord, Quote | None]:
-        """Return the copy, with its prices unless staff have changed them. Raises `StoreError`."""
-        connector = self._connector
-        if isinstance(connector, LostOrders) and orphan.planned_order_id in self._copies:
-            record, quote = connector.read_lost_order(self._copies[orphan.planned_order_id])
+        """Return the copy's details, with its prices unless staff have changed them."""
+        if (copy := self.find(orphan)) and isinstance(self._connector, LostOrders):
+            record, quote = self._connector.read_lost_order(copy)
             is_paid_price = (quote.total, quote.currency) == (orphan.amount, orphan.currency)
             return record, quote if is_paid_price and quote.lines else None
         return OrderRecord(), None
 
     @cached_property
     def _copies(self) -> dict[str, StoredOrder]:
-        assert self._connector, "only a merchant with a store has copies"
-        oldest = OrphanCharge.held().filter(merchant=self._merchant).earliest("made_at")
-        listed = self._connector.list_orders(within=self._now - oldest.made_at + MAX_CLOCK_SKEW)
-        return {copy.order_id: copy for copy in listed if copy.status != StoredStatus.DELETED}
+        oldest = self._merchant.orphan_charges.filter(operation=None, released_at=None)
+        within = self._now - min(row.made_at for row in oldest) + MAX_CLOCK_SKEW
+        listed = self._connector.list_orders(within=within) if self._connector else ()
+        live_last = sorted(listed, key=lambda copy: copy.status != StoredStatus.DELETED)
+        return {copy.order_id[8:]: copy for copy in live_last}
+
+
+def kept_contents(orphan: OrphanCharge, checkout: CheckoutSession) -> Contents:
+    """Return the contents of a checkout that the backup has. Raises `ProviderUnreadable`."""
+    buyer = checkout.buyer or _without_erased_buyer(orphan, _contact(_record_of(orphan)))["buyer"]
+    is_unproven = checkout.pricing is not None and not orphan.shop_order_digits
+    return Contents(
+        fields={"buyer": buyer, "shipping_address": checkout.shipping_address},
+        notes=["Recovered from its checkout, which the backup has."],
+        unknown=["whether the cart or its address changed after the backup"] * is_unproven,
+    )
 
 
 def read_contents(
     orphan: OrphanCharge, copies: StoreCopies, *, owner: str, now: datetime
 ) -> Contents:
     """Raises `ProviderUnreadable` and `StoreError`, so that an outage leaves nothing unknown."""
-    copy, quote = copies.read(orphan)
-    paid = handler_for(orphan.handler, orphan.merchant).read_order_record(orphan.reference)
+    (copy, quote), paid, merchant = copies.read(orphan), _record_of(orphan), orphan.merchant
     described = DESCRIPTION.fullmatch(storable.text(paid.description))
     reference, summary = described.groups() if described else (paid.reference, "")
     fields = _contact(copy, paid) | {"metadata": _metadata(orphan, storable.text(reference))}
-    # A merchant-priced checkout has this digest only if it names the merchant's order.
-    may_be_cart = bool(orphan.shop_order_digits)
-    source, unknown = f"{label_of(orphan.handler)}'s record", []
-    if quote:
-        source = "the store's copy"
-    elif may_be_cart and not orphan.merchant.store_id:
+    # A checkout has no digest if the merchant priced it without a number, or if Adyen took it.
+    is_plain = bool(orphan.planned_order_id) and not orphan.shop_order_digits
+    source = "the store's copy" if quote else f"{label_of(orphan.handler)}'s record"
+    notes, unknown = [f"Recovered from {source}."], []
+    if not (is_plain or merchant.store_id):
         address = fields["shipping_address"]
-        quotes = matching_quotes(orphan, paid.line_items, address) or matching_quotes(
+        quote = matching_quote(orphan, paid.line_items, address) or matching_quote(
             orphan, _named_items(summary) or _unrounded(paid.line_items), address
         )
-        if quote := next(iter(quotes), None):
-            source += ". Your catalogue's current prices, shipping and tax give the amount paid"
-            unknown += ["the delivery option or discount code"] * (len(quotes) > 1)
+        notes += [INFERRED] if quote else []
     if quote:
         fields |= pricing.priced_fields(quote)
-        fields["pricing"] = _pricing(orphan, quote, owner=owner, now=now) if may_be_cart else None
+        fields["pricing"] = None if is_plain else _pricing(orphan, quote, owner=owner, now=now)
     elif amounts := _recorded_amounts(orphan, paid):
         fields |= amounts
     else:
@@ -106,14 +122,18 @@ def read_contents(
         if not summary or summary.endswith("…"):
             unknown.append("the last items" if summary else "the items")
         unknown.append(UNKNOWN_PRICES)
-    return Contents(fields=_without_erased_buyer(orphan, fields), source=source, unknown=unknown)
+    is_unnumbered = is_plain or (bool(reference) and reference == orphan.planned_order_id)
+    may_be_in_shop = bool(merchant.store_id) and not (is_unnumbered or copies.find(orphan))
+    return Contents(
+        fields=_without_erased_buyer(orphan, fields),
+        notes=[*notes, NOT_WRITTEN] if may_be_in_shop else notes,
+        unknown=unknown,
+        may_be_in_shop=may_be_in_shop,
+    )
 
 
-def is_erased(orphan: OrphanCharge) -> bool:
-    """Whether the revocation log has an erasure of the orphan's buyer."""
-    entries = Revocation.objects.filter(kind=Kind.ERASE_BUYER, merchant_id=orphan.merchant_id)
-    ids = [orphan.checkout_session_id]
-    return any(entries.filter(details__contains={name: ids}).exists() for name in ("own", "shared"))
+def _record_of(orphan: OrphanCharge) -> OrderRecord:
+    return handler_for(orphan.handler, orphan.merchant).read_order_record(orphan.reference)
 
 
 def _named_items(text: str) -> list[dict[str, Any]]:
@@ -185,7 +205,7 @@ def _amounts(record: OrderRecord) -> dict[str, Any]:
 
 
 def _without_erased_buyer(orphan: OrphanCharge, fields: dict[str, Any]) -> dict[str, Any]:
-    if not is_erased(orphan):
+    if not orphan.is_buyer_erased():
         return fields
     contact = {name: fields[name] for name in ("buyer", "shipping_address")}
     return fields | dict(Redactor([]).document(contact))

@@ -7,6 +7,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any
 
+import structlog
 from django.db import transaction
 from django.utils import timezone
 
@@ -25,10 +26,13 @@ from orders.payments.effects.merchant_orders import sync_merchant_order_hold
 from orders.payments.orphans import get_held_orphan
 from orders.payments.restore.hold_orphan import orphan_audit_entry
 from orders.payments.sync.provider_changes import PaymentUnreadable, sync_payment
-from orders.recovery.contents import Contents, StoreCopies, is_erased, read_contents
+from orders.recovery.contents import Contents, StoreCopies, kept_contents, read_contents
 from orders.stores.base import StoreError
 
+log = structlog.get_logger(__name__)
+
 Status = CheckoutSession.Status
+FAILED = "Its order could not be rebuilt. The log has the error as order_not_recovered."
 REFUND = "Check it at the provider, and refund it there if the buyer has paid twice."
 
 
@@ -53,6 +57,9 @@ def recover_lost_orders(merchant: Merchant, *, actor: str) -> Iterator[tuple[Orp
         except ServiceError as error:
             may_work_later = isinstance(error, ServiceUnavailable)
             OrphanCharge.held().filter(id=orphan.id).update(note=error.detail)
+        except Exception:  # one charge must not stop the others
+            log.exception("order_not_recovered", reference=orphan.reference)
+            OrphanCharge.held().filter(id=orphan.id).update(note=FAILED)
         orphan.refresh_from_db()
         yield orphan, may_work_later
 
@@ -70,16 +77,22 @@ def recover_lost_order(
     payment = _recoverable_payment(orphan, checkout)
     mandate, cart = named_mandate(orphan), (checkout and checkout.pricing) or {}
     owner = mandate.actor if mandate else cart.get("agent", "")
+    copies = copies or StoreCopies(orphan.merchant, now=now)
     try:
-        copies = copies or StoreCopies(orphan.merchant, now=now)
-        contents = read_contents(orphan, copies, owner=owner, now=now)
+        if checkout and _is_as_paid(checkout, orphan):
+            contents = kept_contents(orphan, checkout)
+        else:
+            contents = read_contents(orphan, copies, owner=owner, now=now)
+        if not orphan.planned_order_id and (copy := copies.find(orphan)):
+            orphan.planned_order_id = copy.order_id  # which Adyen's reports lack
     except (ProviderUnreadable, StoreError) as error:
         raise TryAgainLater(f"Its details could not be read. {error}") from error
-    _store_checkout(orphan, contents, payment, claim=claim, now=now)
+    _store_checkout(orphan, contents, payment, actor=claim.actor, now=now)
     response = recover_orphan(
         orphan_id=orphan.id,
         claim=claim,
-        buyer=None if checkout and checkout.buyer else contents.fields["buyer"],
+        buyer=contents.fields["buyer"],
+        may_be_in_shop=contents.may_be_in_shop,
         owner=owner,
         is_rebuilt=True,
         now=now,
@@ -107,44 +120,38 @@ def _recoverable_payment(orphan: OrphanCharge, checkout: CheckoutSession | None)
     return payment
 
 
+def _is_as_paid(checkout: CheckoutSession, orphan: OrphanCharge) -> bool:
+    """Whether the backup has the checkout, and the buyer did not change it before paying."""
+    has_changed = checkout.has_other_cart_than(orphan.shop_order_digits)
+    return checkout.amount_total == orphan.amount and not (has_changed or checkout.is_rebuilt)
+
+
 @transaction.atomic(durable=True)
 def _store_checkout(
-    orphan: OrphanCharge,
-    contents: Contents,
-    payment: ProviderPayment,
-    *,
-    claim: Claim,
-    now: datetime,
+    orphan: OrphanCharge, contents: Contents, payment: ProviderPayment, *, actor: str, now: datetime
 ) -> None:
     """Leave the checkout as it was paid and held by the orphan, and note its source."""
+    ids = {"merchant_id": orphan.merchant_id, "checkout_id": orphan.checkout_session_id}
     locks.named(f"orphan:{orphan.checkout_session_id}")  # a lost checkout has no row to lock
-    checkout = locks.checkout(
-        merchant_id=orphan.merchant_id, checkout_id=orphan.checkout_session_id
-    )
+    checkout = locks.checkout(**ids)
     get_held_orphan(merchant_id=orphan.merchant_id, orphan_id=orphan.id)
     if checkout is None:
-        checkout = _create_checkout(orphan, contents.fields, payment, now=now)
-    elif checkout.amount_total != orphan.amount or checkout.has_other_cart_than(
-        orphan.shop_order_digits
-    ):
+        _create_checkout(orphan, contents.fields, payment, now=now)
+        checkout = locks.checkout(**ids)
+        assert checkout is not None
+    elif not (checkout.is_rebuilt or _is_as_paid(checkout, orphan)):
         _replace_cart(checkout, contents.fields)
-    elif checkout.expires_at != checkout.created_at:  # else an earlier attempt has rebuilt it
-        is_unproven = checkout.pricing is not None and not orphan.shop_order_digits
-        unknown = ["whether the cart or its address changed after the backup"] * is_unproven
-        source = "its checkout, which the backup has"
-        contents = Contents(fields=contents.fields, source=source, unknown=unknown)
     if checkout.status == Status.OPEN:
         checkout.begin()
-    write([checkout])
-    write([*sync_merchant_order_hold(checkout)])
-    write([orphan_audit_entry(orphan, "rebuilt", actor=claim.actor, now=now)])
-    note = _note(orphan, checkout, contents)
-    OrphanCharge.objects.filter(id=orphan.id).update(note=note, needs_check=True)
+    write([checkout, orphan_audit_entry(orphan, "rebuilt", actor=actor, now=now)])
+    write(sync_merchant_order_hold(checkout))
+    orphan.note, orphan.needs_check = _note(orphan, checkout, contents), True
+    orphan.save(update_fields=["note", "needs_check", "planned_order_id"])
 
 
 def _create_checkout(
     orphan: OrphanCharge, fields: dict[str, Any], payment: ProviderPayment, *, now: datetime
-) -> CheckoutSession:
+) -> None:
     """It expires at once, so that nobody can pay for it if the payment turns out to be void."""
     # A checkout's id begins with its time in milliseconds.
     seconds = min(int(orphan.checkout_session_id[3:15], 16) / 1000, now.timestamp())
@@ -160,11 +167,6 @@ def _create_checkout(
         expires_at=created_at,
         **fields,
     )
-    checkout = locks.checkout(
-        merchant_id=orphan.merchant_id, checkout_id=orphan.checkout_session_id
-    )
-    assert checkout is not None
-    return checkout
 
 
 def _replace_cart(checkout: CheckoutSession, fields: dict[str, Any]) -> None:
@@ -176,21 +178,22 @@ def _replace_cart(checkout: CheckoutSession, fields: dict[str, Any]) -> None:
     if checkout.status == Status.COMPLETING:  # the database lets only an open cart change
         checkout.reopen()
         write([checkout])
-    for name, value in fields.items():
-        if name != "metadata":
-            setattr(checkout, name, value)
+    kept = {"metadata": checkout.metadata, "buyer": fields["buyer"] or checkout.buyer}
+    for name, value in (fields | kept).items():
+        setattr(checkout, name, value)
     checkout.version, checkout.client_data = checkout.version + 1, None
     checkout.expires_at = checkout.created_at
     write([checkout])
 
 
 def _note(orphan: OrphanCharge, checkout: CheckoutSession, contents: Contents) -> str:
-    unknown = list(contents.unknown)
-    if is_erased(orphan):
-        return f"Recovered from {contents.source}. The buyer's personal data was erased."
-    if not (checkout.shipping_address or {}).get("line1"):
-        unknown.append("the shipping address, if there was one")
-    if not (checkout.buyer or contents.fields["buyer"]).get("email"):
-        unknown.append("the buyer's email address")
-    unknown_text = f" Unknown: {'; '.join(unknown)}." if unknown else ""
-    return f"Recovered from {contents.source}.{unknown_text}"
+    notes, unknown = list(contents.notes), list(contents.unknown)
+    if orphan.is_buyer_erased():
+        notes.append("The buyer's personal data was erased.")
+    else:
+        if not (checkout.shipping_address or {}).get("line1"):
+            unknown.append("the shipping address, if there was one")
+        if not contents.fields["buyer"].get("email"):
+            is_older = checkout.buyer.get("email")
+            unknown.append(f"{'any change of ' if is_older else ''}the buyer's email address")
+    return " ".join([*notes, f"Unknown: {'; '.join(unknown)}."] if unknown else notes)

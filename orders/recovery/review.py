@@ -23,7 +23,7 @@ from orders.errors import Invalid
 from orders.fulfilment.parcel_contents import left_to_ship
 from orders.mails.notice_content import notice_content
 from orders.mails.notices import manager_emails
-from orders.mails.write import link, write_mail
+from orders.mails.write import ACTOR, link, write_mail
 from orders.models import Mail, Merchant, Order, OrphanCharge
 from orders.models.orders import is_captured
 from orders.models.orphan_charges import MAX_CLOCK_SKEW
@@ -34,8 +34,8 @@ UNCHECKED = Q(operation__order__isnull=False, needs_check=True)
 PAUSED = "Payments and shipping are paused until Sarvex has read your payment providers' records."
 ALSO_LOST = (
     "Count your stock, because the backup lacks later sales, returns and deliveries. Enter later"
-    " changes to products, discount codes, addresses and settings again, and check your inbox for"
-    " buyers' requests."
+    " changes again: products, settings, addresses, replacement parcels, refunds paid another way"
+    " and declined refund requests. Check your inbox for buyers' requests."
 )
 
 
@@ -54,7 +54,7 @@ class Review:
         orders = merchant.orders.filter(status__in=Order.UNSHIPPED).order_by("-created_at", "-id")
         if merchant.is_live:
             orders = orders.exclude(livemode=False)
-        until = merchant.lost_until
+        until = merchant.lost_since and merchant.lost_until
         orders = orders.exclude(operations__orphan_charges__needs_check=True)
         return cls(
             merchant=merchant,
@@ -70,7 +70,7 @@ class Review:
 
     @property
     def needs_release(self) -> bool:
-        return bool(self.merchant.lost_until or self.recovered)
+        return bool(self.merchant.lost_since or self.recovered)
 
     @property
     def path(self) -> str:
@@ -100,17 +100,16 @@ class Review:
 
 def merchants_to_review() -> QuerySet[Merchant]:
     orphans = OrphanCharge.objects.filter(WITHOUT_ORDER | UNCHECKED, merchant=OuterRef("pk"))
-    is_restored = Q(restored_since__isnull=False) | Q(lost_until__isnull=False)
+    is_restored = Q(restored_since__isnull=False) | Q(lost_since__isnull=False)
     return Merchant.objects.filter(is_restored | Exists(orphans)).order_by("id")
 
 
 @transaction.atomic(durable=True)
-def notify_managers(review: Review, *, actor: str) -> None:
+def notify_managers(review: Review) -> None:
     """Email them once about the pause, and once about each new list of orders."""
     merchant = review.merchant
-    if not (merchant.restored_since or review.needs_release):
-        return
-    cause = f"restore:{merchant.id}:{merchant.restored_since or review.version}"
+    charges = digest_of([row.id for row in review.without_order], length=16)
+    cause = f"restore:{merchant.id}:{merchant.restored_since or (review.version, charges)}"
     locks.named(cause)
     news = "payments are paused" if merchant.restored_since else "check your orders"
     advice = "Do not ship anything before you have checked the list: it may have left already."
@@ -127,7 +126,7 @@ def notify_managers(review: Review, *, actor: str) -> None:
     recipients = manager_emails(merchant.id)
     write(
         write_mail(
-            content, recipients=recipients, merchant=merchant, requested_by=actor, dedupe_key=cause
+            content, recipients=recipients, merchant=merchant, requested_by=ACTOR, dedupe_key=cause
         )
     )
 
@@ -156,7 +155,7 @@ def release_orders(
         checked = [orphan.id for orphan in review.recovered]
         OrphanCharge.objects.filter(id__in=checked).update(needs_check=False)
         same = Merchant.objects.filter(id=merchant.id, lost_until=merchant.lost_until)
-        same.update(lost_since=None, lost_until=None)
+        same.update(lost_since=None)
         facts = {"recovered": len(review.recovered), "shipped": len(shipped)}
         name = "release_after_restore"
         write([change_entry(name, actor=actor, now=now, facts=facts, merchant_id=merchant.id)])

@@ -26,7 +26,7 @@ class Recovery:
                 self.may_work_later |= may_work_later
                 if order_id := orphan.operation and orphan.operation.order_id:
                     yield f"{merchant.id}: recovered {orphan.reference} as order {order_id}"
-            notify_managers(Review.of(merchant), actor=ACTOR)
+            notify_managers(Review.of(merchant))
 
     def summary(self) -> Iterator[str]:
         """Yield everything that is still open, whichever run has found it, and the next step."""

@@ -18,6 +18,7 @@ from typing import Protocol, TypeVar
 import structlog
 
 from audit.masking import error_line
+from orders.accounting.shipping_holds import AFTER_RESTORE
 from orders.stores import adjustments, results, writes
 from orders.stores.attribution import with_attribution
 from orders.stores.base import (
@@ -260,6 +261,8 @@ class _Sync:
             )
             if live := [copy for copy in copies if copy.status != StoredStatus.DELETED]:
                 return connector.read_order(order_id, min(live, key=_preference).id)
+            if copies and AFTER_RESTORE.intersection(row.order.noted_holds or ()):
+                return copies[-1]  # staff may have shipped it before they deleted it
         order = self._database(partial(with_attribution, self.order, row.order))
         return self._write(writes.CREATE, partial(connector.create_order, order))
 

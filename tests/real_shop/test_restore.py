@@ -84,3 +84,16 @@ def test_an_earlier_order_stays_with_the_packers(merchant, staff):
 
     assert (holds(merchant, sale.id), sale.in_shop()["status"]) == (["restored"], "processing")
     assert "may have shipped" in sale.notes()[-1]
+
+
+def test_a_trashed_copy_is_not_written_again(merchant, staff):
+    backup = Backup()
+    sale = sell(merchant, staff)
+    sale.act("ship")
+    staff.rest("DELETE", sale.route)
+    copies = staff.rest("GET", "orders")
+
+    backup.recover()
+    sale.sync()
+
+    assert (sale.row.state, staff.rest("GET", "orders")) == ("missing", copies)

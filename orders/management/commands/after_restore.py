@@ -180,7 +180,7 @@ class Command(SarvexCommand):
                     discrepancies[finding.kind] += 1
                     if finding.kind != ORPHAN_CHARGE:  # its recovery reports it
                         self.stdout.write(f"{merchant.id}: {finding.line()}")
-                until = progress.until.isoformat(timespec="minutes")
+                until = min(progress.until, timezone.now()).isoformat(timespec="minutes")
                 self.stdout.write(f"{merchant.id}: {progress.read} payments read, until {until}")
         except ReconciliationIncomplete as error:
             self.stdout.write(f"{merchant.id}: stays closed: {error}")

@@ -14,9 +14,11 @@ from orders.core import events, mail_events
 from orders.core.audit_entries import Origin
 from orders.core.order_serials import next_serial
 from orders.core.rules.transitions import apply_transition
-from orders.models import CheckoutSession, Operation, Order, StoreOrder
+from orders.models import CheckoutSession, Operation, Order, OrphanCharge, StoreOrder
 from orders.models.orders import is_captured
 from orders.payments.effects import stock
+
+WAS_OPEN = "Recovered from its checkout. The backup had its payment without an outcome."
 
 
 def create_order(
@@ -26,17 +28,15 @@ def create_order(
 
     `fields` are the order's id, merchant, buyer and payment columns.
     """
-    # A lost order's buyer has had its emails, and its parcel may have left.
-    was_lost = bool(
-        charge and charge.root_id != charge.id and charge.orphan_charges.filter(needs_check=True)
-    )
+    details = charge.handler_request if charge else {}
+    was_lost = charge is not None and _was_order_lost(charge, fields["payment_reference"])
     order = Order(
         checkout=checkout,
         currency=checkout.currency,
         amount_total=checkout.amount_total,
         idempotency_key=origin.idempotency_key,
         generation=origin.generation,
-        actor=charge.handler_request.get("owner", origin.actor) if charge else origin.actor,
+        actor=details.get("owner", origin.actor),
         merchant_order_id=checkout.merchant_order_id,
         serial=(charge and charge.planned_serial) or next_serial(checkout.merchant_id),
         line_items=checkout.line_items,
@@ -63,7 +63,8 @@ def create_order(
         order.stock_available = stock.deduct(checkout, is_captured=is_paid, is_test=is_test)
         store_id = checkout.pricing_store_id
     else:  # A merchant that names its own order number has that order in its shop already.
-        store_id = None if order.merchant_order_id else order.merchant.store_id
+        is_in_shop = order.merchant_order_id or details.get("may_be_in_shop")
+        store_id = None if is_in_shop else order.merchant.store_id
     if store_id is not None:
         since = _may_have_had_order_since(charge, now=origin.now) if charge else None
         rows.append(StoreOrder(order=order, store_id=store_id, may_exist_since=since))
@@ -74,6 +75,27 @@ def create_order(
     if not was_lost:
         rows += mail_events.order_placed(order, charge, traceparent=origin.traceparent)
     return order, rows
+
+
+def _was_order_lost(charge: Operation, reference: str) -> bool:
+    """Whether a restore may have lost the charge's order, after its emails and its parcel.
+
+    If the backup had the charge without its outcome, an orphan is saved to hold the order.
+    """
+    merchant, is_retry = charge.merchant, charge.root_id != charge.id
+    if is_retry and (orphan := charge.orphan_charges.first()):
+        return orphan.needs_check
+    if not (until := merchant.lost_until) or merchant.restored_since:
+        return False  # reopening holds the orders that reconciliation has created
+    attempts = Operation.objects.filter(root_id=charge.root_id, created_at__lt=until)
+    is_older = charge.created_at < until or (is_retry and charge.is_recovery and attempts.exists())
+    if is_older:
+        found = {"operation": charge, "amount": charge.amount, "currency": charge.currency}
+        found |= {"made_at": charge.submitted_at or until, "needs_check": True, "note": WAS_OPEN}
+        OrphanCharge.objects.get_or_create(
+            merchant=merchant, handler=charge.handler, reference=reference, defaults=found
+        )
+    return is_older
 
 
 def _may_have_had_order_since(charge: Operation, *, now: datetime) -> datetime | None:

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from io import StringIO
 
 import pytest
 from django.core.management import CommandError, call_command
 
-from orders.models import Merchant
+from orders.models import Merchant, OrphanCharge
 from orders.sandbox.client import SandboxControl
 from tests.orders.webhooks.test_publish import published
 from tests.support.database.restores import after_restore, bought, close_all, lose_purchase
@@ -36,10 +35,10 @@ class TestAfterARestore:
         output, error = after_restore()
 
         assert acme.id not in error
-        assert re.search(rf"{acme.id}: LOOK orphan_charge {order['payment']['reference']}", output)
+        assert f"{acme.id}: recovered {order['payment']['reference']}" in output
         assert f"{acme.id}: open" in output
-        assert "differences in total" in output
-        assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
+        assert f"{acme.id}: 1 recovered order to check, 1 earlier order on hold" in output
+        assert acme.complete(checkout, new_key()).json()["code"] == "checkout_already_completed"
         assert acme.complete(checkout, key).json()["order_id"] == order["order_id"]
         assert acme.complete(fresh, new_key()).status == 200
         assert stripe.summary(acme.account).charges == 3
@@ -95,7 +94,10 @@ class TestAfterARestore:
         ],
     )
     def test_the_command_needs_a_valid_start_time(self, since: str, message: str) -> None:
-        Merchant.objects.update(restored_since=None, compared_until=None, closed_at=None)
+        Merchant.objects.update(
+            restored_since=None, compared_until=None, closed_at=None, lost_since=None
+        )
+        OrphanCharge.objects.update(needs_check=False)
         arguments = ["--since", since] if since else []
         with pytest.raises(CommandError, match=message):
             call_command("after_restore", *arguments, stdout=StringIO())

@@ -56,7 +56,7 @@ def test_a_merchant_stays_closed_until_the_lost_period_is_listed(acme, late, mon
     later = timezone.now() + LAG + timedelta(minutes=7)
     monkeypatch.setattr("orders.reconciliation.after_restore.database_now", lambda: later)
     assert f"{acme.id}: open" in after_restore()[0]
-    assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
+    assert acme.complete(checkout, new_key()).json()["code"] == "checkout_already_completed"
 
 
 def test_skipping_a_provider_is_audited(acme, late):

@@ -35,6 +35,6 @@ class TestMerchantClosedAtTheRestorePoint:
         close_merchants(since, actor="system:test", now=timezone.now())
         after_restore()
 
-        assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
+        assert acme.complete(checkout, new_key()).json()["code"] == "checkout_already_completed"
         assert acme.complete(checkout, key).json()["order_id"] == order["order_id"]
         assert stripe.summary(acme.account).charges == 1

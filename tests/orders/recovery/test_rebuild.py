@@ -7,6 +7,7 @@ from orders.core.spending.mandate_usage import read_usage
 from orders.erasure.erase_buyer import erase_buyer
 from orders.erasure.selection import Selection
 from orders.models import CheckoutSession, Merchant, Order, OrphanCharge, Product
+from orders.recovery import rebuild
 from tests.orders.api.late_money import let_days_pass
 from tests.orders.recovery.steps import contents, holds, manager_of, new_mails, page_of, text_of
 from tests.orders.revocations.conftest import Backup
@@ -162,6 +163,19 @@ class TestAnyOrder:
         assert "recovered: 1" in manager_of(acme).send(page_of(acme), {"recover": "1"}).text
         assert "1 recovered order to check" in after_restore()[0]
 
+    def test_is_recovered_although_another_fails(self, acme, monkeypatch):
+        backup, _, second = Backup(), acme.bought(), acme.bought()
+        real = rebuild.read_contents
+
+        def read(orphan, *args, **options):
+            assert orphan.planned_order_id == second
+            return real(orphan, *args, **options)
+
+        monkeypatch.setattr(rebuild, "read_contents", read)
+
+        assert "could not be rebuilt" in backup.recover()
+        assert holds(acme, second) == ["recovered"]
+
     def test_is_recovered_from_the_back_office(self, acme, stripe):
         backup = Backup()
         order_id = acme.bought()
@@ -197,9 +211,25 @@ class TestARetry:
         assert acme.complete(cart, new_key()).json()["code"] == "checkout_already_completed"
         assert stripe.summary(acme.account).charges == 1
 
-    def test_without_a_key_gets_it_too(self, stripe):
+    def test_gives_the_order_its_buyer_back(self, acme):
+        backup, cart, key = Backup(), acme.checkout(), new_key()
+        acme.complete(cart, key, buyer=vat_shop.BUYER)
+        backup.recover()
+
+        assert acme.complete(cart, key, buyer=vat_shop.BUYER).json()["buyer"] == vat_shop.BUYER
+
+    def test_is_needed_before_an_agent_sees_a_rebuilt_checkout(self, stripe):
         shop = open_shop("easy", idempotency="optional")
         backup, cart = Backup(), shop.checkout()
+        shop.complete(cart, None)
+        backup.recover()
+
+        for response in (shop.get(f"/checkout/{cart}", role="agent"), shop.complete(cart, None)):
+            assert (response.status, response.json()["code"]) == (409, "checkout_already_completed")
+
+    def test_without_a_key_gets_it_too(self, stripe):
+        shop = open_shop("easy", idempotency="optional")
+        cart, backup = shop.checkout(), Backup()
         shop.complete(cart, None, "pm_card_chargeDeclined")
         first = shop.complete(cart, None)
         backup.recover()
@@ -227,7 +257,10 @@ class TestARetry:
         second = acme.complete(acme.checkout(metadata=metadata), new_key())
         acme.order_action(order_id, "refund")
 
-        assert second.status == 409
+        assert (second.json()["code"], second.json()["order_id"]) == (
+            "merchant_order_already_paid",
+            order_id,
+        )
         assert acme.order(order_id)["merchant_order_id"] == (number if ":" in number else None)
         assert acme.complete(acme.checkout(metadata=metadata), new_key()).status == 200
 

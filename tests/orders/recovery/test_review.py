@@ -3,16 +3,20 @@
 from datetime import timedelta
 
 import pytest
+from django.utils import timezone
 
 from orders.fulfilment.announce_holds import announce_holds
 from orders.models import Merchant, Order
+from orders.payments.look_up import look_up
+from orders.tasks import finish_restore
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.orders.recovery.steps import holds, manager_of, new_mails, page_of, text_of
 from tests.orders.revocations.conftest import Backup
 from tests.orders.webhooks.test_publish import published
-from tests.support.database.restores import after_restore, close_all
-from tests.support.shops.shop import open_shop
+from tests.support.database.restores import after_restore, bought, close_all, lose_purchase
+from tests.support.shops.shop import new_key, open_shop
 from tests.support.shops.users import member_of, staff_of
-from tests.support.shops.vat_shop import buy_items
+from tests.support.shops.vat_shop import BUYER, buy_items, units
 
 pytestmark = pytest.mark.slow
 
@@ -64,7 +68,7 @@ def test_a_program_can_ship_an_order_that_it_has_checked(acme):
 def test_a_warehouse_sees_the_holds_in_lists_and_events(acme):
     def announced():
         announce_holds(time_limit=timedelta(minutes=1))
-        orders = [event["data"] for event in published(Merchant.objects.get())]
+        orders = published(Merchant.objects.get())
         return {order["order_id"]: len(order["shipping_holds"]) for order in orders}
 
     earlier, backup, lost = acme.bought(), Backup(), acme.bought()
@@ -124,3 +128,74 @@ def test_managers_hear_of_a_pause_that_lasts(acme, stripe):
     [mail] = new_mails(before)
     assert "payments are paused" in mail.subject
     assert Merchant.objects.get().restored_since
+
+
+def test_managers_hear_of_a_loss_that_reconciliation_finds(acme):
+    manager_of(acme)
+    checkout, key, order = bought(acme)
+    lose_purchase(checkout)
+    reconciled(acme)
+    finish_restore()
+    acme.complete(checkout, key)
+    finish_restore(), finish_restore()
+
+    found, recovered = (" ".join(mail.text.split()) for mail in new_mails())
+
+    assert "1 charge without an order" in found
+    assert "1 recovered order to check" in recovered
+    assert holds(acme, order["order_id"]) == ["recovered"]
+
+
+def test_a_release_does_not_ship_an_item_whose_refund_was_lost(acme):
+    order_id, backup = buy_items(acme, MUG=1, TEE=1), Backup()
+    acme.order_action(order_id, "refund", {"line_items": units(0, 1)})
+    backup.recover()
+
+    manager_of(acme).do(page_of(acme))
+
+    assert "amount_unassigned" in acme.order_action(order_id, "ship").json()["detail"]
+
+
+class TestAPaymentThatTheBackupHas:
+    def test_without_its_capture_or_void_sends_no_second_email(self, acme):
+        orders = {verb: acme.bought(buyer=BUYER, capture="manual") for verb in ("capture", "void")}
+        before, backup = new_mails(), Backup()
+        for verb, order_id in orders.items():
+            acme.order_action(order_id, verb)
+        assert len(new_mails(before)) == 2
+
+        backup.recover()
+
+        assert new_mails(before) == []
+
+    def test_as_not_sent_gets_a_held_order(self, acme, stripe):
+        cart, key = acme.checkout(buyer=BUYER), new_key()
+        stripe.fault("error_before", account=acme.account, method="POST", status=429, times=None)
+        assert acme.complete(cart, key).status == 503
+        stripe.clear_faults()
+        before, backup = new_mails(), Backup()
+        order_id = acme.complete(cart, key).json()["order_id"]
+
+        backup.recover()
+
+        assert new_mails(before) == []
+        assert holds(acme, order_id) == ["recovered"]
+
+    @pytest.mark.parametrize("is_listed", [True, False])
+    def test_as_pending_gets_a_held_order_even_after_the_release(self, acme, stripe, is_listed):
+        token, url = "pm_card_authenticationRequired", "https://agent.example/done"
+        payment = {"handler": "stripe", "token": token, "return_url": url}
+        charge = acme.complete(acme.checkout(buyer=BUYER), new_key(), payment=payment).json()
+        before, backup = new_mails(), Backup()
+        stripe.authenticate(charge["reference"])
+        backup.load()
+        if not is_listed:
+            Merchant.objects.update(compared_until=timezone.now() + timedelta(minutes=1))
+        after_restore()
+        if not is_listed:
+            member_of(acme, "shipper").do(page_of(acme))
+
+        look_up(charge["id"], actor="system:test", now=timezone.now())
+
+        assert holds(acme, Order.objects.get().id) == ["restored" if is_listed else "recovered"]
+        assert new_mails(before) == []

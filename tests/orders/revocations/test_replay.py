@@ -89,7 +89,9 @@ class TestWithTheLog:
         acme.complete(checkout, key)
         erase(acme.id, f"--email={EMAIL}", "--force", "--yes")
 
-        assert "A payment holds" in backup.recover()
+        with pytest.MonkeyPatch.context() as patch:  # as if it could not be recovered yet
+            patch.setattr("orders.recovery.run.recover_lost_orders", lambda *_, **__: ())
+            assert "A payment holds" in backup.recover()
 
         assert models.Buyer.objects.get().email == ""
         assert f"{acme.id}: erase_buyer of" in _check_restore()[0].text

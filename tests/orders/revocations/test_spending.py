@@ -9,7 +9,6 @@ from django.utils import timezone
 from orders import tasks
 from orders.buyers.budgets import claim_of
 from orders.cards.sync import sync_due
-from orders.checkouts.recover_charge import recover_orphan
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.spending.budget_pauses import FINAL_DECLINE, MERCHANT
 from orders.models import Mandate, Merchant, Operation, Order, OrphanCharge
@@ -104,26 +103,24 @@ def test_a_retry_that_recovers_its_payment_under_a_suspended_mandate_counts_once
     assert spent_and_held(acme, mandate) == (3500, 0)
 
 
-def test_an_order_that_staff_recover_stays_counted(acme):
-    mandate, checkout, backup = new_mandate(acme), acme.checkout(), Backup()
-    acme.complete(checkout, new_key(), mandate=mandate)
-    backup.recover()
-
-    claim, orphan = claim_of(acme.id, "staff:sam"), OrphanCharge.objects.get()
-    assert recover_orphan(orphan_id=orphan.id, claim=claim, now=timezone.now()).status == 200
-
-    assert spent_and_held(acme, mandate) == (3500, 0)
-
-
 @pytest.mark.parametrize(("refunds_restore", "spent"), [(True, 0), (False, 3500)])
-def test_a_refunded_lost_payment_follows_the_mandates_terms(acme, stripe, refunds_restore, spent):
+@pytest.mark.parametrize("is_recovered", [True, False])
+def test_a_refunded_lost_payment_follows_the_mandates_terms(
+    acme, stripe, monkeypatch, refunds_restore, spent, is_recovered
+):
     mandate, backup = new_mandate(acme, refunds_restore=refunds_restore), Backup()
     purchase(acme, mandate)
+    if not is_recovered:
+        monkeypatch.setattr("orders.recovery.run.recover_lost_orders", lambda *_, **__: ())
     backup.recover()
     claim, orphan = claim_of(acme.id, "staff:sam"), OrphanCharge.objects.get()
-    stripe.dashboard_refund(orphan.reference, account=acme.account)
+    assert spent_and_held(acme, mandate) == (3500, 0)
 
-    release_orphan(orphan_id=orphan.id, claim=claim, reason="Refunded.", now=timezone.now())
+    if is_recovered:
+        acme.order_action(orphan.planned_order_id, "refund")
+    else:
+        stripe.dashboard_refund(orphan.reference, account=acme.account)
+        release_orphan(orphan_id=orphan.id, claim=claim, reason="Refunded.", now=timezone.now())
 
     assert spent_and_held(acme, mandate) == (spent, 0)
 

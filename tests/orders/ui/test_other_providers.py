@@ -162,7 +162,7 @@ def test_after_restore_waits_for_the_lists_and_finds_a_lost_charge(shop, stripe)
 
     assert f"{shop.id}: open" in after_restore()[0]
     retry = shop.complete(order["checkout_session_id"], new_key(), shop.token())
-    assert retry.json()["code"] == "checkout_in_progress"
+    assert retry.json()["code"] == "checkout_already_completed"
 
 
 def test_a_removed_provider_raises_no_alert():

@@ -142,7 +142,7 @@ class TestPage:
 
         lose_checkout(checkout)
         response = visit(checkout)
-        assert (response.status_code, "may have gone through" in response.text) == (503, True)
+        assert (response.status_code, "has found your payment" in response.text) == (410, True)
 
     @pytest.mark.parametrize(
         "path", [buyer_url("cs_1", actor="a", base_url=""), "/pay/cs_1"], ids=["page", "hand-off"]

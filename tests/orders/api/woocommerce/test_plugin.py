@@ -376,7 +376,8 @@ def test_a_refund_that_a_restore_lost_is_paid_and_recorded_once(sale, press, str
         assert press(page, "16.50", MUG=MUG).startswith("refunded")
 
     assert books(sale, stripe) == (1650, ["-16.50"], 8)
-    assert (sale.row.state, sale.in_sarvex()["shipping_holds"]) == ("synced", [])
+    holds = [hold["code"] for hold in sale.in_sarvex()["shipping_holds"]]
+    assert (sale.row.state, holds) == ("synced", ["restored"])
     assert not any("stock" in note and "Sarvex" in note for note in sale.notes())
 
 

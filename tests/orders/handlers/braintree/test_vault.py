@@ -144,7 +144,7 @@ class TestRestore:
         cart, key, _ = self.lose(assistant)
         close_all()
 
-        _, error = after_restore()
+        _, error = after_restore("--keep-sessions")
 
         assert "still closed" in error
         assert assistant.pay_saved(cart, key)["status"] == "pending"

@@ -62,8 +62,8 @@ class TestALostCheckout:
         after_restore()
 
         assert [response.status for response in while_closed] == [503] * len(paths)
-        assert acme.get(paths[0]).json()["status"] == "completing"
-        assert acme.get(paths[1]).json()["data"] == []
+        assert acme.get(paths[0]).json()["status"] == "completed"
+        assert [len(acme.get(path).json()["data"]) for path in paths[1:3]] == [1, 1]
 
     def test_is_not_reported_as_uncharged_before_reconciliation(
         self, acme: Shop, stripe: SandboxControl
@@ -86,8 +86,7 @@ class TestALostCheckout:
     ) -> None:
         checkout, key, order = bought(acme)
         lose_checkout(checkout)
-        close_all()
-        after_restore()
+        reconciled(acme)
 
         for response in (
             acme.complete(checkout, key),
@@ -128,8 +127,7 @@ class TestALostCheckout:
         shop_order = {"metadata": {"merchant_order_id": "Ä-2"}}
         checkout, _, order = bought(acme, **shop_order)
         lose_checkout(checkout)
-        close_all()
-        after_restore()
+        reconciled(acme)
 
         other = acme.complete(acme.checkout(**shop_order), new_key())
 
@@ -156,8 +154,7 @@ class TestALostCheckout:
         checkout, key, order = bought(acme)
         payment = order["payment"]["reference"]
         lose_checkout(checkout)
-        close_all()
-        after_restore()
+        reconciled(acme)
 
         for name in (checkout, key, order["order_id"], payment):
             verdict = get_request_status(name, merchant_id=acme.id)

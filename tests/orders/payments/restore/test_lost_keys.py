@@ -225,7 +225,10 @@ class TestALostKeyOfAProtocol:
 
         platform.complete(checkout, key=key)
         retried = acme.get(f"{{m}}/idempotency-keys/{key}").json()
-        assert f"A payment for checkout {checkout} was lost" in retried["detail"]
+        if action == "order":  # which the retry has got
+            assert orphan.planned_order_id in str(retried)
+        else:
+            assert f"A payment for checkout {checkout} was lost" in retried["detail"]
 
     def test_is_not_reported_as_lost_after_its_retry(self, acme, stripe):
         platform, checkout, key = Ucp.of(acme), acme.checkout(), new_key()

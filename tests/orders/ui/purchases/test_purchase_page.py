@@ -8,11 +8,10 @@ import pytest
 
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.orders.ui.conftest import Reader, in_both_uis
 from tests.support.database.restores import (
-    after_restore,
     bought,
-    close_all,
     lose_checkout,
     lose_purchase,
 )
@@ -159,8 +158,7 @@ class TestAPurchase:
         lost, _, order = bought(acme)
         lose_purchase(checkout)
         lose_checkout(lost)
-        close_all()
-        after_restore()
+        reconciled(acme)
 
         page = reader.see(checkout)
         assert headline(page)[0].startswith("Charged without an order: 35.00 USD")
