@@ -12,7 +12,7 @@ from django.core.management import CommandError, call_command
 from sarvex.processes import WEB_SHUTDOWN_TIMEOUT
 
 SHIPPED = settings.DOCS_DIR / "deploy"
-UNITS = ["sarvex-background.service", "sarvex-web.service"]
+UNITS = ["sarvex-background.service", "sarvex-web.service", "sarvex-web@.service"]
 
 
 def deploy_files(folder):
@@ -84,3 +84,15 @@ def test_a_unit_lets_provider_calls_finish(name):
 
     max_timeout = max(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), WEB_SHUTDOWN_TIMEOUT)
     assert int(timeout) > max_timeout
+
+
+def test_the_temporary_web_server_differs_only_in_its_program_and_lifetime():
+    def options(name):
+        return set(re.findall(r"(?m)^\w+=.*$", (SHIPPED / name).read_text()))
+
+    differing = options("sarvex-web.service") ^ options("sarvex-web@.service")
+
+    assert {line.partition("=")[0] for line in differing} == {
+        *("Description", "ExecStart"),
+        *("Restart", "RestartSec", "StartLimitIntervalSec", "WantedBy"),
+    }

@@ -80,9 +80,9 @@ class Server:
             case ["sarvex", *arguments]:
                 self.sarvex(*arguments, **variables)
             case ["cp", *sources, target]:
-                for source in sources:
-                    name = target + Path(source).name if target.endswith("/") else target
-                    self.files[name] = (self.folder / source).read_text()
+                for source in (path for pattern in sources for path in self.folder.glob(pattern)):
+                    name = target + source.name if target.endswith("/") else target
+                    self.files[name] = source.read_text()
             case ["systemctl", *arguments]:
                 self._systemctl(arguments)
             case _:
@@ -151,7 +151,7 @@ class Server:
         variables = dict(pair.split("=") for pair in unit["Environment"].split())
         log = self.root / f"{name}.log"
         with started([self.program, *arguments], log, **self._options(variables)) as process:
-            if arguments == ["web"]:
+            if arguments[0] == "web":
                 wait_until_up(f"{self.web_url}/readyz", process, log)
             yield
             assert process.poll() is None, log.read_text()

@@ -15,6 +15,7 @@ import pytest
 
 from orders.base.spreadsheets.spreadsheet import MAX_FILE_SIZE
 from orders.sandbox.client import SandboxControl
+from sarvex import __version__
 from sarvex.dev.burst import PAYMENT, SESSION
 from sarvex.home import read_env
 from tests.dev.conftest import short_folder
@@ -180,14 +181,14 @@ class TestTheInstallation:
         install, shell = commands_under("Install"), server.shell
 
         assert any(line.endswith("{WorkingDirectory} {User}".format(**shell)) for line in install)
-        assert install[-1].startswith(shell["ExecStart"].removesuffix("sarvex") + "pip install")
+        link = shell["ExecStart"].removesuffix("/bin/sarvex")
+        assert install[-2].startswith(f"{link}-{__version__}/bin/pip install")
+        assert install[-1] == f"ln -sT {link}-{__version__} {link}"
 
     def test_has_valid_hardened_units(self, server, tmp_path):
         for path in server.folder.glob("deploy/*.service"):
-            unit = tmp_path / path.name
-            unit.write_text(
-                path.read_text().replace(server.shell["ExecStart"], str(server.program))
-            )
+            unit = tmp_path / path.name.replace("@", f"@{__version__}")
+            unit.write_text(re.sub(r"/opt/\S+/bin/sarvex", str(server.program), path.read_text()))
             analyze = partial(run, program("systemd-analyze"))
 
             analyze("verify", "--recursive-errors=no", unit)
