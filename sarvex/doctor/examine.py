@@ -19,6 +19,7 @@ from sarvex.doctor.clock import check_clock
 from sarvex.doctor.findings import Finding, Status, from_checks, not_checked, ok, problem, warning
 from sarvex.doctor.mail import check_failed_mails, check_mail
 from sarvex.doctor.public_url import PublicUrl
+from sarvex.doctor.upgrade import check_upgrade_steps
 from sarvex.management.execute import database_error_message
 
 Check = Callable[[], list[Finding]]
@@ -36,6 +37,7 @@ def examine(*, wait: float, mail_to: str | None) -> Iterator[tuple[str, Finding]
         "database": [_check_database],
         "migrations": [_check_migrations],
         "privileges": [_check_privileges],
+        "upgrade": [_check_upgrade_steps],
         "keys": [_check_keys],
         "restore": [_check_restore],
         "background": [partial(check_heartbeats, wait=wait), _check_backlog],
@@ -48,6 +50,7 @@ def examine(*, wait: float, mail_to: str | None) -> Iterator[tuple[str, Finding]
     dependent = {
         _check_migrations,
         _check_privileges,
+        _check_upgrade_steps,
         _check_keys,
         _check_restore,
         _check_backlog,
@@ -110,6 +113,10 @@ def _check_privileges() -> list[Finding]:
     return from_checks(
         messages, otherwise="the role has what it needs and cannot alter the audit log"
     )
+
+
+def _check_upgrade_steps() -> list[Finding]:
+    return check_upgrade_steps() if health.is_migrated() else [_NOT_MIGRATED]
 
 
 def _check_keys() -> list[Finding]:

@@ -6,6 +6,7 @@ import os
 import secrets
 import ssl
 import urllib.request
+from contextlib import suppress
 from datetime import datetime
 from http import HTTPStatus
 from http.client import HTTPException
@@ -65,6 +66,7 @@ class PublicUrl:
         if report is None:
             return [not_checked("SARVEX_URL did not reach Sarvex", "Fix the URL first.")]
         findings = _check_forwarding(report)
+        findings += _check_feeds()
         try:
             findings += _check_forged_headers(report)
         except ProbeFailed as failure:
@@ -148,6 +150,16 @@ def _check_forwarding(report: Report) -> list[Finding]:
     return findings
 
 
+def _check_feeds() -> list[Finding]:
+    """Ask for a feed that does not exist. Only Sarvex's own 404 has a problem type."""
+    with suppress(ProbeFailed):  # a proxy may drop the connection instead of responding
+        _, body = _get(f"{settings.SARVEX_URL.rstrip('/')}/feeds/0_secret_0/doctor", {})
+        if b"urn:sarvex:problem:not_found" in body:
+            return []
+    fix = "Expose it, and keep its URLs out of the access log (docs/operators/proxies.md)."
+    return [warning("/feeds/ does not reach Sarvex, so no published feed can be fetched", fix)]
+
+
 def _check_forged_headers(baseline: Report) -> list[Finding]:
     forged = {"X-Forwarded-For": FORGED_CHAIN, "X-Forwarded-Host": "forged.invalid"}
     if baseline["scheme"] == "https":
@@ -177,10 +189,7 @@ def _chosen_by_client(baseline: Report, forged: Report) -> str:
 def _request(headers: dict[str, str]) -> Report:
     """Return the web process's verified report of one request. Raises `ProbeFailed`."""
     base, nonce = settings.SARVEX_URL.rstrip("/"), secrets.token_urlsafe(16)
-    headers = headers | {
-        probe.HEADER: signing.dumps(nonce, salt=probe.REQUEST_SALT),
-        "User-Agent": f"sarvex-doctor/{__version__}",
-    }
+    headers = headers | {probe.HEADER: signing.dumps(nonce, salt=probe.REQUEST_SALT)}
     status, body = _get(f"{base}/{probe.PATH}", headers)
     if 300 <= status < 400:
         raise ProbeFailed(
@@ -218,6 +227,7 @@ def _get(url: str, headers: dict[str, str]) -> tuple[int, bytes]:
     opener.add_handler(urllib.request.ProxyHandler())
     opener.add_handler(urllib.request.HTTPHandler())
     opener.add_handler(urllib.request.HTTPSHandler(context=context))
+    headers = headers | {"User-Agent": f"sarvex-doctor/{__version__}"}
     try:
         request = urllib.request.Request(url, headers=headers)  # noqa: S310 HTTP or HTTPS
         with opener.open(request, timeout=TIMEOUT) as response:

@@ -65,6 +65,8 @@ class Proxy(BaseHTTPRequestHandler):
             upstream.request("GET", self.path, headers=headers)
             response = upstream.getresponse()
             status, body = response.status, response.read()
+        if fault == "no feeds" and self.path.startswith("/feeds/"):
+            status, body = 404, b"<p>Not found"
         if fault == "cache":
             body = self.server.cached = self.server.cached or body
         status, body = {"other site": (200, b"<p>"), "down": (502, b""), "moved": (302, b"")}.get(
@@ -203,6 +205,12 @@ def test_names_the_fault_of_the_proxy(installation, doctor, fault, area, text):
     installation.proxy.fault = fault
 
     assert text in finding(doctor(), "problem", area)
+
+
+def test_warns_of_a_proxy_that_blocks_feeds(installation, doctor):
+    installation.proxy.fault = "no feeds"
+
+    assert "/feeds/" in finding(doctor(), "warning", "proxy")
 
 
 class TestThePublicUrl:

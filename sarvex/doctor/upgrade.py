@@ -1,0 +1,44 @@
+"""Name the catalogue entries that an upgrade has left for their merchants to correct."""
+
+from __future__ import annotations
+
+from orders.base.geography.vat_areas import OUTSIDE_VAT_AREA
+from orders.models import ShippingOption, TaxRate
+from sarvex.doctor.findings import Finding, ok, warning
+
+# The standard percentage on the mainland. IPSI can equal the reduced ones, so those are reported.
+SPANISH_VAT = 21
+
+
+def check_upgrade_steps() -> list[Finding]:
+    """Skip merchants with a connected store, which calculates its own tax."""
+    return [*_check_pickups(), *_check_spanish_rates()] or [ok("no catalogue needs a correction")]
+
+
+def _check_pickups() -> list[Finding]:
+    pickups = ShippingOption.objects.filter(merchant__store=None, pickup=True, address__isnull=True)
+    return [
+        warning(
+            f"{pickup.merchant_id}: the pickup {pickup.name} has no address, so it is taxed at the"
+            " buyer's",
+            "Have the merchant add the address (docs/stores/catalogue.md#pickup).",
+        )
+        for pickup in pickups.order_by("merchant_id", "name")
+    ]
+
+
+def _check_spanish_rates() -> list[Finding]:
+    """Before 0.6.0, the places outside the VAT area got their country's rate."""
+    spanish = TaxRate.objects.filter(merchant__store=None, country="ES")
+    corrected = spanish.filter(state__in=list(OUTSIDE_VAT_AREA["ES"])).values("merchant")
+    rates = spanish.filter(state="", tax_class="").exclude(merchant__in=corrected)
+    return [
+        warning(
+            f"{rate.merchant_id}: Spain's rate of {rate.percentage.normalize():f}% is not the"
+            " standard VAT, and does not apply in the Canary Islands, Ceuta or Melilla",
+            "If it is a local tax, have the merchant enter it with the state CN, CE or ML."
+            " Otherwise, a rate of 0 for CN ends this warning"
+            " (docs/stores/catalogue.md#places-outside-the-eus-vat-area).",
+        )
+        for rate in rates.exclude(percentage__in=(0, SPANISH_VAT)).order_by("merchant_id")
+    ]
