@@ -1,128 +1,215 @@
-"""`migrate` runs while a release's web server and workers take purchases."""
+"""An operator follows docs/operators/upgrades.md while agents buy and browsers load pages."""
 
 from __future__ import annotations
 
+import os
+import re
 import secrets
-import subprocess
-import sys
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager
+from contextlib import closing, contextmanager
+from functools import partial
+from urllib.parse import urlsplit
 
 import pytest
 import redis
 import requests
 from django.conf import settings
 
+from sarvex import __version__
 from tests.support.database.databases import database_url_of
-from tests.support.deployment.processes import free_port, started, wait_until_up
-from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.deployment.processes import api_bases, free_port
+from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
 from tests.support.shops.shop import BASKET
 from tests.upgrades.agent_scenario import PAYMENT
-from tests.upgrades.releases import ROOT, only_releases
-from tests.upgrades.scenario import Scenario
+from tests.upgrades.host import Host, script_under, section
+from tests.upgrades.releases import RELEASES, ROOT, only_releases
+from tests.upgrades.scenario import PASSWORD, Scenario
 from tests.upgrades.stored_data import connect
 
 pytestmark = pytest.mark.timeout(600)
 
 CART = {"line_items": [{"sku": "MUG", "quantity": 1}]}
-INTERVAL = 0.25  # seconds between a client's purchases
-
-
-@contextmanager
-def serving(installation, database, folder):
-    """Run an installation's production processes, and yield its URL."""
-    port = free_port()
-    url = f"http://127.0.0.1:{port}"
-    env = installation.env | {"DATABASE_URL": database_url_of(database)}
-    with ExitStack() as stack:
-        broker = stack.enter_context(redis.from_url(settings.REDIS_URL))
-        broker.flushdb()
-        stack.callback(broker.flushdb)
-        for name, *options in (["worker"], ["beat"], ["webhooks"], ["web", f"--port={port}"]):
-            command, log = [sys.executable, "-m", "sarvex", name, *options], folder / f"{name}.log"
-            process = stack.enter_context(started(command, log, cwd=installation.tree, env=env))
-        wait_until_up(f"{url}/readyz", process, log)
-        yield url
+INTERVAL = 0.25  # seconds between a client's rounds
+# How 0.5.0 and earlier were installed.
+SINGLE_ENVIRONMENT = "python3 -m venv /opt/sarvex\n/opt/sarvex/bin/pip install /path/to/sarvex\n"
+BACKGROUND = ("worker", "beat", "webhooks")
 
 
 class Client:
-    """Buys one kind of checkout. It never retries, so any error fails the test."""
+    """Never retries, so any error fails the test."""
 
-    def __init__(self, url, scenario, role, basket, *, asynchronous=False):
-        self.url, self.scenario, self.role, self.basket = url, scenario, role, basket
-        self.prefer = {"Prefer": "respond-async"} if asynchronous else {}
-        self.purchases = 0
+    def __init__(self, url, shop):
+        self.url, self.shop, self.rounds = url, shop, 0
 
-    def buy(self):
-        buyer = {"email": f"{secrets.token_hex(6)}@example.com"}
-        checkout = self._post("/checkout", self.basket | {"buyer": buyer}, 201)
-        self._post(f"/checkout/{checkout['id']}/complete", PAYMENT, 202 if self.prefer else 200)
-        self.purchases += 1
-
-    def buy_until(self, done):
+    def repeat_until(self, done):
         while not done.wait(INTERVAL):
-            self.buy()
-        self.buy()
+            self.act()
+            self.rounds += 1
 
-    def _post(self, path, body, status):
-        headers = self.scenario.headers(secrets.token_hex(8), self.role) | self.prefer
+    def post(self, path, body, status, *, role, **headers):
+        headers |= self.shop.headers(secrets.token_hex(8), role)
         response = requests.post(self.url + path, json=body, headers=headers, timeout=TEST_TIMEOUT)
         assert response.status_code == status, response.text
         return response.json()
 
 
-def wait_for_orders(connection, clients):
-    expected, deadline = (
-        sum(client.purchases for client in clients),
-        time.monotonic() + TEST_TIMEOUT,
-    )
-    while (found := connection.execute("SELECT FROM orders_order").rowcount) != expected:
-        assert time.monotonic() < deadline, f"{found} orders for {expected} purchases"
-        time.sleep(0.2)
-    return expected
+class Purchaser(Client):
+    def __init__(self, url, shop, role, basket, *, asynchronous):
+        super().__init__(url, shop)
+        self.role, self.basket = role, basket
+        self.prefer = {"Prefer": "respond-async"} if asynchronous else {}
+
+    def act(self):
+        buyer = {"email": f"{secrets.token_hex(6)}@example.com"}
+        post = partial(self.post, role=self.role, **self.prefer)
+        checkout = post("/checkout", self.basket | {"buyer": buyer}, 201)
+        post(f"/checkout/{checkout['id']}/complete", PAYMENT, 202 if self.prefer else 200)
+
+
+class Browser(Client):
+    """Loads a manager's orders and a buyer's page, with their scripts and style sheets."""
+
+    def __init__(self, url, shop, *, trees):
+        super().__init__(url, shop)
+        self.trees, self.loaded = trees, {}
+        self.buyers_page = urlsplit(self.post("/checkout", CART, 201, role="agent")["buyer_url"])
+        with requests.Session() as session:
+            page = session.get(f"{url}/orders/", timeout=TEST_TIMEOUT)
+            form = {"username": shop.manager, "password": PASSWORD}
+            form["csrfmiddlewaretoken"] = session.cookies["csrftoken"]
+            session.post(page.url, data=form, timeout=TEST_TIMEOUT)
+            self.cookies = session.cookies.get_dict()
+
+    def act(self):
+        for page in ("/orders/", self.buyers_page.path):
+            for path in re.findall(r'"/(static/sarvex/[\w.]+\.(?:js|css))"', self._get(page).text):
+                content = self._get(f"/{path}").content
+                assert content in {(tree / path).read_bytes() for tree in self.trees}, path
+                self.loaded.setdefault(path, set()).add(content)
+
+    def _get(self, path):
+        response = requests.get(self.url + path, cookies=self.cookies, timeout=TEST_TIMEOUT)
+        assert response.status_code == 200, f"{response.status_code} for {path}"
+        assert "sign-in" not in response.url
+        return response
+
+
+@contextmanager
+def traffic(clients):
+    """Keep the clients busy. Yield a function that waits for a whole round of each."""
+    done = threading.Event()
+    with ThreadPoolExecutor(len(clients)) as pool:
+        futures = [pool.submit(client.repeat_until, done) for client in clients]
+
+        def wait_for_a_round():
+            targets = {client: client.rounds + 2 for client in clients}
+            eventually(
+                lambda: (
+                    any(future.done() for future in futures)
+                    or all(client.rounds >= target for client, target in targets.items())
+                )
+            )
+            for future in futures:
+                assert future.running(), future.result()
+
+        try:
+            yield wait_for_a_round
+        finally:
+            done.set()
+    for future in futures:
+        future.result()
+
+
+def wait_for_orders(database, count):
+    with connect(database) as connection:
+        eventually(lambda: connection.execute("SELECT FROM orders_order").rowcount == count)
+
+
+class WithSystemd:
+    @staticmethod
+    def start(host, tree):
+        units = "cp /path/to/sarvex/docs/deploy/*.service /etc/systemd/system/"
+        host.shell(f"{units}\nsystemctl start sarvex-web sarvex-background", source=tree)
+
+    @staticmethod
+    def upgrade(host):
+        host.shell(script_under("Install and migrate") + script_under("With systemd"))
+
+
+class WithoutSystemd:
+    @staticmethod
+    def start(host, tree):
+        for name in BACKGROUND:
+            host.start(name, f"/opt/sarvex/bin/sarvex {name}")
+        host.start("sarvex-web", "/opt/sarvex/bin/sarvex web")
+
+    @staticmethod
+    def upgrade(host):
+        steps = section("Without systemd").replace("$version", __version__)
+        web, background = re.findall(r"Start `(.*?)`", steps)
+        host.shell(script_under("Install and migrate"))
+        for name in BACKGROUND:
+            host.stop(name)
+        host.start("new-web", web)
+        host.wait_for_log("new-web", re.search(r"logs `(.*?)`", steps)[1])
+        host.on_change()
+        host.stop("sarvex-web")
+        host.start("background", background)
+        host.shell(f"version={__version__}\n{script_under('Without systemd')}")
+
+
+@pytest.fixture
+def host(installed, stripe, tmp_path):
+    env = os.environ | api_bases(stripe.base_url) | {"PORT": str(free_port())}
+    env["DATABASE_URL"] = database_url_of(installed)
+    env["DJANGO_SETTINGS_MODULE"] = "sarvex.settings"
+    env["SARVEX_HOME"] = str(tmp_path / "home")
+    env["SARVEX_URL"] = f"http://127.0.0.1:{env['PORT']}"
+    with redis.from_url(settings.REDIS_URL) as broker:
+        broker.flushdb()
+        with closing(Host(tmp_path, env=env)) as host:
+            yield host
+        broker.flushdb()
 
 
 @only_releases(lambda release: release.is_live and release.has_agent_features)
-def test_no_purchase_fails(release, installed, installation_of, current_version, stripe, tmp_path):
+def test_no_request_fails(release, installed, installation_of, current_version, stripe, host):
     with installation_of(release).using(installed) as old:
         shop = Scenario(old, stripe)
+        shop.create_manager()
+        shop.add_publishable_key()
         mug = {"sku": "MUG", "name": "Blue mug", "unit_amount": 1500, "stock": 100_000}
         terms = {"agent": "default", "currency": "usd", "max_total": 90_000_000}
-        shop.post("product", f"{shop.base}/products", mug, status=201)
+        shop.post(
+            "product", f"{shop.base}/products", mug | {"requires_shipping": False}, status=201
+        )
         shop.post("mandate", f"{shop.base}/mandates", terms, status=201)
+    procedure = WithSystemd if release == RELEASES[-1] else WithoutSystemd
+    host.shell(SINGLE_ENVIRONMENT, source=old.tree)
+    procedure.start(host, old.tree)
+    host.wait_until_up("sarvex-web")
+    browser = Browser(host.url, shop, trees=(old.tree, ROOT))
+    purchasers = [
+        Purchaser(host.url, shop, role, basket, asynchronous=asynchronous)
+        for role, basket in (("merchant", BASKET), ("agent", CART))
+        for asynchronous in (False, True)
+    ]
+    for purchaser in purchasers:
+        purchaser.act()
+    wait_for_orders(installed, len(purchasers))  # the workers are running
 
-    with serving(old, installed, tmp_path) as url, connect(installed) as connection:
-        clients = [
-            Client(url, shop, role, basket, asynchronous=asynchronous)
-            for role, basket in (("merchant", BASKET), ("agent", CART))
-            for asynchronous in (False, True)
-        ]
-        for client in clients:
-            client.buy()
-        wait_for_orders(connection, clients)  # the workers are running
-        done = threading.Event()
-        with ThreadPoolExecutor(len(clients)) as pool:
-            buying = [pool.submit(client.buy_until, done) for client in clients]
-            try:
-                migration = subprocess.run(
-                    [sys.executable, "manage.py", "migrate"],
-                    cwd=ROOT,
-                    env=current_version.env | {"DATABASE_URL": database_url_of(installed)},
-                    capture_output=True,
-                    text=True,
-                )
-            finally:
-                done.set()
+    with traffic([browser, *purchasers]) as host.on_change:
+        procedure.upgrade(host)
 
-        assert migration.returncode == 0, migration.stdout + migration.stderr
-        assert [str(future.exception()) for future in buying if future.exception()] == []
-        purchases = wait_for_orders(connection, clients)
-
-    assert all(client.purchases > 2 for client in clients)
+    purchases = sum(1 + purchaser.rounds for purchaser in purchasers)
+    wait_for_orders(installed, purchases)
+    assert host.path("/opt/sarvex").readlink().name == f"sarvex-{__version__}"
+    assert len(host.processes) == 2
+    script = "static/sarvex/pay.js"
+    assert browser.loaded[script] == {(tree / script).read_bytes() for tree in browser.trees}
     assert stripe.summary(shop.account).charges == purchases
-    assert not [log for log in tmp_path.glob("*.log") if "deadlock detected" in log.read_text()]
+    assert not [log for log in host.root.glob("log/*") if "deadlock detected" in log.read_text()]
     with current_version.using(installed) as current:
         assert all(order["number"] for order in shop.get(current, "orders?limit=100")["data"])
         current.command("verify_audit")
