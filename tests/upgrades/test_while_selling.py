@@ -173,7 +173,7 @@ def host(installed, stripe, tmp_path):
         broker.flushdb()
 
 
-@only_releases(lambda release: release.is_live and release.has_agent_features)
+@only_releases(lambda release: release.is_live and release.has_buyer_features)
 def test_no_request_fails(release, installed, installation_of, current_version, stripe, host):
     with installation_of(release).using(installed) as old:
         shop = Scenario(old, stripe)
