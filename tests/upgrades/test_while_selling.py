@@ -198,6 +198,8 @@ def test_no_request_fails(release, installed, installation_of, current_version, 
     for purchaser in purchasers:
         purchaser.act()
     wait_for_orders(installed, len(purchasers))  # the workers are running
+    with connect(installed) as connection:
+        connection.execute("ANALYZE")  # tests run without autovacuum, and pages need statistics
 
     with traffic([browser, *purchasers]) as host.on_change:
         procedure.upgrade(host)
