@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import smtplib
 from contextlib import suppress
 
@@ -18,6 +19,10 @@ from sarvex.doctor.findings import Finding, ok, problem, warning
 HELP = "docs/operators/configuration.md#email"
 RUNBOOK = "docs/runbook.md#mail-failing"
 SUBJECT, BODY = "Test email from Sarvex", "`sarvex doctor` sent this email to test the mail server."
+# RFC 3207 uses the code 530 for missing TLS, and RFC 4954 for missing credentials.
+NEEDS_TLS = re.compile(r"(said |\()(538\b|530\b.*TLS)|AUTH extension not supported")
+NEEDS_CREDENTIALS = re.compile(r"(said |\()530\b")
+CHECK_CREDENTIALS = f"Check EMAIL_HOST_USER and EMAIL_HOST_PASSWORD ({HELP})."
 
 
 def check_mail(*, recipient: str | None) -> list[Finding]:
@@ -27,10 +32,12 @@ def check_mail(*, recipient: str | None) -> list[Finding]:
         return [(problem if recipient else warning)(text, fix)]
     connection = get_connection()
     try:
-        return [_try_server(connection, recipient)]
+        finding = _try_server(connection, recipient)
     finally:
         with suppress(OSError):
             connection.close()
+    settings_fix = _settings_fix(finding.text)
+    return [problem(finding.text, settings_fix) if settings_fix else finding]
 
 
 def check_failed_mails() -> list[Finding]:
@@ -44,8 +51,18 @@ def check_failed_mails() -> list[Finding]:
     ):
         if error := rows.order_by("created_at").values_list("error", flat=True).last():
             text = f"{label} ({rows.count()}); the latest: {error}"
-            findings.append(report(text, f"Check the account at your mail service ({RUNBOOK})."))
+            fix = _settings_fix(error) or f"Check the account at your mail service ({RUNBOOK})."
+            findings.append(report(text, fix))
     return findings
+
+
+def _settings_fix(error: str) -> str | None:
+    """Name the settings to correct, if the error is about TLS or credentials."""
+    if NEEDS_TLS.search(error):
+        return f"Set EMAIL_USE_TLS=1, and the EMAIL_PORT for STARTTLS, usually 587 ({HELP})."
+    if NEEDS_CREDENTIALS.search(error):
+        return f"Set EMAIL_HOST_USER and EMAIL_HOST_PASSWORD: the server needs both ({HELP})."
+    return CHECK_CREDENTIALS if "SMTPAuthenticationError" in error else None
 
 
 def _try_envelope(smtp: smtplib.SMTP, server: str) -> Finding | None:
@@ -71,8 +88,9 @@ def _try_server(connection: BaseEmailBackend, recipient: str | None) -> Finding:
     try:
         connection.open()
     except smtplib.SMTPAuthenticationError as error:
-        fix = f"Check EMAIL_HOST_USER and EMAIL_HOST_PASSWORD ({HELP})."
-        return problem(f"{server} rejects the credentials: {error_line(error)}", fix)
+        return problem(f"{server} rejects the credentials: {error_line(error)}", CHECK_CREDENTIALS)
+    except UnicodeEncodeError:
+        return problem("the credentials can have only ASCII characters", CHECK_CREDENTIALS)
     except OSError as error:
         fix = f"Check EMAIL_HOST, EMAIL_PORT, EMAIL_USE_TLS and EMAIL_USE_SSL ({HELP})."
         return problem(f"cannot use {server}: {error_line(error)}", fix)

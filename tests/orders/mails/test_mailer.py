@@ -20,6 +20,7 @@ from orders.mails.deliver import Mailer
 from orders.mails.write import MailContent, write_mail
 from orders.models import Mail, Merchant
 from sarvex.doctor.examine import examine
+from sarvex.doctor.mail import check_failed_mails
 from sarvex.metrics.installation import QUEUES
 from tests.orders.mails.servers import ACCEPTS, DISCONNECTS, text_of
 from tests.support.runner.timeouts import TEST_TIMEOUT
@@ -134,6 +135,15 @@ class TestMonitoring:
         status, text = doctor()
 
         assert (status, "530 5.7.0" in text) == ("PROBLEM", True)
+
+    def test_names_the_credentials_for_emails_that_got_a_530(self, acme, mails):
+        mails.reply = "530 5.7.0 Authentication Required"
+        queue(acme)
+        run_mailer()
+
+        [finding] = check_failed_mails()
+
+        assert "EMAIL_HOST_USER and EMAIL_HOST_PASSWORD" in finding.fix
 
     def test_warns_if_the_latest_emails_were_all_rejected(self, acme, mails, doctor):
         for reply, count, status in (("550 5.1.1 No such user", 3, "WARNING"), (ACCEPTS, 1, "OK")):
