@@ -1,4 +1,4 @@
-"""The test mode banner and the setup prompt in the merchant layout."""
+"""The test mode banner, the setup prompt and the mail failure notice in the merchant layout."""
 
 from __future__ import annotations
 
@@ -9,12 +9,14 @@ from django.db.models import Count, Q
 from django.utils.functional import SimpleLazyObject
 
 from orders.core.mode_filters import MODES
+from orders.mails.failures import is_mail_failing
 from orders.merchants.providers import Modes, modes_of
 from orders.merchants.setup_progress import unfinished_setup
 from orders.models import Merchant
 
 # The orders page, and the pages shown after a setup step.
 PROMPT_PAGES = ("purchases", "store", "products", "keys")
+DAILY_PAGES = ("purchases", "dashboard")
 # No index finds live orders, so only this many of the newest are checked.
 RECENT_ORDERS = 500
 
@@ -27,6 +29,8 @@ def notices_context(merchant: Merchant) -> dict[str, Any]:
         "has_only_tests": SimpleLazyObject(lambda: _has_only_tests(merchant, modes())),
         "unfinished_setup": partial(unfinished_setup, merchant),
         "setup_prompt_pages": PROMPT_PAGES,
+        "is_mail_failing": partial(is_mail_failing, merchant.id),
+        "daily_pages": DAILY_PAGES,
     }
 
 
