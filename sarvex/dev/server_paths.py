@@ -17,7 +17,7 @@ from sarvex.dev.account import Account, server_account
 from sarvex.dev.errors import DevError
 from sarvex.dev.private import write_private
 
-SOCKET_PATH_LIMIT = 107  # bytes, the kernel's limit for the whole path of a unix socket
+SOCKET_PATH_LIMIT = 103  # bytes in a Unix socket's whole path, on macOS; Linux allows 107
 LONGEST_SOCKET_NAME = "/.s.PGSQL.65535"
 EXTERNAL_ROOTS = (Path("/var/lib/sarvex"), Path("/var/tmp/sarvex"))  # noqa: S108 ownership is checked
 

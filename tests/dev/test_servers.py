@@ -166,6 +166,18 @@ class TestServers:
         finally:
             clean_up_home(home)
 
+    @pytest.mark.parametrize("length", [103, 104])
+    def test_socket_path_fits_the_limit_of_macos(self, folder: Path, length: int) -> None:
+        padding = length - len(os.fsencode(folder / "servers/sockets/.s.PGSQL.65535")) - 1
+        home = folder / ("h" * padding)
+        try:
+            sockets = server_paths(home).sockets
+
+            assert len(os.fsencode(sockets / ".s.PGSQL.65535")) <= 103
+            assert (home in sockets.parents) == (length == 103)
+        finally:
+            clean_up_home(home)
+
     @pytest.mark.extended
     def test_start_in_a_folder_with_spaces_and_punctuation(self, folder):
         home = folder / "Zoë's shop, Inc"
