@@ -16,11 +16,17 @@ x-environment: &environment
   POSTGRES_PASSWORD: ""
   POSTGRES_OWNER_PASSWORD: ""
 
+# Docker's default logs grow without a limit. The volume `revocations` is never rotated.
+x-logging: &logging
+  driver: json-file
+  options: {max-size: 20m, max-file: "5"}
+
 x-sarvex: &sarvex
   build: .
   env_file: .env
   environment: *environment
   volumes: ["revocations:/var/lib/sarvex/revocations"]
+  logging: *logging
   init: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -71,6 +77,7 @@ services:
     configs:
       - {source: roles, target: /docker-entrypoint-initdb.d/roles.sql}
     volumes: ["postgres:/var/lib/postgresql"]
+    logging: *logging
     shm_size: 256mb
     restart: unless-stopped
     stop_grace_period: 60s
@@ -84,6 +91,7 @@ services:
     image: redis:8
     command: redis-server --appendonly yes --maxmemory-policy noeviction
     volumes: ["redis:/data"]
+    logging: *logging
     restart: unless-stopped
     healthcheck:
       test: [CMD, redis-cli, ping]

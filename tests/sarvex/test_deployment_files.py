@@ -98,6 +98,10 @@ class TestCompose:
             "migrate": ["migrate", "--no-input", "--grant-to", "sarvex_app"]
         }
 
+    def test_limits_the_log_of_every_service(self):
+        for service in SERVICES.values():
+            assert service["logging"]["options"].keys() == {"max-size", "max-file"}
+
     def test_lets_each_process_finish_its_provider_call(self, processes):
         max_timeout = max(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), WEB_SHUTDOWN_TIMEOUT)
 
