@@ -19,7 +19,7 @@ from orders.handlers.registry import handler_for, label_of
 from orders.models import CheckoutSession, Merchant, OrphanCharge
 from orders.models.orphan_charges import MAX_CLOCK_SKEW
 from orders.recovery.catalogue_quotes import matching_quote
-from orders.stores.base import LostOrders
+from orders.stores.base import Connector, LostOrders
 from orders.stores.quotes import Cart, Quote
 from orders.stores.records import StoredOrder, StoredStatus
 from orders.stores.registry import connector_for
@@ -58,7 +58,9 @@ class StoreCopies:
 
     def __init__(self, merchant: Merchant, *, now: datetime) -> None:
         self._merchant, self._now = merchant, now
-        self._connector = connector_for(merchant.store) if merchant.store else None
+        self._connector: Connector | None = (
+            connector_for(merchant.store) if merchant.store else None
+        )
 
     def find(self, orphan: OrphanCharge) -> StoredOrder | None:
         """An order's id ends with its request's digest, which every provider has."""
