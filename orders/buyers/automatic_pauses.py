@@ -17,7 +17,7 @@ from orders.core.spending.budget_pauses import (
     FINAL_DECLINE,
     pauses_of,
 )
-from orders.handlers.base import PAYMENT_METHOD_UNUSABLE
+from orders.handlers.base import PAYMENT_METHOD_UNUSABLE, SECURITY_CODE_REQUIRED
 from orders.mails import pause_notices
 from orders.mandates.change_mandate import SUSPEND, apply_change
 from orders.models import Buyer, Consent, Mandate, Operation, Order
@@ -80,7 +80,8 @@ def _keeps_failing(budget: Mandate) -> bool:
     other_causes = NOT_DECLINES - {PAYMENT_METHOD_UNUSABLE}
     charges = Operation.objects.filter(
         Q(status=Operation.Status.SUCCEEDED) | ~Q(decline_code__in=["", *other_causes]),
-        misconfigured=False,
+        Q(misconfigured=False)
+        | Q(error_code=PAYMENT_METHOD_UNUSABLE, decline_code=SECURITY_CODE_REQUIRED),
         reservation__mandate=budget,
         reservation__created_at__gte=budget.updated_at,
         handler_request__has_key="consent",

@@ -30,7 +30,13 @@ from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.messages.operation_messages import CAUSES
 from orders.core.responses import declined, not_sent_response, success_response
 from orders.currencies import format_amount
-from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
+from orders.handlers.base import (
+    AMOUNT_MISMATCH,
+    NOT_SETTLED,
+    SECURITY_CODE_REQUIRED,
+    Outcome,
+    Result,
+)
 from orders.models import Operation, Order
 from orders.payments.effects import reservations, saved_methods
 from orders.payments.effects.mode_events import wrong_mode
@@ -216,6 +222,8 @@ def _settle_failure(
             operation.error_code, operation.error_message = "card_declined", GENERIC_MESSAGE
     else:
         operation.pending_reason = NOT_SETTLED if outcome.code == NOT_SETTLED else ""
+        is_named = outcome.decline_code == SECURITY_CODE_REQUIRED  # see `rejected_taps`
+        operation.decline_code = outcome.decline_code if is_named else ""
         outcome = replace(outcome, code=NOT_SENT)
         operation.error_code, operation.misconfigured = NOT_SENT, outcome.misconfigured
         if outcome.absent_at is None:

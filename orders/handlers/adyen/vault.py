@@ -8,7 +8,7 @@ from typing import Any
 from orders.handlers.adyen import cards
 from orders.handlers.adyen.client import NO_ACQUIRER, Client
 from orders.handlers.adyen.tokens import STORED_ID, STORED_ID_FORMAT, payment_fields
-from orders.handlers.base import ChargeRequest, Outcome, Result
+from orders.handlers.base import SECURITY_CODE_REQUIRED, ChargeRequest, Outcome, Result
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
 
 NOT_ENABLED, NO_SECURITY_CODE = "107", "14_029"
@@ -27,6 +27,7 @@ CANNOT_SAVE = Outcome(
 NEEDS_SECURITY_CODE = Outcome(
     result=Result.NOT_SENT,
     code="misconfigured",
+    decline_code=SECURITY_CODE_REQUIRED,
     message=(
         f"The shop's Adyen account requires a security code for stored cards ({NO_SECURITY_CODE})."
         " The shop can ask Adyen Support to waive it (SkipCvCForOneClick)."

@@ -16,7 +16,7 @@ from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, write_time
 from orders.base.decline_codes import FINAL_CODES
 from orders.base.dispute_reasons import claims_fraud
-from orders.handlers.base import PAYMENT_METHOD_UNKNOWN, Outcome, Result
+from orders.handlers.base import PAYMENT_METHOD_UNKNOWN, SECURITY_CODE_REQUIRED, Outcome, Result
 from orders.models import ExternalMovement, Operation
 
 DECLINED, DISPUTED = "budget.declined", "budget.disputed"
@@ -25,7 +25,9 @@ DECLINED, DISPUTED = "budget.declined", "budget.disputed"
 def charge_failed(charge: Operation, outcome: Outcome | None) -> Rows:
     if not (charge.uses_saved_method and outcome and outcome.result is Result.DECLINED):
         return []
-    if charge.misconfigured:
+    # A rejected security code follows an authorisation, so an assistant must not keep trying.
+    is_attempt = charge.is_budget_purchase and outcome.decline_code == SECURITY_CODE_REQUIRED
+    if charge.misconfigured and not is_attempt:
         return []
     # A buyer's approval can send a single-use token, which says nothing about the method.
     is_gone = outcome.code == PAYMENT_METHOD_UNKNOWN and charge.is_budget_purchase

@@ -4,6 +4,7 @@ import json
 from datetime import timedelta
 
 import pytest
+from django.core.management import call_command
 from django.utils import timezone
 
 from orders.core.buyers import rejected_taps
@@ -24,8 +25,8 @@ def with_budget(*handlers):
     return assistant
 
 
-def another_buyer(shop):
-    assistant = Assistant.of(shop, "bo@example.com")
+def another_buyer(shop, email="bo@example.com"):
+    assistant = Assistant.of(shop, email)
     assistant.grant("20")
     return assistant
 
@@ -55,6 +56,7 @@ def break_taps(shop):
 def test_the_buyer_pays_in_the_form_and_others_start_there(stripe, handler):
     ada = with_budget(handler)
     shop, bo, cart = ada.shop, another_buyer(ada.shop), ada.cart()
+    cy, failures = another_buyer(shop, "cy@example.com"), 1 if handler == "adyen" else 2
     break_taps(shop)
     tab, opened_earlier = ada.tab(cart, saved=True), bo.tab(bo.cart(), saved=True)
 
@@ -65,12 +67,14 @@ def test_the_buyer_pays_in_the_form_and_others_start_there(stripe, handler):
     assert "method=saved" not in text
     assert NOTICE in tab.go(tab.link)
     assert not PAY_ON_PAGE[handler](tab, "succeed")["error"]
-    assert charges(shop) == [1500, 1500, 3000]
+    assert charges(shop) == [1500, 1500, 1500, 3000]
     assert ada.connection.consents.get().mandate.status == "active"
+    assert offers_tap(cy) == (handler != "adyen")  # one card's failure proves little
+    break_taps(shop)
     assert NOTICE in opened_earlier.go(opened_earlier.pay(email="bo@example.com")["url"])
-    assert not offers_tap(bo)
+    assert not offers_tap(cy)
     assert "one tap" not in bo.tab(bo.new_cart(), signed_in=False).text
-    assert Operation.objects.filter(merchant=shop.id, status="failed").count() == 1
+    assert Operation.objects.filter(merchant=shop.id, status="failed").count() == failures
 
 
 def test_the_budget_still_pays_and_the_merchant_brings_the_tap_back(stripe):
@@ -165,4 +169,6 @@ class TestAnAgent:
 
         assert code_of(result) == code
         assert "account requires a security code" in result["error"]["message"]
-        assert ada.connection.consents.get().mandate.status == "active"
+        call_command("deliver_outbox", "--once")
+        status = "active" if handler == "adyen" else "suspended"  # Braintree asks the bank first
+        assert ada.connection.consents.get().mandate.status == status
