@@ -132,10 +132,10 @@ def finish_restore() -> None:
     unread, messages = UnreadPeriod.objects.count(), read_skipped()
     if unread and UnreadPeriod.objects.count() < unread:
         messages += Recovery().run()
-    for merchant in merchants_to_review():  # a retry or reconciliation may have added to its list
-        notify_managers(Review.of(merchant))
     for message in [*messages, *apply_pending()[1]]:
         log.warning("finishing_restore", detail=message)
+    for merchant in merchants_to_review():  # a retry or reconciliation may have added to its list
+        notify_managers(Review.of(merchant))
 
 
 @shared_task(name="orders.announce_holds", ignore_result=True)

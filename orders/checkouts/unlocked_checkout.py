@@ -35,7 +35,10 @@ SELECT
     AND (c.pricing IS NULL OR m.store_id IS NULL)
     AND NOT EXISTS (
         SELECT FROM orders_orphancharge WHERE merchant_id = $1
-        AND (operation_id IS NULL OR request_digits = $5 OR c.metadata ? 'merchant_order_id')
+        AND (
+            operation_id IS NULL OR request_digits = $5
+            OR shop_order_digits <> '' AND c.metadata ? 'merchant_order_id'
+        )
     )
     AND (
         c.metadata ->> 'merchant_order_id' IS NULL

@@ -39,7 +39,7 @@ HOLD_GRACE = timedelta(minutes=10)
 # Buyers are not emailed about dashboard refunds that Sarvex detects later than this.
 OLD_REFUND = timedelta(days=2)
 # Reconciliation after a restore repeats the changes that buyers have had these emails about.
-REPEATED_BY_RESTORE = set(Mail.TO_BUYERS) - {Mail.Kind.REQUEST_DECIDED, Mail.Kind.BUDGET_GRANTED}
+REPEATED_BY_RESTORE = set(Mail.TO_BUYERS) - {Mail.Kind.REQUEST_DECIDED, *Mail.TO_ACCOUNTS}
 
 
 def order_placed(order: Order, charge: Operation | None, *, traceparent: str) -> Rows:

@@ -120,6 +120,7 @@ OTHERS = {
 # A charge whose operation the database has lost.
 LOST = {
     "held": "Payment of {money} found at the provider with no record in Sarvex",
+    "rebuilt": "Order of {money} recovered after a loss of records",
     "released": "Payment of {money} released: the checkout can be paid again",
 }
 

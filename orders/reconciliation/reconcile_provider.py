@@ -101,7 +101,9 @@ def try_reconcile(
             reference=reference,
             detail="The payment could not be reconciled. See the log for details.",
         )
-    if discrepancy is not None:
+    if discrepancy is None:
+        return
+    if not merchant.restored_since:  # `after_restore` reports it
         log.warning(
             "provider_differs",
             merchant=merchant.id,
@@ -109,7 +111,7 @@ def try_reconcile(
             reference=discrepancy.reference,
             mended=discrepancy.repaired,
         )
-        yield discrepancy
+    yield discrepancy
 
 
 def _missing(

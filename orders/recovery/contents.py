@@ -68,8 +68,9 @@ class StoreCopies:
 
     def read(self, orphan: OrphanCharge) -> tuple[OrderRecord, Quote | None]:
         """Return the copy's details, with its prices unless staff have changed them."""
-        if (copy := self.find(orphan)) and isinstance(self._connector, LostOrders):
-            record, quote = self._connector.read_lost_order(copy)
+        connector, copy = self._connector, self.find(orphan)
+        if connector and copy and isinstance(connector, LostOrders):
+            record, quote = connector.read_lost_order(copy)
             is_paid_price = (quote.total, quote.currency) == (orphan.amount, orphan.currency)
             return record, quote if is_paid_price and quote.lines else None
         return OrderRecord(), None
@@ -119,7 +120,8 @@ def read_contents(
         fields |= amounts
     else:
         summary = summary or ", ".join(f"{i['quantity']} × {line_name(i)}" for i in paid.line_items)
-        line = {"name": summary or "Unknown items", "quantity": 1, "unit_amount": orphan.amount}
+        name = f"({summary})" if summary else "Unknown items"  # pages put a quantity before it
+        line = {"name": name, "quantity": 1, "unit_amount": orphan.amount}
         fields |= _amounts(OrderRecord(line_items=[line]))
         if not summary or summary.endswith("…"):
             unknown.append("the last items" if summary else "the items")

@@ -8,7 +8,7 @@ from datetime import datetime
 from zoneinfo import ZoneInfo
 
 from django.db import transaction
-from django.db.models import Exists, OuterRef, Q, QuerySet
+from django.db.models import Count, Exists, OuterRef, Q, QuerySet
 from django.template.defaultfilters import pluralize
 from django.urls import reverse
 
@@ -32,6 +32,7 @@ from orders.payments.effects import balance
 WITHOUT_ORDER = Q(operation__order=None, released_at=None)
 UNCHECKED = Q(operation__order__isnull=False, needs_check=True)
 PAUSED = "Payments and shipping are paused until Sarvex has read your payment providers' records."
+DO_NOT_SHIP = "Do not ship anything before you have checked the list: it may have left already."
 ALSO_LOST = (
     "Count your stock, because the backup lacks later sales, returns and deliveries. Enter later"
     " changes again: products, settings, addresses, replacement parcels, refunds paid another way"
@@ -106,20 +107,20 @@ def merchants_to_review() -> QuerySet[Merchant]:
 
 @transaction.atomic(durable=True)
 def notify_managers(review: Review) -> None:
-    """Email them once about the pause, and once about each new list of orders."""
+    """Email them about the pause, and whenever a restore, a charge or an order is added."""
     merchant = review.merchant
-    charges = digest_of([row.id for row in review.without_order], length=16)
-    cause = f"restore:{merchant.id}:{merchant.restored_since or (review.version, charges)}"
+    counts = merchant.orphan_charges.aggregate(Count("id"), Count("operation__order"))
+    state = merchant.restored_since or (merchant.lost_until, *counts.values())
+    cause = f"restore:{merchant.id}:{digest_of(state, length=16)}"
     locks.named(cause)
     news = "payments are paused" if merchant.restored_since else "check your orders"
-    advice = "Do not ship anything before you have checked the list: it may have left already."
+    is_restored = merchant.restored_since or merchant.lost_since
     content = notice_content(
         Mail.Kind.RESTORED,
-        f"{merchant.name}: {news} after a database restore",
+        f"{merchant.name}: {news}{' after a database restore' if is_restored else ''}",
         review.cause,
         review.summary,
-        advice,
-        ALSO_LOST,
+        *([DO_NOT_SHIP, ALSO_LOST] if is_restored else []),
         url=link(review.path),
         label="Check the orders",
     )

@@ -4,6 +4,7 @@ import pytest
 
 from orders.core.buyers.buyer_links import buyer_url
 from orders.models import Merchant, Order
+from orders.models.orphan_charges import MAX_CLOCK_SKEW
 from tests.journeys.browser import WIDTHS
 from tests.support.database.restores import after_restore, lose_checkout
 from tests.support.shops.users import member_of
@@ -16,11 +17,12 @@ def test_a_manager_checks_the_orders(acme, visit, size):
     earlier, lost = (Order.objects.get(id=buy_items(acme, MUG=count)) for count in (1, 2))
     plain = acme.order(acme.bought())["checkout_session_id"]
     lose_checkout(plain)
-    since = earlier.created_at
+    since = earlier.created_at - MAX_CLOCK_SKEW
     Merchant.objects.filter(id=acme.id).update(
         restored_since=since, compared_until=since, closed_at=since
     )
-    after_restore()
+    output, _ = after_restore()
+    assert "1 recovered order" in output, output
     manager = visit(size=size)
     member_of(acme, "manager").enter(manager)
     manager.go("/orders/")

@@ -18,7 +18,10 @@ from orders.models import CheckoutSession, Operation, Order, OrphanCharge, Store
 from orders.models.orders import is_captured
 from orders.payments.effects import stock
 
-WAS_OPEN = "Recovered from its checkout. The backup had its payment without an outcome."
+WAS_OPEN = (
+    "Recovered from its checkout. The backup had its payment without an outcome, so the buyer may"
+    " have had no receipt."
+)
 
 
 def create_order(
@@ -72,7 +75,7 @@ def create_order(
         system = replace(origin, actor="system:auto-confirm")
         rows.append(apply_transition(order, order.confirm, Order.Status.CONFIRMED, origin=system))
     rows.append(events.order_event(events.ORDER_CREATED, order, traceparent=origin.traceparent))
-    if not was_lost:
+    if not was_lost or (charge and charge.is_budget_purchase):  # which is always announced
         rows += mail_events.order_placed(order, charge, traceparent=origin.traceparent)
     return order, rows
 
@@ -87,11 +90,12 @@ def _was_order_lost(charge: Operation, reference: str) -> bool:
         return orphan.needs_check
     if not (until := merchant.lost_until) or merchant.restored_since:
         return False  # reopening holds the orders that reconciliation has created
-    attempts = Operation.objects.filter(root_id=charge.root_id, created_at__lt=until)
-    is_older = charge.created_at < until or (is_retry and charge.is_recovery and attempts.exists())
-    if is_older:
+    first = charge
+    if is_retry and charge.is_recovery:
+        first = Operation.objects.filter(root_id=charge.root_id).earliest("created_at")
+    if is_older := first.created_at < until:
         found = {"operation": charge, "amount": charge.amount, "currency": charge.currency}
-        found |= {"made_at": charge.submitted_at or until, "needs_check": True, "note": WAS_OPEN}
+        found |= {"made_at": first.created_at, "needs_check": True, "note": WAS_OPEN}
         OrphanCharge.objects.get_or_create(
             merchant=merchant, handler=charge.handler, reference=reference, defaults=found
         )

@@ -78,7 +78,7 @@ class TestACatalogueOrder:
 
         order = acme.order(order_id)
         [line] = order["line_items"]
-        assert (line["name"], line["quantity"], line["unit_amount"]) == ("2 × The mug", 1, 2895)
+        assert (line["name"], line["quantity"], line["unit_amount"]) == ("(2 × The mug)", 1, 2895)
         assert order["shipping_address"]["line1"] == vat_shop.ADDRESS["line1"]
         assert "Unknown: the prices, shipping and tax" in note_of(order_id)
         assert Product.objects.get(sku="MUG").stock == 10
