@@ -40,6 +40,7 @@ ROUTINE_ACTIONS = """
     paid-another-way confirm decide ship shipping ship-many shipment receipt
     accept-order-request decline-order-request
     approve-return
+    restore
     comments follow-up confirm-repeat retry-sync purchase-view purchase-views test-purchase
     export exports export_mutations export_operations export_orders orders_order_evidence
     month-end

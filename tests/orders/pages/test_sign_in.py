@@ -76,7 +76,7 @@ SELF_SERVICE = {"password", "email", "exports", "purchase-views", "purchase-view
 ORDER_ACTIONS = {"refund", "capture", "void", "confirm", "ship", "shipping"}
 ORDER_ACTIONS |= {"parcel-delivered", "parcel-tracking", "parcel-resend"}
 SHIPPERS = (ORDER_ACTIONS - {"refund", "void"}) | {"ship-many", "shipment", "comments", "follow-up"}
-SHIPPERS |= {"restock"}
+SHIPPERS |= {"restock", "restore"}
 # Routes that viewers cannot use.
 MANAGERS = (POST_ONLY - {"export"}) | {
     "comments",
@@ -92,6 +92,7 @@ MANAGERS = (POST_ONLY - {"export"}) | {
     "refund-items",
     "refund-all",
     "restock",
+    "restore",
     "store-payment",
     "waive-refund",
     "capture-items",
@@ -131,6 +132,7 @@ def page_paths(shop: Shop, order_id: str) -> dict[str, str]:
     request = charge and OrderRequest.objects.filter(order=order_id).first()
     parameters = {
         "<order-id:order_id>": order_id,
+        "<slug:merchant_id>": shop.id,
         "<purchase-id:purchase_id>": order_id,
         "<key-prefix:prefix>": prefix,
         "<endpoint-id:endpoint_id>": webhook.endpoint_id,
@@ -258,7 +260,8 @@ class TestEveryPage:
         for name, url in page_paths(acme, order_id).items():
             response = rival_client.post(url) if name in POST_ONLY else rival_client.get(url)
             if re.search(
-                "<(order|purchase|checkout|operation|endpoint|delivery)-id|<key|:(member|platform)_id",
+                "<(order|purchase|checkout|operation|endpoint|delivery)-id|<key"
+                "|:(member|platform|merchant)_id",
                 pattern_of(name),
             ):
                 assert response.status_code == 404, name

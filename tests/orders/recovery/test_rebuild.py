@@ -32,7 +32,6 @@ def posts(shop, stripe):
 
 
 class TestACatalogueOrder:
-    @pytest.mark.fast
     @pytest.mark.parametrize("codes", [[], ["TEN"]])
     def test_has_its_items_address_and_tax_again(self, acme, stripe, codes):
         german_shop.open_roastery(acme)
@@ -192,7 +191,6 @@ class TestAnyOrder:
 
 
 class TestARetry:
-    @pytest.mark.fast
     @pytest.mark.parametrize("is_cart_lost", [True, False])
     def test_gets_the_recovered_order(self, acme, stripe, is_cart_lost):
         cart = None if is_cart_lost else acme.checkout()
