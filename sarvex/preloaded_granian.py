@@ -57,7 +57,7 @@ def _announce_when_listening() -> None:
     """
     while not any(_is_listening(int(file.name)) for file in Path("/dev/fd").iterdir()):
         time.sleep(POLL_INTERVAL)
-    sys.stderr.write("sarvex web: ready\n")
+    sys.stderr.write("[INFO] sarvex web: ready\n")  # like granian's own lines
     if address := os.environ.get("NOTIFY_SOCKET"):
         if address.startswith("@"):  # an abstract address: see sd_notify(3)
             address = f"\0{address[1:]}"

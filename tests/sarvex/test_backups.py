@@ -79,7 +79,7 @@ def command_error(*arguments):
 
 class TestALostDatabase:
     @pytest.mark.timeout(300)
-    def test_is_restored_and_the_later_payment_is_reported(self, shop, stripe_url, file, tmp_path):
+    def test_is_restored_and_the_later_order_is_recovered(self, shop, stripe_url, file, tmp_path):
         kept = shop.bought()
         seal_audit_log()
         a_saved_entry(recorded_at=days_ago(0.02))
@@ -99,12 +99,12 @@ class TestALostDatabase:
             restored = operator.run("restore", file.name, **api_bases(stripe_url), **timeouts)
 
             assert restored.returncode == 0, restored.stderr
-            assert lost.payment_reference in restored.stdout
-            assert "1 charges without an operation" in restored.stdout
+            assert f"recovered {lost.payment_reference} as order {lost.id}" in restored.stdout
             assert not redis_client().exists(PREFIX + b"lost")
             with operator.connect() as app:
                 assert privileges.problems(app.cursor()) == []
-                assert app.execute("SELECT order_id FROM orders_order").fetchall() == [(kept,)]
+                orders = app.execute("SELECT order_id FROM orders_order ORDER BY serial").fetchall()
+                assert orders == [(kept,), (lost.id,)]
                 assert app.execute("SELECT closed_at FROM orders_merchant").fetchall() == [(None,)]
                 [(serial,)] = app.execute("SELECT next_order_serial(%s)", [shop.id])
                 assert serial > lost.serial

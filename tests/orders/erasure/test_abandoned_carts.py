@@ -61,7 +61,7 @@ def test_deletes_abandoned_carts_with_the_buyers_name(acme, guest, monkeypatch):
     assert (rows.exists(), name.exists()) == (False, False)
     assert code_of(guest.call("get_checkout", checkout_id=cart["id"])) == "not_found"
     link = tab.client.get(tab.url)["Location"]
-    assert tab.client.get(link).status_code == 503  # its id is recent, as after a restore
+    assert tab.client.get(link).status_code == 410  # its id is recent, as after a restore
     later = timezone.now() + timedelta(days=31)
     monkeypatch.setattr(timezone, "now", lambda: later)
     assert tab.client.get(link).status_code == 404

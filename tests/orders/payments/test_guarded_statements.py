@@ -129,7 +129,7 @@ class TestAccept:
     def test_notices_a_change_that_keeps_the_status(self, acme, race):
         checkout = acme.checkout()
         rows = CheckoutSession.objects.filter(id=checkout)
-        race(accept, lambda _: rows.update(expires_at=F("created_at")))
+        race(accept, lambda _: rows.update(expires_at=F("created_at") + timedelta(microseconds=1)))
 
         assert acme.complete(checkout, "buy").json()["code"] == "checkout_expired"
         assert charges(acme) == 0
