@@ -92,7 +92,7 @@ class Runs:
     def _record_result(self, cell: Cell, result: dict[str, object]) -> None:
         run = Run(
             cell=cell,
-            passed=bool(result["held"]),
+            held=bool(result["held"]),
             outcome=str(result["outcome"]),
             seconds=round(float(str(result["seconds"])), 2),
             commit=self._record.code.commit,
