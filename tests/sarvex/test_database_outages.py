@@ -240,7 +240,8 @@ class TestFrozenDatabase:
 
         def each_round():
             if not rounds:
-                with connection.cursor() as cursor:
+                # Outside a transaction, PgBouncer may read the setting back from another session.
+                with transaction.atomic(), connection.cursor() as cursor:
                     cursor.execute("SET statement_timeout = '1s'")
                 server.freeze()
                 monkeypatch.setattr(connections, "GRACE", -0.8)

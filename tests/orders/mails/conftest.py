@@ -7,8 +7,10 @@ from datetime import timedelta
 
 import pytest
 from django.conf import settings
+from django.db.models.functions import Now
 
 from idempotency.delivery import deliver_due
+from idempotency.models import OutboxEvent
 from tests.orders.mails.servers import MailServer, mail_server
 
 
@@ -26,7 +28,10 @@ def mails(monkeypatch: pytest.MonkeyPatch) -> Iterator[MailServer]:
             "SARVEX_URL": "https://sarvex.example.com",
         }.items():
             monkeypatch.setattr(settings, name, value)
-        deliver_due(time_limit=timedelta(minutes=5), for_senders=True)  # flush other tests' emails
+        # Flush other tests' emails, including those that wait for a retry.
+        waiting = OutboxEvent.objects.filter(topic__in=settings.OUTBOX_APART, delivered_at=None)
+        waiting.update(due_at=Now())
+        deliver_due(time_limit=timedelta(minutes=5), for_senders=True)
         server.received.clear()
         server.has_received.clear()
         yield server
