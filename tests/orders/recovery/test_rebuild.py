@@ -6,6 +6,8 @@ from orders.clock import database_now
 from orders.core.spending.mandate_usage import read_usage
 from orders.erasure.erase_buyer import erase_buyer
 from orders.erasure.selection import Selection
+from orders.handlers.base import ProviderUnreadable
+from orders.handlers.stripe.handler import StripeHandler
 from orders.models import CheckoutSession, Merchant, Order, OrphanCharge, Product
 from orders.recovery import rebuild
 from tests.orders.api.late_money import let_days_pass
@@ -21,6 +23,12 @@ from tests.support.shops.stores import add_product, create_cart, items
 from tests.support.shops.users import staff_of
 
 pytestmark = pytest.mark.slow
+
+NEEDS_AUTHENTICATION = {
+    "handler": "stripe",
+    "token": "pm_card_authenticationRequired",
+    "return_url": "https://agent.example/back",
+}
 
 
 def note_of(order_id):
@@ -96,6 +104,18 @@ class TestACatalogueOrder:
         assert contents(acme, order_id) == before
         assert acme.get(f"{{m}}/orders/{order_id}", role="agent").status == 200
 
+    def test_replaces_a_cart_that_had_the_same_total(self, acme):
+        for sku in ("RED", "BLUE"):
+            german_shop.add(acme, "products", sku=sku, name=sku.title(), unit_amount=900)
+        cart = create_cart(acme, items(RED=1)).json()["id"]
+        backup, changes = Backup(), {"line_items": items(BLUE=1)}
+        assert acme.call("POST", f"/checkout/{cart}", changes, key=new_key()).status == 200
+        order_id = acme.complete(cart, new_key()).json()["order_id"]
+
+        backup.recover()
+
+        assert [line["sku"] for line in acme.order(order_id)["line_items"]] == ["BLUE"]
+
     def test_of_an_erased_buyer_has_no_personal_data(self, acme):
         vat_shop.stock_shelves(acme)
         backup = Backup()
@@ -161,6 +181,41 @@ class TestAnyOrder:
         assert payment in text_of(manager_of(acme), page_of(acme))
         assert "recovered: 1" in manager_of(acme).send(page_of(acme), {"recover": "1"}).text
         assert "1 recovered order to check" in after_restore()[0]
+
+    def test_whose_details_are_unreadable_waits_for_the_next_run(self, acme):
+        backup, order_id = Backup(), acme.bought()
+        backup.load()
+
+        def fail(*_):
+            raise ProviderUnreadable("Stripe did not respond.")
+
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(StripeHandler, "read_order_record", fail)
+            _, error = after_restore()
+
+        assert ("Run after_restore again" in error, acme.orders()) == (True, [])
+        after_restore()
+        assert holds(acme, order_id) == ["recovered"]
+
+    def test_is_not_created_before_the_buyer_has_authenticated(self, acme):
+        backup, cart = Backup(), acme.checkout()
+        assert acme.complete(cart, new_key(), payment=NEEDS_AUTHENTICATION).status == 202
+
+        backup.recover()
+
+        assert "has not completed the payment" in OrphanCharge.objects.get().note
+        assert (acme.orders(), CheckoutSession.objects.filter(id=cart).exists()) == ([], False)
+
+    def test_is_left_to_a_person_if_its_checkout_was_cancelled(self, acme):
+        cart, backup = acme.checkout(), Backup()
+        acme.complete(cart, new_key())
+        backup.restore()  # the service runs before anyone declares the restore
+        assert acme.call("POST", f"/checkout/{cart}/cancel", role="merchant").status == 200
+
+        Backup().recover()
+
+        assert "has another order, or was cancelled" in OrphanCharge.objects.get().note
+        assert acme.orders() == []
 
     def test_is_recovered_although_another_fails(self, acme, monkeypatch):
         backup, _, second = Backup(), acme.bought(), acme.bought()
