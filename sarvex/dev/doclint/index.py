@@ -14,7 +14,7 @@ from fnmatch import filter as matching
 from pathlib import Path
 
 PACKAGES = ("audit", "idempotency", "orders", "sarvex", "tests")
-FOLDERS = (*PACKAGES, ".ci", "docs", "requirements", "static", "templates")
+FOLDERS = (*PACKAGES, ".ci", "clients", "docs", "requirements", "static", "templates")
 WORD = re.compile(r"\w+")
 MARKUP = re.compile(r"\{%.*?%\}|\{\{.*?\}\}|\{#.*?#\}|<[^>]*>")
 TRANSLATED = re.compile(r'\{% translate "([^"]*)"')

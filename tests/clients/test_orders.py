@@ -1,0 +1,162 @@
+"""The Python client's order actions, lists and general method."""
+
+from __future__ import annotations
+
+import io
+import zipfile
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from sarvex_sdk import (
+    ConflictError,
+    IdempotencyError,
+    InvalidRequestError,
+    OperationCancelledError,
+    OutcomeUnknownError,
+    PermissionDeniedError,
+    client,
+)
+from tests.clients.wires import LOST, Wire, buy, card, connect
+from tests.support.spending.payouts import new_payee
+
+pytestmark = pytest.mark.usefixtures("clock")
+
+
+class TestARerun:
+    def test_captures_ships_and_refunds_once(self, acme):
+        for _ in range(2):
+            wire = Wire()
+            wire.failures = [LOST, None] * 6
+            sarvex = connect(acme, wire=wire)
+            orders, order_id = sarvex.orders, buy(sarvex, capture="manual").order_id
+            capture = orders.capture(order_id, reference="order-1")
+            orders.ship(order_id, reference="order-1", carrier="UPS", tracking_number="1Z")
+            orders.update_shipping(order_id, reference="order-1", tracking_number="2Z")
+            refund = orders.refund(order_id, reference="order-1", amount=500)
+
+        books, [parcel] = acme.provider().summary(), orders.retrieve(order_id).shipments
+        assert (capture.status, refund.order.amount_refundable) == ("succeeded", 3000)
+        assert (books.amount_captured, books.refunds, books.amount_refunded) == (3500, 1, 500)
+        assert parcel.tracking_number == "2Z"
+
+    def test_passes_the_payment_that_it_voided(self, acme):
+        for _ in range(2):
+            order = buy(connect(acme), capture="manual")
+            void = connect(acme).orders.void(order.order_id, reference="order-1")
+
+        assert (void.order.status, acme.provider().summary().canceled) == ("cancelled", 1)
+
+
+class TestARefund:
+    def test_needs_its_own_reference_on_one_order(self, acme):
+        refund, first, second = connect(acme).orders.refund, acme.bought(), acme.bought()
+        refund(first, reference="return-1", amount=500)
+        refund(first, reference="return-2", amount=500)
+        refund(second, reference="return-1", amount=500)
+
+        with pytest.raises(IdempotencyError):
+            refund(first, reference="return-1", amount=600)
+        assert acme.provider().summary().amount_refunded == 1500
+
+    @pytest.mark.parametrize("params", [{"amount": None}, {"amuont": 500}, {"amount": 5.0}])
+    def test_with_a_wrong_amount_is_not_a_full_one(self, acme, params):
+        with pytest.raises(InvalidRequestError) as caught:
+            connect(acme).orders.refund(acme.bought(), reference="return-1", **params)
+
+        assert caught.value.body.errors.keys() == params.keys()
+        assert acme.provider().summary().refunds == 0
+
+    def test_of_too_much_says_what_is_left(self, acme):
+        with pytest.raises(ConflictError) as caught:
+            connect(acme).orders.refund(acme.bought(), reference="return-1", amount=9000)
+
+        error = caught.value
+        assert (error.code, error.http_status) == ("refund_exceeds_captured", 409)
+        assert error.body.amount_refundable == 3500
+        assert error.request_id
+
+    def test_is_no_success_while_the_bank_has_it(self, acme, stripe):
+        order_id = acme.bought("pm_card_pendingRefund")
+        with pytest.raises(OutcomeUnknownError) as caught:
+            connect(acme, deadline=0).orders.refund(order_id, reference="return-1")
+        acme.catch_up()
+
+        assert caught.value.resume().order.amount_refunded == 3500
+
+    def test_is_no_success_after_the_bank_has_returned_it(self, acme, stripe):
+        refund, order_id = connect(acme).orders.refund, acme.bought()
+        operation = refund(order_id, reference="return-1", amount=500)
+        acme.provider().end_refund(operation.reference, succeeded=False)
+        acme.catch_up()
+
+        with pytest.raises(OperationCancelledError, match="reversed"):
+            refund(order_id, reference="return-1", amount=500)
+
+
+class TestAList:
+    def test_pages_by_itself_up_to_its_limit(self, acme, monkeypatch):
+        monkeypatch.setattr(client, "PAGE_SIZE", 2)
+        newest_first = [acme.bought() for _ in range(5)][::-1]
+        orders, yesterday = connect(acme).orders, datetime.now(UTC) - timedelta(days=1)
+
+        assert [order.order_id for order in orders.list(created_after=yesterday)] == newest_first
+        assert [order.order_id for order in orders.list(limit=3)] == newest_first[:3]
+        assert list(orders.list(status="refunded")) == []
+        assert len(list(connect(acme).list("operations", status="succeeded"))) == 5
+
+
+class TestTheGeneralMethod:
+    def test_shares_its_keys_with_the_named_methods(self, acme):
+        sarvex, order_id = connect(acme), acme.bought()
+        sarvex.orders.refund(order_id, reference="return-1", amount=500)
+
+        for path in (
+            f"orders/{order_id}/refund/",
+            f"/merchants/{acme.id}/orders/{order_id}/refund",
+        ):
+            sarvex.request("post", path, {"amount": 500}, reference="return-1")
+
+        assert acme.provider().summary().refunds == 1
+
+    def test_pays_out_once(self, acme):
+        payee = new_payee(acme)
+        acme.provider().fault("drop_after", kind="payout")
+        payout = {"beneficiary": payee.beneficiary, "amount": 2500, "reference": "invoice-7"}
+
+        first, second = (
+            connect(acme, "agent").request(
+                "POST", f"mandates/{payee.mandate}/executions", payout, reference="invoice-7"
+            )
+            for _ in range(2)
+        )
+
+        assert (first.status, first.id) == ("succeeded", second.id)
+
+    def test_does_not_take_a_cancelled_charge_for_a_payment(self, acme):
+        sarvex = connect(acme, deadline=0)
+        call = ("POST", f"/checkout/{acme.checkout()}/complete", {"payment": card()})
+        with pytest.raises(OutcomeUnknownError) as queued:
+            sarvex.request(*call, reference="order-1", headers={"Prefer": "respond-async"})
+
+        cancel = f"operations/{queued.value.body.id}/cancel"
+        assert sarvex.request("POST", cancel, reference="order-1").status == "cancelled"
+        with pytest.raises(OperationCancelledError):
+            queued.value.resume()
+
+    def test_returns_a_queued_webhook(self, acme, settings):
+        settings.SARVEX_WEBHOOK_ALLOW_PRIVATE = True
+        request, url = connect(acme, deadline=0).request, {"url": "http://127.0.0.1:9/hook"}
+        path = "webhook-endpoints/" + request("POST", "webhook-endpoints", url, reference="a").id
+
+        assert request("POST", f"{path}/test", reference="a").object == "webhook_delivery"
+        assert request("DELETE", path).deleted
+
+    def test_returns_an_archive_as_bytes(self, acme):
+        archive = connect(acme).request("GET", f"orders/{acme.bought()}/evidence")
+
+        assert zipfile.ZipFile(io.BytesIO(archive)).namelist()
+
+    def test_names_the_missing_role(self, acme):
+        with pytest.raises(PermissionDeniedError, match="merchant"):
+            connect(acme, "agent").request("GET", "orders")
