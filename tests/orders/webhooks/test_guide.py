@@ -11,6 +11,7 @@ from orders.models import Merchant
 from orders.models.webhooks import new_webhook_secret
 from orders.webhooks.publish import publish_events
 from sarvex.dev.servers import CHECKOUT
+from tests.clients.wires import connect
 from tests.orders.webhooks.test_send import emit_events
 from tests.support.shops.shop import Shop
 
@@ -27,16 +28,12 @@ def stored_events() -> dict[str, Any]:
 
 
 class TestTheGuide:
-    def test_polling_loop_catches_up(
-        self, acme: Shop, web: str, stored_events: dict[str, Any]
-    ) -> None:
+    def test_polling_loop_catches_up(self, acme: Shop, stored_events: dict[str, Any]) -> None:
         emit_events(Merchant.objects.get(id=acme.id), 250)
         while publish_events():
             pass
         names: dict[str, Any] = {
-            "SARVEX": web,
-            "MERCHANT": acme.id,
-            "MERCHANT_KEY": acme.keys["merchant"],
+            "sarvex": connect(acme),
             "SECRET": new_webhook_secret(),
             "store_once": stored_events.setdefault,
         }

@@ -1,0 +1,142 @@
+"""The Python client's examples, and its async methods, against the web server."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import httpx
+import pytest
+
+from sarvex.dev.servers import CHECKOUT
+from sarvex_sdk import BuyerActionRequiredError, SarvexClient
+from tests.clients.guides import examples
+from tests.clients.wires import LOST, card, connect
+from tests.protocols.ucp import stock_shop
+from tests.support.shops.shop import BASKET
+
+pytestmark = pytest.mark.slow
+
+PURCHASE, OUTCOMES, OTHER_ROUTES, *_ = examples("docs/agents/python.md")
+
+
+@pytest.fixture
+def sarvex(acme, web):
+    with SarvexClient(acme.keys["merchant"], base_url=web, merchant=acme.id) as client:
+        yield client
+
+
+def execute(code, **names):
+    exec(code, names)  # noqa: S102
+    return names
+
+
+@pytest.mark.parametrize(
+    ("page", "books"), [("README.md", (1, 0)), ("docs/agents/python.md", (1, 1))]
+)
+def test_the_first_example_can_run_twice(acme, web, page, books):
+    stock_shop(acme, ships=False)
+    program = examples(page)[0].replace('"demo"', repr(acme.id))
+    keys = {"SARVEX_KEY": acme.keys["merchant"], "AGENT_KEY": acme.keys["agent"]}
+    env = {"SARVEX": web, "PYTHONPATH": str(CHECKOUT / "clients/python"), **keys}
+
+    first, second = (
+        subprocess.check_output([sys.executable, "-c", program], env=env) for _ in range(2)
+    )
+
+    summary = acme.provider().summary()
+    assert first == second
+    assert (summary.charges, summary.refunds) == books
+
+
+@pytest.mark.parametrize(
+    ("token", "authenticates", "message"),
+    [
+        ("pm_card_threeDSecure2Required", True, "Your order is 1001"),
+        ("pm_card_threeDSecure2Required", False, "not confirmed yet"),
+        ("pm_card_chargeDeclined", False, "declined"),
+        ("pm_sandbox_error_before", False, "not confirmed yet"),
+    ],
+)
+def test_the_buyer_is_told_the_outcome(acme, stripe, clock, token, authenticates, message):
+    messages = []
+    if authenticates:
+        clock.meanwhile = [lambda: stripe.authenticate(acme.operations()[0]["reference"])]
+
+    names = {"checkout": acme.checkout(), "token": token, "tell_buyer": messages.append}
+    execute(OUTCOMES, sarvex=connect(acme), **names)
+
+    assert message in messages[-1]
+
+
+@pytest.mark.filterwarnings("ignore::ResourceWarning")  # the first loop ends without `close_async`
+def test_other_routes_work_and_one_client_serves_two_event_loops(acme, sarvex):
+    capture_all = execute(OTHER_ROUTES, sarvex=sarvex)["capture_all"]
+
+    async def capture_and_close():
+        async with sarvex:
+            await capture_all()
+
+    for run in (capture_all, capture_and_close):
+        acme.bought(capture="manual")
+        asyncio.run(run())
+
+    assert acme.provider().summary().amount_captured == 7000
+
+
+def test_async_calls_retry_and_resume_side_by_side(acme, web, stripe):
+    lost = set()
+
+    async def lose_first(response):
+        response.headers.pop("Retry-After", None)
+        if response.url.path not in lost:
+            lost.add(response.url.path)
+            raise LOST
+
+    async def buy(sarvex, reference, payment):
+        checkout = await sarvex.checkouts.create_async(reference=reference, **BASKET)
+        try:
+            return await sarvex.checkouts.pay_async(checkout, reference=reference, payment=payment)
+        except BuyerActionRequiredError as error:
+            stripe.authenticate(error.body.reference)
+            return await error.resume_async()
+
+    async def main():
+        challenged = card("pm_card_threeDSecure2Required", return_url="https://agent.example/")
+        async with httpx.AsyncClient(event_hooks={"response": [lose_first]}) as http:
+            options = {"base_url": web, "merchant": acme.id, "async_http_client": http}
+            async with SarvexClient(acme.keys["merchant"], **options) as sarvex:
+                return await asyncio.gather(
+                    buy(sarvex, "order-1", challenged),
+                    *(buy(sarvex, "order-2", card(acme.token("drop_after"))) for _ in range(5)),
+                )
+
+    assert len({order.order_id for order in asyncio.run(main())}) == 2
+    assert acme.provider().summary().charges == 2
+
+
+@pytest.mark.extended
+def test_a_type_checker_knows_the_arguments_and_fields(tmp_path):
+    mistakes = [
+        'sarvex.orders.refund("o1", amount=500)',
+        'sarvex.orders.refund("o1", reference="a", amuont=500)',
+        "order.amount_totl",
+        'sarvex.orders.retrieve_async("o1").status',
+    ]
+    (tmp_path / "shop.py").write_text("\n".join([PURCHASE, *mistakes]))
+
+    result = subprocess.run(
+        [Path(sys.executable).with_name("mypy"), "--strict", "--follow-imports=silent", "shop.py"],
+        cwd=tmp_path,
+        env=os.environ | {"MYPYPATH": str(CHECKOUT / "clients/python")},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+
+    lines = (tmp_path / "shop.py").read_text().splitlines()
+    reports = [line.split(":") for line in result.stdout.splitlines() if ": error:" in line]
+    assert [lines[int(report[1]) - 1] for report in reports] == mistakes, result.stdout
