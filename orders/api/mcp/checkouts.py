@@ -21,6 +21,7 @@ from orders.api.mcp.cart_defaults import (
 )
 from orders.api.mcp.checkout_results import checkout_result, current_checkout
 from orders.api.mcp.prices import with_prices
+from orders.api.mcp.purchase_references import as_resumed, reference_claim
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.validation.cart_inputs import (
     CheckoutUpdateInput,
@@ -48,7 +49,8 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     fields = validated(StoreCheckoutInput, arguments)
     if caller.principal.is_agent and (names := merchant_only_fields(fields)):
         raise Forbidden(f"Only an API key with the merchant role can set {', '.join(names)}.")
-    claim = caller.claim("create_checkout", key=key, body=arguments)
+    by_reference = reference_claim(caller)
+    claim = by_reference or caller.claim("create_checkout", key=key, body=arguments)
     # The defaults are not part of the claim, so a retry replays even if they have changed.
     connection_id = connection_id_of(caller.principal.actor)
     defaults: dict[str, Any] = {}
@@ -67,6 +69,8 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         response = store_checkout.create_store_checkout(
             claim=claim, fields=fields | defaults | locale, respond=respond, now=caller.now
         )
+    if by_reference and response.replayed:
+        return as_resumed(_result(caller, response))
     result = _result(caller, response)
     if connection_id and result["status"] == Status.OPEN:
         notice = defaults_notice(defaults, result)

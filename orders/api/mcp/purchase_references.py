@@ -1,0 +1,46 @@
+"""Give a program's purchase one checkout, however often its model starts over.
+
+The reference is a header, so the model can neither omit nor change it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from idempotency.responses import Claim
+from orders.api.mcp.arguments import MAX_KEY_LENGTH, Caller
+from orders.errors import invalid
+from orders.models import CheckoutSession
+
+Status = CheckoutSession.Status
+
+HEADER = "Sarvex-Purchase"
+UNCHANGED = "This purchase already had a checkout. If it is not as you asked, call update_checkout."
+CLOSED = "This purchase's checkout is closed, and it cannot have another. Tell the buyer."
+
+
+def reference_claim(caller: Caller) -> Claim | None:
+    """Return a claim that ignores the model's key and arguments, or None. Raises `Invalid`."""
+    reference = caller.request.headers.get(HEADER)
+    if reference is None:
+        return None
+    if caller.guest:
+        raise invalid(HEADER, "This header needs an API key or an access token.")
+    if not (
+        reference.isascii() and reference.isprintable() and 0 < len(reference) <= MAX_KEY_LENGTH
+    ):
+        raise invalid(HEADER, f"This header must have 1 to {MAX_KEY_LENGTH} ASCII characters.")
+    claim = caller.claim("create_checkout", key=reference, body={HEADER: reference})
+    return replace(claim, key=caller.call(key=reference, key_scope=HEADER).derived_key)
+
+
+def as_resumed(checkout: dict[str, Any]) -> dict[str, Any]:
+    """Adjust the next step of a checkout that an earlier call with the reference created."""
+    if checkout.get("payment_unconfirmed"):
+        return checkout
+    if checkout["status"] in (Status.CANCELED, Status.EXPIRED):
+        return checkout | {"next_step": CLOSED}
+    if checkout["status"] == Status.OPEN:
+        return checkout | {"next_step": f"{UNCHANGED} {checkout['next_step']}"}
+    return checkout
