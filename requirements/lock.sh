@@ -20,6 +20,7 @@ lock run ../pyproject.toml --extra embedded
 lock test ../pyproject.toml --all-extras test.in
 lock bench bench.in
 lock docs docs.in
+lock frameworks frameworks.in
 lock patroni patroni.in --no-deps
 lock build build.in
 lock pip pip.in
