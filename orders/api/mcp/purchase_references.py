@@ -5,6 +5,7 @@ The reference is a header, so the model can neither omit nor change it.
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Any
 
@@ -16,7 +17,10 @@ from orders.models import CheckoutSession
 Status = CheckoutSession.Status
 
 HEADER = "Sarvex-Purchase"
-UNCHANGED = "This purchase already had a checkout. If it is not as you asked, call update_checkout."
+REFERENCE = re.compile(f"[ -~]{{1,{MAX_KEY_LENGTH}}}")
+UNCHANGED = (
+    "This purchase already had a checkout, so this call changed nothing. Check its contents."
+)
 CLOSED = "This purchase's checkout is closed, and it cannot have another. Tell the buyer."
 
 
@@ -27,9 +31,7 @@ def reference_claim(caller: Caller) -> Claim | None:
         return None
     if caller.guest:
         raise invalid(HEADER, "This header needs an API key or an access token.")
-    if not (
-        reference.isascii() and reference.isprintable() and 0 < len(reference) <= MAX_KEY_LENGTH
-    ):
+    if not REFERENCE.fullmatch(reference):
         raise invalid(HEADER, f"This header must have 1 to {MAX_KEY_LENGTH} ASCII characters.")
     claim = caller.claim("create_checkout", key=reference, body={HEADER: reference})
     return replace(claim, key=caller.call(key=reference, key_scope=HEADER).derived_key)

@@ -6,6 +6,7 @@ from functools import partial
 import pytest
 from django.utils import timezone
 
+from orders.api.mcp.purchase_references import UNCHANGED
 from orders.models import CheckoutSession
 from tests.idempotency.rows import backdate_responses
 from tests.protocols.guests import Chat, open_to_guests
@@ -48,7 +49,8 @@ def test_a_rerun_after_a_decline_can_change_the_checkout_and_pay(shop, stripe):
     cart = rerun.call("create_checkout", line_items=items(MUG=3))
 
     assert (cart["checkout_id"], cart["amount_total"]) == (checkout_id, 3000)
-    assert "update_checkout" in cart["next_step"]
+    usual_step = rerun.call("get_checkout", checkout_id=checkout_id)["next_step"]
+    assert cart["next_step"] == f"{UNCHANGED} {usual_step}"
     rerun.call("update_checkout", checkout_id=checkout_id, line_items=items(MUG=3))
     assert rerun.complete(checkout_id, None)["status"] == "completed"
     assert stripe.summary(shop.account).amount_charged == 4500
