@@ -17,6 +17,7 @@ SLOWEST = (
     "tests/upgrades/",
     "tests/wheel/",
     "tests/failover/",
+    "tests/frameworks/",
     "tests/dev/",
     "tests/metrics/",
     "tests/adversarial/",
