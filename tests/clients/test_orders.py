@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import zipfile
 from datetime import UTC, datetime, timedelta
+from functools import partial
 
 import pytest
 
@@ -18,6 +19,7 @@ from sarvex_sdk import (
     client,
 )
 from tests.clients.wires import LOST, Wire, buy, card, connect
+from tests.support.shops.shop import open_shop
 from tests.support.spending.payouts import new_payee
 
 pytestmark = pytest.mark.usefixtures("clock")
@@ -46,6 +48,20 @@ class TestARerun:
             void = connect(acme).orders.void(order.order_id, reference="order-1")
 
         assert (void.order.status, acme.provider().summary().canceled) == ("cancelled", 1)
+
+    def test_reports_a_capture_that_has_failed_since(self, stripe):
+        shop = open_shop("acme", handlers=("paypal",))
+        sarvex, payment = connect(shop), {"handler": "paypal", "token": shop.token()}
+        pay = partial(buy, sarvex, payment=payment, capture="manual")
+        order = pay()
+        capture = partial(sarvex.orders.capture, order.order_id, reference="order-1")
+        capture()
+        shop.provider().act("fail_capture", payment=order.payment.reference)
+        shop.catch_up()
+
+        for call in (pay, capture):
+            with pytest.raises(OperationCancelledError):
+                call()
 
 
 class TestARefund:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import traceback
+
 import httpx
 import pytest
 
@@ -65,14 +67,44 @@ class TestARerun:
         assert charges(acme) == 0
 
     def test_with_a_changed_basket_days_later_does_not_pay_again(self, acme, settings):
-        order = buy(connect(acme))
+        checkout = connect(acme).checkouts.create(reference="order-1", **BASKET)
+        assert acme.complete(checkout.id, "by-the-buyer").status == 200
         backdate_responses(3 * settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
 
-        error = raised(IdempotencyError, buy, connect(acme), shipping_amount=700)
+        for _ in range(2):
+            error = raised(IdempotencyError, buy, connect(acme), shipping_amount=700)
 
-        assert error.order_id == order.order_id
-        assert buy(connect(acme)).order_id == order.order_id
+        assert checkout.id in str(error)
+        assert buy(connect(acme)).checkout_session_id == checkout.id
         assert charges(acme) == 1
+
+    def test_with_another_checkout_days_later_does_not_pay_again(self, acme, settings):
+        buy(connect(acme))
+        backdate_responses(3 * settings.SARVEX_REPLAY_WINDOW, merchant=acme.id)
+        pay = connect(acme).checkouts.pay
+
+        raised(IdempotencyError, pay, acme.checkout(), reference="order-1", payment=card())
+
+        assert charges(acme) == 1
+
+    def test_with_an_invalid_token_still_gets_the_order(self, acme):
+        order = buy(connect(acme))
+
+        assert buy(connect(acme), payment=card("")).order_id == order.order_id
+
+    def test_gets_the_order_that_replaced_an_expired_authorisation(self, acme):
+        expired = buy(connect(acme), capture="manual")
+        acme.provider().expire(expired.payment.reference)
+        acme.catch_up()
+        raised(OperationCancelledError, buy, connect(acme), capture="manual")
+
+        order = buy(connect(acme), payment=card(acme.token()), capture="manual")
+
+        assert buy(connect(acme), capture="manual").order_id == order.order_id != expired.order_id
+
+    def test_names_the_merchant_of_the_api_key(self, acme, rival):
+        with pytest.raises(ValueError, match=acme.id):
+            buy(connect(rival, key=acme.keys["merchant"]))
 
     def test_does_not_take_another_agents_reference_for_its_own(self, acme):
         other = connect(acme, key=acme.another_key("agent", "other"))
@@ -175,6 +207,7 @@ class TestTheBuyersPage:
 
         order = first.resume()
 
+        assert first.url not in "".join(traceback.format_exception(first))
         assert (rerun.url, order.amount_captured) == (first.url, 3500)
         assert pay(checkout, reference="errand", **params).order_id == order.order_id
         assert charges(acme) == 1
@@ -185,6 +218,16 @@ class TestTheBuyersPage:
         error = raised(DeclinedError, buy, connect(acme), payment=payment)
 
         assert error.code == "payment_requires_action"
+
+    @pytest.mark.parametrize("unit_amount", [0, 1500])
+    def test_does_not_hide_a_mistake(self, acme, unit_amount):
+        add_public_keys(acme)
+        checkout = acme.checkout(line_items=[TEE | {"unit_amount": unit_amount}], shipping_amount=0)
+        pay = connect(acme).checkouts.pay
+
+        raised(InvalidRequestError, pay, checkout, reference="order-1", paymnet=card())
+
+        assert acme.orders() == []
 
     def test_is_not_awaited_after_the_checkout_is_cancelled(self, acme):
         add_public_keys(acme)

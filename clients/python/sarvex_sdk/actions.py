@@ -40,16 +40,37 @@ def post(
     # The routes below /operations report on another request's operation.
     if operation.get("object") != "operation" or path.startswith(f"{root}/operations/"):
         return result
-    if result.is_replay and operation.type == "refund":  # the bank may have returned it since
-        operation = yield from call.get(f"{root}/operations/{operation.id}")
-    if operation.status != "succeeded" or operation.get("reversed_at"):
-        state = "reversed" if operation.status == "succeeded" else operation.status
+    is_undone = False
+    # A stored response does not show that the bank has undone the operation since.
+    if result.is_replay and operation.type == "refund":
+        is_undone = (yield from call.get(f"{root}/operations/{operation.id}")).reversed_at
+    elif result.is_replay and operation.type == "capture":
+        order = yield from call.get(f"{root}/orders/{operation.order_id}")
+        is_undone = order.get("capture_failed")
+    if is_undone or operation.status != "succeeded":
+        state = "reversed" if is_undone else operation.status
         reason = (operation.error or {}).get("message", "")
         raise errors.OperationCancelledError(
             f"The {operation.type} was {state}. {reason}".strip(),
             {"operation": operation, "order_id": operation.order_id},
         )
     return result
+
+
+def require_first_use(call: Call, root: str, key: str, checkout_id: str) -> Flow[bool]:
+    """Return whether the caller has used the key. Raise if that was for another checkout.
+
+    After a day, Sarvex lets a key name another checkout, and a late rerun would pay for both.
+    """
+    try:
+        use = yield from call.get(f"{root}/idempotency-keys/{quote(key, safe='')}")
+    except errors.InvalidRequestError:
+        return False
+    first = [use, *use.earlier_generations][-1].subject
+    if first != checkout_id:
+        message = f"This reference is for the checkout {first}, which may have been paid."
+        raise errors.IdempotencyError(message, {"code": "idempotency_key_reused"})
+    return True
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -69,50 +90,35 @@ class Payment:
     def order(self) -> Flow[Order]:
         try:
             order, is_replay = yield from self._complete()
+            if is_replay:  # a stored response does not show a later void
+                yield from self._current_order(order.order_id)
         except errors.AlreadyPaidError as error:
             return (yield from self._paid_order(error))
         except (errors.UnfinishedError, errors.AuthenticationError, errors.ConflictError):
             raise
         except errors.SarvexError as error:
             return (yield from self._after_rejection(error))
-        if is_replay:  # a stored response does not show a later void
-            yield from self._current_order(order.order_id)
         return order
 
     def _complete(self) -> Flow[Result]:
         attempts = count(1)
         while True:
             key = key_for(self.reference, f"payment/{next(attempts)}")
-            yield from self._is_used(key)
+            yield from require_first_use(self.call, self.root, key, self.checkout_id)
             try:
                 return (yield from self._post(self.params, key))
             except errors.IdempotencyError:
-                if not (yield from self._is_used(key)):  # it is another API key's
-                    raise
+                if not (yield from require_first_use(self.call, self.root, key, self.checkout_id)):
+                    raise  # another API key has used it
 
     def _post(self, params: Mapping[str, Any], key: str) -> Flow[Result]:
         path = f"/checkout/{self.checkout_id}/complete"
         return post(self.call, path, params, root=self.root, key=key)
 
-    def _is_used(self, key: str) -> Flow[bool]:
-        """Raise if the key is another checkout's, because Sarvex allows that after a day."""
-        try:
-            use = yield from self.call.get(f"{self.root}/idempotency-keys/{quote(key, safe='')}")
-        except errors.InvalidRequestError:
-            return False
-        if use.subject != self.checkout_id:
-            outcome = f"has the order {use.order_id}" if use.order_id else "may have been paid"
-            raise errors.IdempotencyError(
-                f"This reference is for the checkout {use.subject}, which {outcome}.",
-                {"code": "idempotency_key_reused", "order_id": use.order_id},
-            )
-        return True
-
     def _after_rejection(self, error: errors.SarvexError) -> Flow[Order]:
-        """Return the order if another card or the buyer pays. Otherwise raise."""
-        is_for_buyer = error.code in NEEDS_BUYER or "payment" not in self.params
-        if not is_for_buyer and "Idempotent-Replayed" not in error.headers:
-            raise error
+        """Return the order if another attempt or the buyer pays. Otherwise raise."""
+        lacks_payment = "payment" in error.body.get("errors", ()) and "payment" not in self.params
+        is_for_buyer = lacks_payment or error.code in NEEDS_BUYER
         while True:
             checkout = yield from self.call.get(f"/checkout/{self.checkout_id}")
             status, page = checkout.status, checkout.buyer_url
@@ -127,15 +133,17 @@ class Payment:
                 yield from self.call.wait(needs_buyer(page, error.body))
             elif status == "completing":
                 yield from self.call.wait(pending(checkout.operation or checkout, checkout))
-            elif is_for_buyer and (yield from self._can_buyer_pay()):
+            elif is_for_buyer and (yield from self._can_buyer_pay(checkout.amount_total)):
                 raise needs_buyer(page, error.body)
             else:
                 raise error
 
-    def _can_buyer_pay(self) -> Flow[bool]:
+    def _can_buyer_pay(self, total: int) -> Flow[bool]:
         """Only the error for a missing payment always says if the buyer's page takes payments."""
+        key = key_for(self.reference, "payment/page")
         try:
-            yield from self._post({}, key_for(self.reference, "payment/page"))
+            if total:  # a free checkout would be completed
+                yield from self._post({"expected_amount_total": total}, key)
         except errors.InvalidRequestError as error:
             return 'rel="payment"' in error.headers.get("Link", "")
         return False

@@ -12,7 +12,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack
 import httpx
 
 from sarvex_sdk import params as p
-from sarvex_sdk.actions import Payment, key_for, post
+from sarvex_sdk.actions import Payment, key_for, post, require_first_use
 from sarvex_sdk.objects import Checkout, Operation, Order, SarvexObject
 from sarvex_sdk.retries import Call, Flow
 from sarvex_sdk.transport import Job, Transport
@@ -106,7 +106,11 @@ class Checkouts(Service):
         self, call: Call, *, reference: str, **params: Unpack[p.CreateCheckout]
     ) -> Flow[Checkout]:
         """Open a checkout, or return the one that this reference opened."""
-        return self._post(call, "/checkout", reference, params)
+        checkout = yield from self._post(call, "/checkout", reference, params)
+        if self.root != f"/merchants/{checkout.merchant_id}":
+            raise ValueError(f"The API key is for the merchant {checkout.merchant_id!r}.")
+        yield from require_first_use(call, self.root, key_for(reference, "checkout"), checkout.id)
+        return checkout
 
     def _retrieve(self, call: Call, checkout_id: str) -> Flow[Checkout]:
         return call.get(f"/checkout/{_id(checkout_id)}")
@@ -142,9 +146,6 @@ class Orders(Service):
     def _retrieve(self, call: Call, order_id: str) -> Flow[Order]:
         return call.get(f"{self.root}/orders/{_id(order_id)}")
 
-    def _confirm(self, call: Call, order_id: str, *, reference: str) -> Flow[Order]:
-        return self._post(call, f"orders/{_id(order_id)}/confirm", reference)
-
     def _capture(
         self, call: Call, order_id: str, *, reference: str, **params: Unpack[p.Capture]
     ) -> Flow[Operation]:
@@ -172,7 +173,6 @@ class Orders(Service):
         return self._post(call, f"orders/{_id(order_id)}/shipping", reference, params)
 
     retrieve, retrieve_async = both(_retrieve)
-    confirm, confirm_async = both(_confirm)
     capture, capture_async = both(_capture)
     void, void_async = both(_void)
     refund, refund_async = both(_refund)

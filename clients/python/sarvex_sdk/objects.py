@@ -31,6 +31,7 @@ class Operation(_Resource):
     currency: str
     handler: str
     reference: str | None
+    error: SarvexObject | None
     order_id: str | None
     checkout_session_id: str | None
     order: Order  # on a capture, void or refund
@@ -51,7 +52,8 @@ class Checkout(_Resource):
     buyer: SarvexObject
     buyer_url: str | None
     shipping_address: SarvexObject | None
-    shipping_options: list[SarvexObject]  # this and `messages` only if the store sets the prices
+    shipping_option: str | None  # this and the next two only if the store sets the prices
+    shipping_options: list[SarvexObject]
     messages: list[SarvexObject]
     metadata: dict[str, str]
     order_id: str | None

@@ -135,6 +135,8 @@ def _read(response: httpx.Response | httpx.RequestError, path: str) -> Result:
 
 def _error(problem: dict[str, Any], response: httpx.Response) -> errors.SarvexError:
     status, message = response.status_code, problem["detail"]
+    if link := problem.get("buyer_url"):  # it can pay, so logs must not have it
+        message = message.replace(link, "`body.buyer_url`")
     if problem["code"] == "checkout_in_progress" and problem.get("operation"):
         return pending(problem["operation"], problem, response)
     if problem["retryable"] or status == 429 or status >= 500:
