@@ -175,6 +175,10 @@ class OrderDocument(Document):
     status_message: Annotated[str, "A description of the state that you can show to the buyer."] = (
         OPTIONAL
     )
+    # Always rendered, like `number`. Refunds and partial captures do not change them.
+    shipping_amount: Annotated[int, "The checkout's, in minor units. Includes fees."] = OPTIONAL
+    tax_amount: Annotated[int, "The checkout's, in minor units."] = OPTIONAL
+    discount_amount: Annotated[int, "The checkout's, in minor units."] = OPTIONAL
 
 
 def order_document(
@@ -204,6 +208,9 @@ def order_document(
     return OrderDocument.of(
         order,
         line_items=_order_lines(order, account),
+        shipping_amount=order.checkout.shipping_amount,
+        tax_amount=order.checkout.tax_amount,
+        discount_amount=order.checkout.discount_amount,
         livemode=order.livemode,
         number=order.number,
         shipments=[_shipment(order, parcel) for parcel in shipments_of(order)],
