@@ -204,7 +204,14 @@ class Time(Text):
 
 
 class StrictSerializer(Messages, serializers.Serializer[Any]):
-    """An object that rejects unknown fields."""
+    """An object that rejects unknown fields, and reads an empty optional string as absent.
+
+    A field with `allow_blank` keeps its empty string, which clears a stored value or is read back.
+    """
+
+    # Optional strings whose absence spends more freely, or acts on another object. An empty one
+    # may be the caller's unset variable, so it is rejected.
+    never_empty: ClassVar[tuple[str, ...]] = ()
 
     def to_internal_value(self, data: Any) -> Any:
         if not isinstance(data, dict):
@@ -212,6 +219,8 @@ class StrictSerializer(Messages, serializers.Serializer[Any]):
         known = self._input_fields
         if unknown := [name for name in data if name not in known]:
             raise serializers.ValidationError({name: ["Unknown field."] for name in unknown})
+        if "" in data.values():
+            data = {name: value for name, value in data.items() if not self._is_absent(name, value)}
         values: dict[str, Any] = {}
         errors: dict[str, Any] = {}
         for name, (field, is_optional, check) in known.items():
@@ -227,6 +236,12 @@ class StrictSerializer(Messages, serializers.Serializer[Any]):
         if errors:
             raise serializers.ValidationError(errors)
         return values
+
+    def _is_absent(self, name: str, value: Any) -> bool:
+        field = self.fields[name]
+        if value != "" or not isinstance(field, serializers.CharField | serializers.ChoiceField):
+            return False
+        return not (field.required or field.allow_blank or name in self.never_empty)
 
     def run_validators(self, value: Any) -> None:
         if self.validators:  # DRF would first collect the defaults of read-only fields

@@ -114,7 +114,6 @@ INVALID_FIELDS: list[tuple[str, str]] = [
     ("line_items", "[1]"),
     ("line_items", "[null]"),
     ("line_items.0.sku", "1"),
-    ("line_items.0.sku", "''"),
     ("line_items.0.name", "'" + "n" * 201 + "'"),
     ("buyer", "null"),
     ("buyer", "'b@example.com'"),
