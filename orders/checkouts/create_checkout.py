@@ -57,6 +57,7 @@ class Basket:
     metadata: dict[str, str] = field(default_factory=dict)
     provider_customers: dict[str, str] = field(default_factory=dict)
     locale: str | None = None
+    success_url: str = ""
 
     @property
     def subtotal(self) -> int:
@@ -124,6 +125,7 @@ def _open(claim: Claim, basket: Basket, *, base_url: str, now: datetime) -> Chan
         metadata=basket.metadata,
         provider_customers=basket.provider_customers,
         locale=supported_locale(basket.locale or ""),
+        success_url=basket.success_url,
         expires_at=now + basket.expires_in,
     )
     return open_checkout(claim, checkout, base_url=base_url, now=now)

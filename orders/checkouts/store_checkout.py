@@ -99,6 +99,7 @@ def create_store_checkout(
             expires_at=now + timedelta(seconds=fields.get("expires_in", DEFAULT_LIFETIME)),
             client_data=fields.get("client_data"),
             locale=supported_locale(fields.get("locale") or ""),
+            success_url=fields.get("success_url", ""),
             version=1,
         )
         if merchant.store_id and checkout.merchant_order_id:

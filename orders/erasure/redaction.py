@@ -116,6 +116,8 @@ class Redactor:
             return self.text(value)
         if name == "reason" and isinstance(value, str):
             return self.text(value) if _has_reason_code(document) else self.note(value)
+        if name == "success_url":
+            return self.url(value)
         if self.only_email:
             return self.text(value) if name == "metadata" else self.document(value)
         if name in ADDRESSES:

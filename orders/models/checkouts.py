@@ -88,6 +88,8 @@ class CheckoutSession(QuickTransitions, QuickInit):
     client_data = models.JSONField(null=True)
     # The buyer's language tag, such as `de-AT`; "" if it is not known.
     locale = models.CharField(max_length=35, blank=True, default="", db_default="")
+    # Where the buyer's page sends the buyer after paying (`orders.api.buyer.success_urls`).
+    success_url = models.TextField(blank=True, default="", db_default="")
     # Counts the changes to a store-priced checkout.
     version = models.IntegerField(default=0, db_default=0)
     # The number of declined charges and the time of the latest

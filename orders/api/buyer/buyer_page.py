@@ -13,7 +13,7 @@ from orders.accounting.shipments import removed_names
 from orders.accounting.store_lines import goods_notice
 from orders.api.buyer.budgets.budget_confirmation import budget_confirmation
 from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
-from orders.api.buyer.buyer_responses import failure_page, page, shop_context
+from orders.api.buyer.buyer_responses import failure_page, page, redirect, shop_context
 from orders.api.buyer.error_messages import problem_text
 from orders.api.buyer.languages import choose_language, translated
 from orders.api.buyer.missing_page import missing_page
@@ -22,6 +22,7 @@ from orders.api.buyer.payment.challenges import follow_challenge
 from orders.api.buyer.payment.open_purchases import read_open_purchase
 from orders.api.buyer.payment.tickets import begin_visit
 from orders.api.buyer.prices import price_context
+from orders.api.buyer.success_urls import next_url, success_url
 from orders.api.protocols.shops import shop_of
 from orders.base.actor_names import connection_id_of
 from orders.core.buyers.buyer_links import BuyerLink, account_path, read_link
@@ -86,12 +87,15 @@ def _purchase_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
         return missing_page(request, link)
     choose_language(request, checkout.merchant, checkout)
     status = buyer_status(checkout, link, now=timezone.now())
+    if url := next_url(request, checkout, link, status):
+        return redirect(url)
     messages = load_messages(checkout.pricing) if status.is_open else []
     context = {
         **shop_context(checkout.merchant),
         "status": status,
         "contact": shop_of(checkout.merchant_id).texts.get("contact"),
         "link_path": link.path,
+        "success_url": success_url(checkout, status),
         "problems": [problem_text(message, checkout) for message in messages],
         **(requests_context(status.order, link) if status.order else {}),
         **(_order_details(status.order, link) if status.order else {}),

@@ -10,6 +10,7 @@ from orders.api.validation.checkout_inputs import (
     Address,
     Buyer,
     ProviderCustomers,
+    SuccessUrl,
     address_part,
     locale_field,
 )
@@ -28,6 +29,7 @@ from orders.checkouts.create_checkout import MAX_LIFETIME
 MAX_ITEMS = 100
 MAX_CODES = 10
 PRICES = ("shipping_amount", "tax_amount", "discount_amount")
+MERCHANT_ONLY = ("capture", "provider_customers", "success_url")
 
 
 class CartItem(StrictSerializer):
@@ -86,6 +88,7 @@ class StoreCheckoutInput(CheckoutUpdateInput):
     expires_in = Seconds(required=False, min_value=1, max_value=MAX_LIFETIME)
     metadata = Metadata(required=False)
     provider_customers = ProviderCustomers(required=False)
+    success_url = SuccessUrl()
 
 
 def sets_prices(body: Any) -> bool:
@@ -103,7 +106,7 @@ def is_cart(body: Any) -> bool:
 
 def merchant_only_fields(fields: dict[str, Any]) -> list[str]:
     """Return the names of the validated fields that an agent may not set."""
-    names: list[str] = [name for name in ("capture", "provider_customers") if name in fields]
+    names: list[str] = [name for name in MERCHANT_ONLY if name in fields]
     has_number = "merchant_order_id" in fields.get("metadata", {})
     return [*names, "metadata.merchant_order_id"] if has_number else names
 

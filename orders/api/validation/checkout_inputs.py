@@ -169,6 +169,22 @@ def locale_field() -> Text:
     )
 
 
+class SuccessUrl(ReturnUrl):
+    """Stays as it was sent, because encoding it would hide its placeholder."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            required=False,
+            max_length=2000,
+            help_text="Where the buyer goes after paying at `buyer_url`. `{CHECKOUT_SESSION_ID}`"
+            " in it becomes the checkout's id. Only for a merchant's key.",
+        )
+
+    def to_internal_value(self, data: Any) -> str:
+        super().to_internal_value(data)
+        return str(data)
+
+
 class CheckoutInput(StrictSerializer):
     """Parameters for creating a checkout session."""
 
@@ -190,6 +206,7 @@ class CheckoutInput(StrictSerializer):
     metadata = Metadata(required=False, default=dict)
     provider_customers = ProviderCustomers(required=False)
     locale = locale_field()
+    success_url = SuccessUrl()
 
 
 class PaymentInput(StrictSerializer):

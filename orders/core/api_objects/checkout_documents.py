@@ -120,6 +120,7 @@ class CheckoutSessionDocument(Document):
     messages: list[CheckoutMessageDocument] = OPTIONAL
     fees: Fees = OPTIONAL
     shipping_option_amount: OptionAmount = OPTIONAL
+    success_url: Annotated[str, "Present only if set. Not returned to agents."] = OPTIONAL
 
 
 def checkout_document(
@@ -139,6 +140,8 @@ def checkout_document(
     )
     if for_merchant and checkout.provider_customers:
         document["provider_customers"] = checkout.provider_customers
+    if for_merchant and checkout.success_url:
+        document["success_url"] = checkout.success_url
     if checkout.locale:
         document["locale"] = checkout.locale
     if checkout.pricing is not None:

@@ -28,6 +28,7 @@ from orders.api.buyer.payment.mandate_fallback import falls_back_to_mandate
 from orders.api.buyer.payment.open_purchases import OpenPurchase
 from orders.api.buyer.payment.payment_choices import reject_unoffered_card
 from orders.api.buyer.payment.tickets import Ticket, new_ticket
+from orders.api.buyer.success_urls import path_after_payment
 from orders.api.capacity import slow_request
 from orders.api.protocols.pay import FromPage, PaymentRequest
 from orders.api.public_url import public_url
@@ -154,7 +155,7 @@ def complete_attempt(
         principal=purchase.principal,
         fields=fields,
         defaults_from=checkout,
-        default_return_url=public_url(request) + ticket.link.path,
+        default_return_url=public_url(request) + path_after_payment(checkout, ticket.link),
         from_page=page,
         now=timezone.now(),
     )

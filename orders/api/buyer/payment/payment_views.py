@@ -27,6 +27,7 @@ from orders.api.buyer.payment.guest_accounts import identify_payer, paid_by, wit
 from orders.api.buyer.payment.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.payment.payment_page import payment_page
 from orders.api.buyer.payment.tickets import Ticket, read_ticket, remembered_link
+from orders.api.buyer.success_urls import path_after_payment
 from orders.api.capacity import slow_request
 from orders.api.protocols import guest_limits
 from orders.api.validation.inputs import validated
@@ -171,7 +172,7 @@ def _complete(
     if purchase.connection:
         with suppress(ServiceUnavailable), slow_request(purchase.checkout.merchant_id):
             activate_pending(purchase.connection.id)
-    return Next(ticket.link.path)
+    return Next(path_after_payment(purchase.checkout, ticket.link))
 
 
 def _after_error(
@@ -183,7 +184,7 @@ def _after_error(
         except EXPECTED_ERRORS as not_repriced:
             error = not_repriced
     if read_open_purchase(ticket.link, now=timezone.now()) is None:
-        return Next(ticket.link.path)
+        return Next(path_after_payment(purchase.checkout, ticket.link))
     if isinstance(error, AmountChanged | OutOfStock | CheckoutNotReady | RepeatedPurchase):
         return Next(_page_url(ticket, method=method, notice=message_for(error)))
     return Next(error=message_for(error))
