@@ -114,12 +114,16 @@ class Redactor:
             return self.note(value)
         if name in MESSAGES:
             return self.text(value)
-        if name == "reason" and isinstance(value, str):
-            return self.text(value) if _has_reason_code(document) else self.note(value)
         if name == "success_url":
             return self.url(value)
+        if name == "reason" and isinstance(value, str):
+            return self.text(value) if _has_reason_code(document) else self.note(value)
         if self.only_email:
             return self.text(value) if name == "metadata" else self.document(value)
+        return self._own_field(name, value)
+
+    def _own_field(self, name: str, value: Any) -> Any:
+        """Erase a field of the buyer's own purchase."""
         if name in ADDRESSES:
             return _address(value)
         if name in ("provider_customers", "tracking_url"):

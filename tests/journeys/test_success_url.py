@@ -26,7 +26,7 @@ def test_the_buyer_arrives_without_revealing_their_link(buyer, stripe, way):
     with buyer.page.expect_request(thanks) as arrival:
         if way == "paypal":
             buyer.press("Continue to PayPal")
-            buyer.press("Approve")
+            buyer.press("Approve payment")
         else:
             pay(buyer, handler, GOOD if way == "card" else CHALLENGED)
         if way == "challenge":
