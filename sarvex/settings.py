@@ -571,6 +571,7 @@ SPECTACULAR_SETTINGS = {
         " or order."
     ),
     "OAS_VERSION": "3.1.1",
+    "SERVERS": [{"url": "/"}],  # wherever the document is served
     "COMPONENT_NO_READ_ONLY_REQUIRED": True,
     "SERVE_INCLUDE_SCHEMA": False,
     "SERVE_PUBLIC": True,
@@ -585,6 +586,7 @@ SPECTACULAR_SETTINGS = {
     },
     "POSTPROCESSING_HOOKS": [
         "drf_spectacular.hooks.postprocess_schema_enums",
+        "orders.api.openapi.input_schemas.describe_inputs",
         "orders.api.openapi.schemas.describe_bodies",
         "orders.api.openapi.responses.describe_problems",
         "orders.api.openapi.webhook_payloads.describe_webhooks",

@@ -25,12 +25,13 @@ from tests.protocols.described import validate
 from tests.support.database.threads import at_once
 from tests.support.runner import proof
 from tests.support.runner.timeouts import TEST_TIMEOUT
-from tests.support.shops.shop import Shop
+from tests.support.shops.shop import BASKET, TEE, Shop
 from tests.support.spending.mandates import new_mandate
 
 pytestmark = pytest.mark.slow
 
 FROM_PROVIDERS = {"receiveProviderEvent", "decideCardAuthorization"}
+MUG = {"sku": "MUG", "quantity": 1}
 
 
 def document() -> dict[str, Any]:
@@ -101,6 +102,43 @@ class TestTheDocument:
         for value in ("", "two words", "é", "sarvex:mine", "x" * 256):
             with pytest.raises(AssertionError):
                 validate(value, schema, name="the key")
+
+    @pytest.mark.parametrize(
+        ("name", "valid", "invalid"),
+        [
+            ("PaymentInput", {"handler": "saved"}, {"handler": "stripe"}),
+            ("CheckoutInput", BASKET, BASKET | {"line_items": []}),
+            (
+                "CheckoutInputRequest",
+                BASKET | {"line_items": [TEE] * 500},
+                BASKET | {"line_items": [TEE] * 501},
+            ),
+            ("StoreCheckoutInput", {"line_items": [MUG] * 100}, {"line_items": [MUG] * 101}),
+            ("RefundInput", {"fees": [0]}, {"fees": []}),
+            (
+                "CheckoutInput",
+                BASKET,
+                BASKET | {"metadata": dict.fromkeys(map(str, range(51)), "")},
+            ),
+        ],
+    )
+    def test_has_the_limits_of_the_api(self, name, valid, invalid) -> None:
+        schema = {"$ref": f"#/components/schemas/{name}"}
+
+        validate(valid, schema, name=name)
+        with pytest.raises(AssertionError):
+            validate(invalid, schema, name=name)
+
+    def test_states_defaults_in_words_so_that_their_fields_stay_optional(self) -> None:
+        schemas = document()["components"]["schemas"]
+        fields = [
+            field for each in schemas.values() for field in each.get("properties", {}).values()
+        ]
+
+        assert [field for field in fields if "default" in field] == []
+        assert (
+            schemas["CardInput"]["properties"]["handler"]["description"] == 'Defaults to "stripe".'
+        )
 
     def test_describes_every_route(self) -> None:
         described = {re.sub(r"\{[^}]*\}", "{}", path) for path in document()["paths"]}

@@ -96,6 +96,7 @@ def describe_bodies(result: dict[str, Any], **_: Any) -> dict[str, Any]:
     """Mark which request bodies are required, forbid unknown fields and inline the examples."""
     for path in result["paths"].values():
         for operation in path.values():
+            operation.setdefault("security", [])  # drf-spectacular omits it for `auth=[]`
             if "requestBody" in operation:
                 is_optional = operation["operationId"] in OPTIONAL_BODIES
                 operation["requestBody"]["required"] = not is_optional

@@ -110,6 +110,7 @@ def _operation(event_type: str) -> Schema:
             " `webhook-id`, `webhook-timestamp` and `webhook-signature` headers. Retries have the"
             " same `webhook-id`."
         ),
+        "security": [],  # a signature is not one of OpenAPI's schemes
         "requestBody": {"required": True, "content": {"application/json": content}},
         "responses": {
             "2XX": {"description": "Acknowledges the event. Otherwise the delivery is retried."},
