@@ -1,0 +1,175 @@
+"""The OpenAPI document in Node's tools, and the manual's TypeScript example against a server."""
+
+import json
+import os
+import re
+import subprocess
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from threading import Thread
+
+import pytest
+import requests
+
+from sarvex.dev.servers import CHECKOUT
+from tests.support.runner.timeouts import TEST_TIMEOUT
+
+pytestmark = pytest.mark.system
+
+PACKAGES = CHECKOUT / "requirements/scripts/node_modules"
+GUIDE = (CHECKOUT / "docs/agents/typescript.md").read_text("utf-8")
+FILES = re.findall(r"as `(\S+)`:\n\n```ts\n(.*?)^```$", GUIDE, re.MULTILINE | re.DOTALL)
+OFFLINE = {"REDOCLY_TELEMETRY": "off", "REDOCLY_SUPPRESS_UPDATE_NOTICE": "true"}
+MINIMAL_BODIES = """
+import type { paths } from "./schema.js";
+type Body<Path extends keyof paths> = paths[Path]["post"] extends
+  { requestBody: { content: { "application/json": infer Json } } } ? Json : never;
+
+const sale: Body<"/checkout"> = { currency: "usd", line_items: [{ quantity: 1, unit_amount: 5 }] };
+const cart: Body<"/checkout"> = { line_items: [{ sku: "MUG", quantity: 1 }] };
+const saved: Body<"/checkout/{checkout_id}/complete"> = { payment: { handler: "saved" } };
+const card: Body<"/merchants/{merchant_id}/cards"> = { mandate: "mnd_1", cardholder: "ich_1" };
+// @ts-expect-error
+const empty: Body<"/checkout"> = { currency: "usd" };
+"""
+
+
+def run(folder, *command, **environment):
+    return subprocess.run(
+        command,
+        cwd=folder,
+        env={**os.environ, **OFFLINE, **environment},
+        capture_output=True,
+        text=True,
+        timeout=TEST_TIMEOUT,
+        check=False,
+    )
+
+
+@pytest.fixture(scope="module")
+def project(web, tmp_path_factory):
+    """Run the guide's `npx` commands with the locked packages, and return the folder."""
+    folder = tmp_path_factory.mktemp("typescript")
+    (folder / "node_modules").mkdir()
+    (folder / "node_modules/@types").mkdir()
+    (folder / "node_modules/@types/node").symlink_to(PACKAGES / "@types/node")
+    for name, source in [*FILES, ("bodies.mts", MINIMAL_BODIES)]:
+        (folder / name).write_text(source)
+    for line in re.findall(r"^npx (.*)$", GUIDE, re.MULTILINE):
+        program, *arguments = line.replace("$SARVEX", web).split()
+        extra = ["bodies.mts"] if program == "tsc" else []
+        result = run(folder, PACKAGES / ".bin" / program, *arguments, *extra)
+        assert result.returncode == 0, result.stdout + result.stderr
+    return folder
+
+
+@pytest.fixture
+def buy(project, acme, web, stripe):
+    def run_example(card="pm_card_visa", url=web, program="buy.mjs"):
+        environment = {"SARVEX": url, "SARVEX_KEY": acme.keys["merchant"]}
+        return run(project, "node", program, "order-1001", card, **environment)
+
+    return run_example
+
+
+@contextmanager
+def proxy(web, faults):
+    """Forward every request, and replace the responses to completions with `faults`, in turn."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self):
+            body = self.rfile.read(int(self.headers["Content-Length"]))
+            response = requests.post(
+                web + self.path, data=body, headers=dict(self.headers), timeout=TEST_TIMEOUT
+            )
+            status, content = response.status_code, response.content
+            content_type = response.headers["Content-Type"]
+            if self.path.endswith("/complete") and faults:
+                if (status := faults.pop(0)) == "lost":
+                    return
+                content, content_type = b"<html>Bad Gateway</html>", "text/html"
+            self.send_response(status)
+            self.send_header("Content-Type", content_type)
+            self.end_headers()
+            self.wfile.write(content)
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
+def assert_paid_once(shop, *results):
+    [order] = shop.orders()
+    for result in results:
+        assert (result.returncode, result.stdout) == (0, f"Paid: {order['order_id']}\n"), result
+    assert [payment.captured for payment in shop.provider().payments() if payment.captured] == [
+        3000
+    ]
+
+
+def test_redocly_finds_no_error(web, tmp_path):
+    document = requests.get(f"{web}/openapi.json", timeout=TEST_TIMEOUT).content
+    (tmp_path / "openapi.json").write_bytes(document)
+
+    result = run(tmp_path, PACKAGES / ".bin/redocly", "lint", "--format=json", "openapi.json")
+
+    problems = json.loads(result.stdout)["problems"]
+    assert [problem for problem in problems if problem["severity"] == "error"] == []
+    assert result.returncode == 0
+
+
+class TestTheExample:
+    def test_pays_once_however_often_it_runs_and_with_whichever_card(self, acme, buy):
+        assert_paid_once(acme, buy(), buy(), buy("pm_card_mastercard"))
+
+    @pytest.mark.parametrize("fault", ["lost", 502])
+    def test_retries_a_response_that_did_not_arrive(self, acme, web, buy, fault):
+        faults = [fault]
+
+        with proxy(web, faults) as url:
+            assert_paid_once(acme, buy(url=url))
+
+        assert faults == []
+
+    def test_retries_an_unknown_outcome(self, acme, buy):
+        assert_paid_once(acme, buy("pm_sandbox_drop_after"))
+
+    def test_reports_a_decline_and_then_takes_another_card(self, acme, buy):
+        declined = buy("pm_card_chargeDeclined")
+
+        assert (declined.returncode, declined.stdout) == (1, "")
+        assert "payment_declined" in declined.stderr
+        assert_paid_once(acme, buy())
+
+    def test_hands_over_3d_secure_and_resumes(self, acme, stripe, buy):
+        first = buy("pm_card_threeDSecure2Required")
+
+        [charge] = acme.operations()
+        assert first.returncode == 2
+        assert first.stdout == f"Send the buyer to {charge['next_action']['url']}\n"
+        stripe.authenticate(charge["reference"])
+        acme.deliver_events()
+        assert_paid_once(acme, buy("pm_card_threeDSecure2Required"))
+
+    def test_does_not_call_a_refunded_order_paid(self, acme, buy):
+        buy()
+        acme.order_action(acme.orders()[0]["order_id"], "refund")
+
+        result = buy("pm_card_mastercard")
+
+        assert (result.returncode, result.stdout) == (1, "")
+        assert "refunded" in result.stderr
+
+    def test_gives_up_at_its_deadline_and_a_rerun_finds_the_order(self, acme, web, project, buy):
+        source = (project / "buy.mjs").read_text()
+        (project / "hurry.mjs").write_text(source.replace("payment))", "payment, 3000))"))
+
+        with proxy(web, [502] * 100) as url:
+            result = buy(url=url, program="hurry.mjs")
+
+        assert (result.returncode, result.stdout) == (1, "")
+        assert "Money may have moved" in result.stderr
+        assert_paid_once(acme, buy())
