@@ -55,7 +55,7 @@ _QUOTED = re.compile(r"[\"'“‘].*[\"'”’]", re.DOTALL)
 # Fields that hold personal data or credentials.
 _PRIVATE_FIELD = re.compile(
     r"(?i).*(?:password|secret|cookie|authorization|sessionid|session_key|csrf)"
-    r"|.*(?:access[_-]token|(?:private|hmac)_key|x-api-key)|api_key|buyer|email|phone|line1|line2|.*billing.*|shipping_address"
+    r"|.*(?:access[_-]token|(?:private|hmac)_key|x-api-key)|api_key|buyer|email|phone|company|line1|line2|.*billing.*|shipping_address"
     r"|browser|holder_?name"
 )
 _DATABASE_ERRORS = (psycopg.Error, django_errors.Error)

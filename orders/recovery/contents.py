@@ -26,7 +26,7 @@ from orders.stores.registry import connector_for
 
 BUYER_FIELDS = {"email": 254, "name": 200, "phone": 40}
 ADDRESS_FIELDS = {
-    **dict.fromkeys(("name", "line1", "line2"), 200),
+    **dict.fromkeys(("name", "company", "line1", "line2"), 200),
     **dict.fromkeys(("city", "state"), 100),
     "postal_code": 20,
     "country": 2,

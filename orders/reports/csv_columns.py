@@ -57,6 +57,7 @@ ORDER_COLUMNS = {
     "shipping_holds": "shipping_holds",
     "item_shop_skus": "item_shop_skus",
     "amount_tax_captured": "amount_tax_captured",
+    "shipping_company": "shipping_address.company",
 }
 OPERATION_COLUMNS = {
     "operation_id": "id",

@@ -127,7 +127,7 @@ def _attempt_ids(charge: Operation | None) -> list[str | None]:
 
 def _contact_terms(buyer: dict[str, Any], address: dict[str, Any] | None) -> list[str | None]:
     recipient = address or {}
-    address_terms = [recipient.get(name) for name in ("name", "line1", "postal_code", "city")]
+    address_terms = map(recipient.get, ("name", "company", "line1", "postal_code", "city"))
     return [buyer.get("name"), buyer.get("email"), *address_terms]
 
 

@@ -30,7 +30,7 @@ def render_buyer(native: Fields, sent: Fields | None) -> Fields | None:
 
 
 def native_address(details: Fields) -> Fields | None:
-    """Return the address in `fulfillment_details`. The company goes into its second line."""
+    """Return the address in `fulfillment_details`."""
     if not (address := details.get("address")):
         return None
     return {
@@ -38,7 +38,8 @@ def native_address(details: Fields) -> Fields | None:
         "country": country_code(address["country"]) or address["country"],
         **_filled(
             name=address["name"] or details.get("name"),
-            line2=_join(", ", address.get("company"), address.get("line_two")),
+            company=address.get("company"),
+            line2=address.get("line_two"),
             city=address["city"],
             state=address["state"],
             postal_code=address["postal_code"],
@@ -55,7 +56,7 @@ def render_details(native: Fields | None, sent: Fields | None) -> Fields:
         return {}
     address = {
         "line_one": native["line1"],
-        **_filled(line_two=native.get("line2")),
+        **_filled(company=native.get("company"), line_two=native.get("line2")),
         **{key: native.get(key, "") for key in ("name", "city", "state", "country", "postal_code")},
     }
     return _filled(name=native.get("name"), phone_number=native.get("phone")) | {"address": address}

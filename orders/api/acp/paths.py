@@ -19,7 +19,7 @@ PATHS = {
     "shipping_address.phone": "$.fulfillment_details.phone_number",
     **{
         f"shipping_address.{name}": f"{ADDRESS}.{name}"
-        for name in ("name", "city", "state", "postal_code", "country")
+        for name in ("name", "company", "city", "state", "postal_code", "country")
     },
     "shipping_option": "$.selected_fulfillment_options",
     "payment": "$.payment_data",

@@ -83,6 +83,7 @@ class Address(StrictSerializer):
         max_length=100, help_text="An ISO 3166-1 code or a name. Responses have the alpha-2 code."
     )
     phone = address_part(40)
+    company = address_part(200)
 
     def validate_country(self, country: str) -> str:
         if code := country_code(country):
@@ -218,6 +219,7 @@ class PaymentInput(StrictSerializer):
         r"(?s)[\x21-\x7e]{1,255}|\s*\{.*\}\s*",
         "Must be up to 255 visible ASCII characters, or a wallet's token as JSON text.",
         max_length=MAX_TOKEN_LENGTH,
+        help_text="Required unless the handler is `saved`.",
     )
     method = Choice(PAYMENT_METHODS, required=False)
     return_url = ReturnUrl(required=False, max_length=2000)

@@ -24,9 +24,18 @@ from orders.base.geography.regions import Region, find_region
 from orders.base.geography.territories import TERRITORIES, territory_at
 from orders.base.locales import active_formats
 
-POSTAL_FIELDS = ("name", "line1", "line2", "city", "state", "postal_code", "country")
-_DEFAULT_LAYOUT = "%N%n%A%n%C %Z"
-_LAYOUT_FIELDS = {"N": "name", "A": "line1", "C": "city", "S": "state", "Z": "postal_code"}
+RECIPIENT_FIELDS = ("name", "company")
+PLACE_FIELDS = ("line1", "line2", "city", "state", "postal_code", "country")
+POSTAL_FIELDS = (*RECIPIENT_FIELDS, *PLACE_FIELDS)
+_DEFAULT_LAYOUT = "%N%n%O%n%A%n%C %Z"
+_LAYOUT_FIELDS = {
+    "N": "name",
+    "O": "company",
+    "A": "line1",
+    "C": "city",
+    "S": "state",
+    "Z": "postal_code",
+}
 
 
 def normalized(address: Mapping[str, str]) -> dict[str, str]:
@@ -206,9 +215,9 @@ def place_of(address: Mapping[str, str] | None) -> dict[str, list[str]]:
 
 
 def address_words(fields: Mapping[str, str]) -> dict[str, list[str]]:
-    """Return the folded words of each postal field, except the recipient's name."""
+    """Return the folded words of each postal field, except the recipient's."""
     return {
         name: [fold(word) for word in re.findall(r"\w+", fields[name])]
-        for name in POSTAL_FIELDS
-        if name in fields and name != "name"
+        for name in PLACE_FIELDS
+        if name in fields
     }

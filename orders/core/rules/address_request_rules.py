@@ -9,7 +9,7 @@ from django.utils.translation import gettext_noop
 from orders.accounting.order_units import digital_lines
 from orders.accounting.shipments import paid_option
 from orders.base.erased import is_known_address
-from orders.base.geography.addresses import place_of
+from orders.base.geography.addresses import RECIPIENT_FIELDS, place_of
 from orders.base.geography.countries import fold
 from orders.models import Order, OrderRequest
 
@@ -38,5 +38,7 @@ def needs_buyer(request: OrderRequest) -> bool:
 
 
 def recipient_of(order: Order, address: Mapping[str, str] | None) -> str:
-    """Return a value that is equal for all spellings of the name on the parcel."""
-    return fold((address or {}).get("name") or order.buyer.get("name") or "")
+    """Return a value that is equal for all spellings of the name and company on the parcel."""
+    name, company = ((address or {}).get(field) for field in RECIPIENT_FIELDS)
+    name = fold(name or order.buyer.get("name") or "")
+    return f"{name}, {fold(company)}" if company else name

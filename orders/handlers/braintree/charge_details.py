@@ -52,6 +52,7 @@ def _contact(buyer: Mapping[str, str], *, is_anonymous: bool) -> dict[str, Any]:
 def _address(address: Mapping[str, str]) -> dict[str, Any]:
     return _present(
         **_names(address.get("name")),
+        company=_text(address.get("company")),
         streetAddress=_text(address.get("line1")),
         extendedAddress=_text(address.get("line2")),
         locality=_text(address.get("city")),

@@ -10,6 +10,7 @@ from orders.handlers.braintree.errors import NOT_FOUND, Failure
 from orders.handlers.braintree.lists import complete
 
 ADDRESS_FIELDS = {
+    "company": "company",
     "line1": "streetAddress",
     "line2": "extendedAddress",
     "city": "locality",

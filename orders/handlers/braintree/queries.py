@@ -75,7 +75,7 @@ TRANSACTION = _node(_TRANSACTION)
 PAYMENT = _node(_TRANSACTION + _DISPUTES)
 PURCHASE = _node("""purchaseOrderNumber shipping {
   shippingAddress {
-    firstName lastName streetAddress extendedAddress locality region postalCode countryCode
+    firstName lastName company streetAddress extendedAddress locality region postalCode countryCode
   }
 }""")
 _VAULTED = "id usage details { ... on CreditCardDetails { brandCode last4 origin { type } } }"

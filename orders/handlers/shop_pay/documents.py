@@ -63,7 +63,8 @@ query Purchase($token: String!) {{
       lineItems {{ label sku quantity finalItemPrice {_MONEY} finalLinePrice {_MONEY} }}
       discounts {{ amount {_MONEY} }} totalShippingPrice {{ finalTotal {_MONEY} }} totalTax {_MONEY}
       shippingAddress {{
-        firstName lastName address1 address2 city provinceCode postalCode countryCode phone
+        firstName lastName companyName
+        address1 address2 city provinceCode postalCode countryCode phone
       }}
     }}
   }}

@@ -11,6 +11,7 @@ from orders.handlers.shop_pay.errors import parsing
 from orders.handlers.shop_pay.records import money
 
 ADDRESS_FIELDS = {
+    "company": "companyName",
     "line1": "address1",
     "line2": "address2",
     "city": "city",

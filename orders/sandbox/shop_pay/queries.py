@@ -30,7 +30,7 @@ ADDRESS = {
     "provinceCode": "MA",
     "postalCode": "02134",
     "countryCode": "US",
-    **dict.fromkeys(("address2", "phone")),
+    **dict.fromkeys(("companyName", "address2", "phone")),
 }
 
 

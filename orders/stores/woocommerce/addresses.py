@@ -39,20 +39,26 @@ def stored_address(fields: Mapping[str, object]) -> dict[str, str]:
 
 
 def recipient_of(fields: Mapping[str, object]) -> dict[str, str]:
-    """Return every address field of the API, within its length limit."""
+    """Return every address field of the API, within its length limit.
+
+    An empty company is left out, so that the digests of earlier releases still match.
+    """
     values = {name: fields.get(store_field) for store_field, name in FIELDS.items()}
     values["name"] = f"{fields.get('first_name') or ''} {fields.get('last_name') or ''}"
     values["phone"] = fields.get("phone")
+    if company := fields.get("company"):
+        values["company"] = company
     return {
         name: plain_name(values[name], max_length=MAX_LENGTHS.get(name, 200)) for name in values
     }
 
 
 def contact_fields(*sources: Mapping[str, str]) -> dict[str, str]:
-    """Return the first name and the first phone number that one of the sources has."""
-    name, phone = (
+    """Return the first name, company and phone number that one of the sources has."""
+    name, company, phone = (
         next((source[key] for source in sources if source.get(key)), "")
-        for key in ("name", "phone")
+        for key in ("name", "company", "phone")
     )
     first, _, last = name.strip().rpartition(" ")
-    return {"first_name": first or last, "last_name": last if first else "", "phone": phone}
+    names = {"first_name": first or last, "last_name": last if first else ""}
+    return names | {"company": company, "phone": phone}

@@ -9,6 +9,7 @@ from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.order_units import parcels_of
+from orders.base.geography.addresses import POSTAL_FIELDS
 from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
 from orders.fulfilment.corrections import address_errors
 from orders.fulfilment.update_shipping import (
@@ -23,13 +24,14 @@ from orders.ui.forms.email_field import EmailField
 from orders.ui.forms.order_actions import OrderAction
 from orders.ui.forms.parcel_form import ParcelForm
 
-ADDRESS_FIELDS = ("name", "line1", "line2", "city", "state", "postal_code", "country", "phone")
+ADDRESS_FIELDS = (*POSTAL_FIELDS, "phone")
 EMAIL_PERMISSION = "orders.delete_buyer"  # managers and finance staff
 UPDATE_THE_STORE = "Sarvex sends this to your store if it accepts corrections. Check it there too."
 
 
 class ShippingForm(ParcelForm):
     name = forms.CharField(label="Recipient name", required=False, max_length=200)
+    company = forms.CharField(label="Company", required=False, max_length=200)
     line1 = forms.CharField(label="Address line 1", required=False, max_length=200)
     line2 = forms.CharField(label="Address line 2", required=False, max_length=200)
     city = forms.CharField(label="City", required=False, max_length=100)
@@ -58,8 +60,9 @@ class ShippingForm(ParcelForm):
             self.fields["email"].required, self.fields["email"].validators = False, []
 
     def body(self) -> dict[str, Any]:
-        """Fingerprint the country as typed, so that "UK" matches a form that 0.5.0 accepted."""
-        return super().body() | {"country": (self["country"].data or "").strip().upper()}
+        """Match a form of an earlier release: no empty company, and the country as typed."""
+        body = {name: value for name, value in super().body().items() if value or name != "company"}
+        return body | {"country": (self["country"].data or "").strip().upper()}
 
     def clean_country(self) -> str:
         text: str = self.cleaned_data["country"]

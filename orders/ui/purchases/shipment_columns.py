@@ -154,6 +154,8 @@ def may_be_tracking_number(cell: str) -> bool:
 def _candidates(field: str, headings: Sequence[str], values: Sequence[Sequence[str]]) -> list[int]:
     """Return the columns named like the field. Empty and duplicate columns are ignored."""
     named = [columns_named(pattern, headings) for pattern in HEADINGS[field]]
+    if field == "carrier" and "shipping_line1" in headings:  # an export, with recipients' companies
+        named[0] = [index for index in named[0] if headings[index] != "shipping_company"]
     if field == "quantity" and named[0]:  # if it is empty, the ordered units have not shipped
         del named[1:]
     for tier in named:

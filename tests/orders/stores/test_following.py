@@ -132,6 +132,22 @@ class TestAnAddressInWooCommerce:
         sync(order_id)
         assert woo.orders()[0]["shipping"]["address_1"] == "1 Market St"
 
+    def test_has_a_company_that_either_side_can_change(self, shop, woo):
+        checkout = open_cart(shop, buyer=BUYER, shipping_address=ADDRESS | {"company": "Mill Ltd"})
+        order_id = shop.complete(checkout, new_key()).json()["order_id"]
+        stored_id = sync(order_id).stored_id
+        assert woo.orders()[0]["shipping"]["company"] == "Mill Ltd"
+
+        do(shop, order_id, "shipping", shipping_address=ADDRESS)
+        sync(order_id)
+        assert woo.orders()[0]["shipping"]["company"] == ""
+
+        for company in ("Wharf & Co", None):
+            woo.edit_order(stored_id, shipping={"company": company or ""})
+            call_command("sync_stores", shop.id)
+            sync(order_id)
+            assert shop.order(order_id)["shipping_address"].get("company") == company
+
     def test_that_staff_changed_too_is_kept_and_reported(self, shop, woo):
         order_id = buy(shop)
         stored_id = sync(order_id).stored_id

@@ -58,6 +58,7 @@ class AddressForm(forms.Form):
         widget=forms.EmailInput({"autocomplete": "email"}),
     )
     name = _text(gettext_noop("Full name"), "name", 200)
+    company = _text(gettext_noop("Company (optional)"), "organization", 200, required=False)
     country = forms.ChoiceField(
         label=gettext_lazy("Country"),
         choices=_country_choices,

@@ -37,7 +37,8 @@ def edited_fields(
     ours = {FIELDS[name]: value for name, value in address_fields(address).items()}
     if theirs["country"] == "US" != ours["country"]:  # the order can have a territory as its state
         theirs = {**theirs, **{FIELDS[name]: text for name, text in address_fields(theirs).items()}}
-    for name in ("name", "phone"):
+    theirs = {"company": "", **theirs}
+    for name in ("name", "company", "phone"):
         ours[name] = address.get(name) or order.buyer.get(name) or ""
     differs = {name: _words(ours[name]) != _words(theirs[name]) for name in theirs}
     differs["postal_code"] = _postal_code(ours) != _postal_code(theirs)

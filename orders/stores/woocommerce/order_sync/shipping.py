@@ -94,7 +94,7 @@ def _changed_fields(address: Mapping[str, str], record: Record) -> list[str]:
 
 def _format_address(address: Mapping[str, str]) -> str:
     name = f"{address['first_name']} {address['last_name']}".strip()
-    names = ("address_1", "address_2", "city", "state", "postcode", "country", "phone")
+    names = ("company", "address_1", "address_2", "city", "state", "postcode", "country", "phone")
     return ", ".join(filter(None, (name, *(address[name] for name in names))))
 
 

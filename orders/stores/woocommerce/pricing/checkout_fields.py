@@ -11,7 +11,7 @@ from orders.stores.woocommerce.pricing import locations
 
 # The checkout validates against this list, and a shop manager cannot read the options behind it.
 LOCALES = f"{ANALYTICS_API}data/countries/locales"
-# An address in Sarvex has no company, so a buyer could never supply one.
+# A required company is left out, because a UCP platform could never supply one.
 NAMES = {
     "first_name": "name",
     "last_name": "name",

@@ -79,7 +79,8 @@ class TestSession:
         assert paid == acp.get(session_id).json()
         order = acme.order(paid["order"]["id"])
         assert order["buyer"] == {"email": "ada@example.com", "name": "Ada Byron"}
-        assert order["shipping_address"]["line2"] == "Mill Ltd"
+        assert order["shipping_address"]["company"] == "Mill Ltd"
+        assert "line2" not in order["shipping_address"]
         assert order["shipping_address"]["phone"] == "+15035550100"
         assert order["metadata"] == {"chat": "c1"}
 

@@ -148,6 +148,15 @@ class TestOptionalData:
         assert sent["purchaseOrderNumber"] == "#1001"
         assert "riskData" not in sent
 
+    def test_has_the_company_which_a_recovery_reads_back(self, shop, braintree):
+        order_id = shop.buy(
+            shipping_address={"company": "Mill", "line1": "1 Mall", "country": "GB"}
+        )
+
+        record = handler_of(shop).read_order_record(shop.order(order_id)["payment"]["reference"])
+
+        assert record.shipping["company"] == "Mill"
+
     def test_does_not_fail_a_vaulted_cards_nonce(self, shop):
         checkout = shop.checkout(buyer={"email": "ada@example.com"})
 

@@ -58,6 +58,11 @@ class TestColumns:
             ),
             ("Name,Id,Tracking Company,Tracking Number", "A-1001,55,Royal Mail,{}"),
             ("Recipient,Tracking Number,Tracking URL,Carrier,Order ID", "A,{},x,Royal Mail,A-1001"),
+            ("Order,Shipping Company,Tracking Number", "A-1001,Royal Mail,{}"),
+            (
+                "order_id,carrier,tracking_number,shipping_line1,shipping_company",
+                "A-1001,Royal Mail,{},1 Road,Mill Ltd",
+            ),
             ("Waybill Number,Shipper's Reference,Courier", "{},A-1001,Royal Mail"),
             (
                 "Tracking Number,Package Reference No. 1,Package Reference No. 2,Service",
