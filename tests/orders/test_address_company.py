@@ -11,6 +11,7 @@ from tests.orders.erasure.scans import erase, everything, places
 from tests.orders.order_requests.test_addresses import paid_order
 from tests.orders.order_requests.test_pages import link_of, requests_of
 from tests.orders.ui.test_exports import csv_rows
+from tests.protocols import ucp
 from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab, add_public_keys
 from tests.support.buyers.order_requests import send_request
@@ -113,3 +114,26 @@ def test_is_kept_in_the_address_book_for_the_next_cart(acme, stripe):
     [entry] = read_book(assistant.connection.buyer_id).entries.values()
 
     assert entry["address"]["company"] == COMPANY
+
+
+def test_an_assistants_stays_when_its_address_gets_the_approved_spelling(acme, stripe):
+    assistant = Assistant.of(stocked(acme))
+    paid_order(assistant, 1, ADDRESS)
+
+    cart = assistant.cart(3, shipping_address=OFFICE | {"line1": "1 Main St"})
+
+    address = acme.get(f"/checkout/{cart}").json()["shipping_address"]
+    assert (address["line1"], address["company"]) == ("1 Main Street", COMPANY)
+
+
+@pytest.mark.parametrize(("street", "company"), [("1 Main Street", COMPANY), ("9 Elm St", None)])
+def test_stays_with_its_place_in_ucp_which_has_no_such_field(acme, street, company):
+    add_product(acme)
+    checkout, platform = open_cart(acme, shipping_address=OFFICE), ucp.Ucp.of(acme)
+    [method] = platform.get(checkout).json()["fulfillment"]["methods"]
+    destination = method["destinations"][0] | {"street_address": street}
+
+    assert platform.update(checkout, ucp.cart(address=destination)).status == 200
+
+    address = acme.get(f"/checkout/{checkout}").json()["shipping_address"]
+    assert (address["line1"], address.get("company")) == (street, company)

@@ -8,7 +8,7 @@ import orjson
 from django.db.models import Exists, OuterRef, QuerySet
 
 from orders.api.mcp.budgets import BY_REASON
-from orders.base.geography.addresses import POSTAL_FIELDS
+from orders.base.geography.addresses import PLACE_FIELDS
 from orders.base.geography.places import abbreviated
 from orders.checkouts.saved_payment import NO_ADDRESS
 from orders.core.buyers.address_books import create_book
@@ -16,7 +16,6 @@ from orders.models import Connection, Consent
 from orders.models.address_books import entry_id
 from orders.models.compiled import all_rows
 
-PLACE_FIELDS = set(POSTAL_FIELDS) - {"name"}
 NOTICES = {
     "buyer": "the email of the buyer's account",
     "shipping_address": "the buyer's default address",

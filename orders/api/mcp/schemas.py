@@ -76,8 +76,7 @@ KEY = _text("Unique; reuse it to retry.")
 BUYER = _object({"email": _text(), "name": _text(), "phone": _text()})
 ADDRESS_FIELDS = {
     **{name: _text() for name in ("name", "line1", "line2", "city", "state", "postal_code")},
-    "phone": _text(),
-    "country": _text("Name or ISO code."),
+    **{name: _text() for name in ("country", "company", "phone")},
 }
 ADDRESS = _object(
     ADDRESS_FIELDS,

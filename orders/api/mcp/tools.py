@@ -89,7 +89,7 @@ TOOLS = (
     _tool(
         checkouts.cancel_checkout,
         "Cancel a checkout",
-        "Close an unpaid checkout for good when the buyer no longer wants it. It cannot stop a"
+        "Close an unpaid checkout that the buyer no longer wants. It cannot stop a"
         " payment in progress. For an order, use request_cancellation.",
         schemas.CANCEL_CHECKOUT,
         schemas.CHECKOUT,
@@ -153,7 +153,7 @@ TOOLS = (
         lookups.get_request_status,
         "Get a request's status",
         "Find a call's result by its idempotency_key, if you got none."
-        " If you sent no key, call get_checkout instead.",
+        " If you sent no key, call get_checkout.",
         schemas.GET_REQUEST_STATUS,
         schemas.REQUEST_STATUS,
         read_only=True,

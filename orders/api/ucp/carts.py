@@ -41,6 +41,8 @@ def read_cart(body: Any, *, merchant_id: str, current: CheckoutSession | None) -
     delivery, shipping = _read_delivery(
         root, merchant_id, shipping_of(current) if current else Shipping()
     )
+    if current and (address := delivery["shipping_address"]):
+        delivery["shipping_address"] = addresses.with_company(address, current.shipping_address)
     return _request(fields | delivery, kept, shipping)
 
 
