@@ -80,8 +80,6 @@ class CheckoutUpdateInput(StrictSerializer):
 class StoreCheckoutInput(CheckoutUpdateInput):
     """Parameters for creating a checkout session that the merchant's store prices."""
 
-    never_empty = ("capture",)
-
     line_items = _cart_items(required=True)
     currency = Currency(required=False)
     capture = Choice(["automatic", "manual"], required=False)

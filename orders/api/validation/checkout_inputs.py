@@ -189,8 +189,6 @@ class SuccessUrl(ReturnUrl):
 class CheckoutInput(StrictSerializer):
     """Parameters for creating a checkout session."""
 
-    never_empty = ("capture",)
-
     currency = Currency()
     line_items = LineItem(  # type: ignore[call-arg]
         many=True, allow_empty=False, max_length=500, error_messages=LIST_MESSAGES
@@ -244,8 +242,6 @@ class PaymentInput(StrictSerializer):
 
 class CompleteInput(StrictSerializer):
     """Parameters for completing a checkout. `payment` is required unless the total is zero."""
-
-    never_empty = ("mandate",)
 
     payment = PaymentInput(required=False)
     mandate = Text(required=False, max_length=40)

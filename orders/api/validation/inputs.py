@@ -209,10 +209,6 @@ class StrictSerializer(Messages, serializers.Serializer[Any]):
     A field with `allow_blank` keeps its empty string, which clears a stored value or is read back.
     """
 
-    # Optional strings whose absence spends more freely, or acts on another object. An empty one
-    # may be the caller's unset variable, so it is rejected.
-    never_empty: ClassVar[tuple[str, ...]] = ()
-
     def to_internal_value(self, data: Any) -> Any:
         if not isinstance(data, dict):
             raise serializers.ValidationError(NOT_AN_OBJECT)
@@ -241,7 +237,7 @@ class StrictSerializer(Messages, serializers.Serializer[Any]):
         field = self.fields[name]
         if value != "" or not isinstance(field, serializers.CharField | serializers.ChoiceField):
             return False
-        return not (field.required or field.allow_blank or name in self.never_empty)
+        return not (field.required or field.allow_blank)
 
     def run_validators(self, value: Any) -> None:
         if self.validators:  # DRF would first collect the defaults of read-only fields

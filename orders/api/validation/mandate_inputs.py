@@ -59,8 +59,6 @@ class LimitsInput(StrictSerializer):
 class MandateInput(LimitsInput):
     """Parameters for creating a mandate. Omit a limit to set none."""
 
-    never_empty = ("not_before", "expires_at", "replaces")
-
     agent = Text(max_length=100)
     currency = Currency()
     description = Text(required=False, allow_blank=True, max_length=200)

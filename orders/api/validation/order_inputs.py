@@ -99,8 +99,6 @@ class ShipItemInput(ItemQuantityInput):
 class ShipInput(StrictSerializer):
     """Parameters for shipping a parcel. Without `line_items`, it has all that is left to ship."""
 
-    never_empty = ("replaces",)
-
     line_items = ShipItemInput(  # type: ignore[call-arg]
         required=False, many=True, allow_empty=False, max_length=500, error_messages=LIST_MESSAGES
     )
@@ -128,8 +126,6 @@ class ShipInput(StrictSerializer):
 
 class ShippingInput(StrictSerializer):
     """Corrected shipping details. Send at least one field; an address replaces the old one."""
-
-    never_empty = ("shipment_id",)
 
     shipment_id = Text(required=False, max_length=100, help_text="Defaults to the newest shipment.")
     carrier = Text(required=False, allow_null=True, max_length=100)
@@ -163,8 +159,6 @@ class RefundedItemsInput(StrictSerializer):
 class AssignInput(RefundedItemsInput):
     """The items that a refund by amount, or the rest of a partial capture, was for."""
 
-    never_empty = ("refund",)
-
     refund = Text(
         required=False,
         max_length=255,
@@ -180,8 +174,6 @@ class AssignInput(RefundedItemsInput):
 
 class RefundInput(RefundedItemsInput):
     """Parameters for a refund. Without an amount, items or shipping, it is for all that is left."""
-
-    never_empty = ("currency",)
 
     line_items = RefundLineInput(  # type: ignore[call-arg]
         required=False, many=True, max_length=500, error_messages=LIST_MESSAGES

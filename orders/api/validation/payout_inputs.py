@@ -38,8 +38,6 @@ class Line(Text):
 class BeneficiaryInput(StrictSerializer):
     """A recipient of payouts."""
 
-    never_empty = ("destination",)
-
     handler = Text(max_length=40, help_text="`stripe` or `paypal`.")
     name = Line(max_length=200)
     destination = Text(

@@ -1,27 +1,15 @@
 """An empty optional string is absent, in every request body."""
 
+from io import StringIO
+
 import pytest
+from django.core.management import call_command
 from django.urls import get_resolver
 from rest_framework import serializers
 
 from orders.api.validation.inputs import StrictSerializer
-from tests.support.shops.shop import BASKET, TEE, new_key
+from tests.support.shops.shop import TEE, new_key
 from tests.support.shops.stores import add_product
-
-# Leaving one of these out spends more freely, or acts on another object.
-REJECTED = {
-    "CheckoutInput.capture",
-    "StoreCheckoutInput.capture",
-    "CompleteInput.mandate",
-    "RefundInput.currency",
-    "AssignInput.refund",
-    "ShipInput.replaces",
-    "ShippingInput.shipment_id",
-    "MandateInput.not_before",
-    "MandateInput.expires_at",
-    "MandateInput.replaces",
-    "BeneficiaryInput.destination",
-}
 
 
 def subclasses(base):
@@ -43,7 +31,7 @@ def outcome(form, body):
         return error.detail
 
 
-def test_is_absent_from_every_body_unless_that_would_do_more():
+def test_is_absent_from_every_body():
     strings = [
         (form, name)
         for form, name, field in optional_fields()
@@ -57,7 +45,7 @@ def test_is_absent_from_every_body_unless_that_would_do_more():
         if outcome(form, {name: ""}) != outcome(form, {})
     }
 
-    assert rejected == REJECTED
+    assert rejected == set()
     assert len(strings) > 50
 
 
@@ -75,11 +63,14 @@ class TestOverHttp:
         address = {"line1": "1 Road", "line2": "", "country": "GB"}
         buyer = {"email": "ada@example.com", "name": "", "phone": ""}
         checkout = acme.checkout(
-            line_items=[TEE | {"sku": ""}], buyer=buyer, shipping_address=address | {"phone": ""}
+            capture="",
+            line_items=[TEE | {"sku": ""}],
+            buyer=buyer,
+            shipping_address=address | {"phone": ""},
         )
         payment = {"handler": "stripe", "token": "pm_card_visa", "method": "", "return_url": ""}
 
-        paid = acme.complete(checkout, new_key(), payment=payment, repeat_of="").json()
+        paid = acme.complete(checkout, new_key(), payment=payment, repeat_of="", mandate="").json()
         acme.order_action(paid["order_id"], "ship", {"carrier": "UPS", "tracking_number": ""})
         acme.order_action(paid["order_id"], "shipping", {"carrier": "", "tracking_number": "1Z9"})
         acme.order_action(paid["order_id"], "refund", {"amount": 500, "reason": ""})
@@ -90,17 +81,15 @@ class TestOverHttp:
         assert order["shipping"] == {"carrier": "UPS", "tracking_number": "1Z9"}
         assert order["amount_refunded"] == 500
 
-    def test_moves_no_money_in_place_of_a_limit(self, acme, stripe):
-        order = acme.bought()
+    def test_is_no_way_around_a_required_mandate_or_an_amount(self, acme, stripe):
+        order, limited = acme.bought(), acme.another_key("agent", "limited")
+        call_command("set_agent", acme.id, "limited", "--mandate", "required", stdout=StringIO())
 
-        responses = {
-            "capture": acme.call("POST", "/checkout", BASKET | {"capture": ""}, role="merchant"),
-            "mandate": acme.complete(acme.checkout(), new_key(), mandate=""),
-            "amount": acme.order_action(order, "refund", {"amount": ""}),
-        }
+        purchase = acme.complete(acme.checkout(), new_key(), mandate="", token=limited)
+        refund = acme.order_action(order, "refund", {"amount": ""})
 
-        for name, response in responses.items():
-            assert list(response.json()["errors"]) == [name]
+        assert purchase.json()["code"] == "mandate_required"
+        assert list(refund.json()["errors"]) == ["amount"]
         assert [operation["type"] for operation in acme.operations()] == ["charge"]
 
     def test_still_clears_a_products_text(self, acme):
