@@ -448,6 +448,7 @@ ALIASES: dict[str, str] = {
     "orders.api.idempotent:reply": "to_http_response",
     "orders.api.idempotent:to_http_response.answer": "result",
     "orders.api.mcp.advice:HAND_OVER": "NO_TOKEN_ADVICE",
+    "orders.api.mcp.authentication:guest": "orders.api.protocols.guest_access:guest",
     "orders.api.mcp.cards.labels:HAND_OVERS": "BUYER_ERROR_MESSAGES",
     "orders.api.mcp.cards.picture_hosts:MOST_USED": "TOP_ORIGINS",
     "orders.api.mcp.cards.picture_hosts:remember_origins": "cache_origins",

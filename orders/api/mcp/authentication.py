@@ -2,20 +2,17 @@
 
 from __future__ import annotations
 
-from secrets import token_hex
-
 from django.http import HttpRequest
 
 from orders.api.authentication import principal_of
 from orders.api.mcp_server.jsonrpc import as_rpc_error
 from orders.api.oauth.tokens import challenge, has_access_token, principal_of_token
+from orders.api.protocols.guest_access import new_guest
 from orders.api.protocols.platforms import require_enabled_platform
 from orders.api.protocols.shops import find_shop, merchant_of_host
 from orders.api.protocols.sign_ins import is_sign_in_enabled
-from orders.base.actor_names import GUESTS
 from orders.core.access import Principal
 from orders.errors import Unauthenticated
-from orders.models import ApiKey
 
 # UCP's clients send their key in the second. A key in the wrong header must not make a guest.
 CREDENTIALS = ("HTTP_AUTHORIZATION", "HTTP_X_API_KEY")
@@ -38,23 +35,13 @@ def authenticate(request: HttpRequest) -> Principal:
     return principal
 
 
-def guest(merchant_id: str, actor: str) -> Principal:
-    return Principal(
-        merchant_id=merchant_id,
-        role=ApiKey.Role.AGENT,
-        actor=actor,
-        api_key_id=0,
-        idempotency_required=False,  # it has one checkout, which is charged at most once
-    )
-
-
 def _principal(request: HttpRequest) -> Principal:
     if has_access_token(request):
         return principal_of_token(request, _merchant_id(request))
     has_credentials = any(request.META.get(name) for name in CREDENTIALS)
     if not has_credentials and (shop := find_shop(_merchant_id(request))):
         if shop.accepts_guests:
-            return guest(shop.id, f"agent:{token_hex(12)}{GUESTS}")
+            return new_guest(shop.id)
         if is_sign_in_enabled(shop.id):  # OAuth begins with this, so it does not count as a failure
             raise Unauthenticated("Sign in with OAuth, or send an API key as a bearer token.")
     principal = principal_of(request)

@@ -10,15 +10,14 @@ from typing import Any
 
 from orders.api.authentication import Forbidden
 from orders.api.lost import lost_in_restore
-from orders.api.mcp.arguments import CHECKOUT_ID, ORDER_ID, Arguments, Caller
-from orders.api.mcp.authentication import guest
+from orders.api.mcp.arguments import Arguments, Caller
 from orders.api.mcp.cards.guest_keys import guest_of_card
 from orders.api.mcp.cart_defaults import account_email
+from orders.api.protocols.guest_access import cart_actors, guest
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.checkouts.guest_carts import join_account
-from orders.core.buyers.buyer_links import SEPARATOR, buyer_url, read_link
+from orders.core.buyers.buyer_links import SEPARATOR, buyer_url
 from orders.errors import NotFound
-from orders.models import CheckoutSession, Connection, Order
 
 ID_ARGUMENTS = ("checkout_id", "order_id")
 ID_FIELDS = (*ID_ARGUMENTS, "id", "checkout_session_id")
@@ -56,11 +55,11 @@ def enter_cart(caller: Caller, tool: str, arguments: Arguments) -> tuple[Caller,
     keyless = {name: value for name, value in arguments.items() if name != "idempotency_key"}
     if not name:
         return guest_of_card(caller, tool, arguments) or (replace(caller, guest=actor), keyless)
-    creator, owner = _actors(merchant_id, plain_id, secret)
+    creator, owner = cart_actors(merchant_id, plain_id, secret)
     if is_guest(owner) and connection_id_of(actor):
         claim = caller.call().claim("update_checkout", plain_id)
         join_account(claim, only_for=account_email(connection_id_of(actor)), now=caller.now)
-        creator, owner = _actors(merchant_id, plain_id, secret)
+        creator, owner = cart_actors(merchant_id, plain_id, secret)
     if not owner:
         lost = lost_in_restore(merchant_id, [plain_id])
         raise lost or NotFound(f"No such {name.removesuffix('_id')}.", next_step=USE_WHOLE_ID)
@@ -80,24 +79,3 @@ def with_secret(result: dict[str, Any], *, actor: str) -> dict[str, Any]:
     secret = buyer_url(checkout_id, actor=actor, base_url="").partition(SEPARATOR)[2]
     ids = {name: f"{result[name]}{SEPARATOR}{secret}" for name in ID_FIELDS if result.get(name)}
     return result | ids
-
-
-def _actors(merchant_id: str, plain_id: str, secret: str) -> tuple[str, str]:
-    """Return the guest who made the cart, and its owner. Both are empty without a valid secret."""
-    checkout_id = plain_id
-    if ORDER_ID.fullmatch(plain_id):
-        orders = Order.objects.filter(merchant=merchant_id, id=plain_id)
-        checkout_id = orders.values_list("checkout_id", flat=True).first() or ""
-    if not (CHECKOUT_ID.fullmatch(checkout_id) and secret.isascii()):
-        return "", ""
-    if (link := read_link(f"{checkout_id}{SEPARATOR}{secret}")) is None:
-        return "", ""
-    checkouts = CheckoutSession.objects.filter(merchant=merchant_id, id=checkout_id)
-    creator, owner = checkouts.values_list("pricing__guest", "pricing__agent").first() or ("", "")
-    if (
-        creator
-        and not Connection.objects.filter(id=connection_id_of(owner), revoked_at=None).exists()
-    ):
-        return "", ""
-    creator = creator or owner or ""
-    return (creator, owner) if is_guest(creator) and link.is_for(creator) else ("", "")

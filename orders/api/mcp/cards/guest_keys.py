@@ -11,7 +11,7 @@ from dataclasses import replace
 from django.utils.crypto import salted_hmac
 
 from orders.api.mcp.arguments import Arguments, Caller
-from orders.api.mcp.authentication import guest
+from orders.api.protocols.guest_access import guest
 from orders.base.actor_names import GUESTS
 
 CARD_KEY = re.compile("sarvex_card_secret_[0-9a-f]{48}")
