@@ -28,6 +28,7 @@ from orders.models import CheckoutSession
 from orders.stores import allowance
 
 MINUTE, HOUR = 60, 3600
+PROFILE_FETCHES = Limit(30, MINUTE)
 NEXT_STEP = (
     "Wait for the time in `message`, then call the same tool with the same arguments. An earlier"
     " payment may have succeeded, so do not start the purchase again."
@@ -36,6 +37,7 @@ NEXT_STEP = (
 requests = RateCounter("guest_requests")
 store_calls = RateCounter("guest_store_calls")
 free_orders = RateCounter("guest_free_orders")
+profile_fetches = RateCounter("guest_profile_fetches")
 
 _counted_checkouts: ExpiringCache[str, bool] = ExpiringCache(seconds=MINUTE)
 _free_order_lock = Lock()
@@ -45,6 +47,11 @@ def count_request(request: HttpRequest, principal: Principal) -> None:
     """Raises `RateLimited`."""
     limit = Limit(settings.SARVEX_GUEST_RATE_LIMIT, MINUTE)
     _count(request, principal, requests, limit, "requests")
+
+
+def count_profile_fetch(request: HttpRequest, principal: Principal) -> None:
+    """Count the download of a UCP profile, whose URL the guest chooses. Raises `RateLimited`."""
+    _count(request, principal, profile_fetches, PROFILE_FETCHES, "new platform profiles")
 
 
 def count_free_order(

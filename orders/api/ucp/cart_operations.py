@@ -21,7 +21,9 @@ from orders.api.ucp.capabilities import CART
 from orders.api.ucp.carts import read_estimate
 from orders.api.ucp.checkouts import render_cart
 from orders.api.ucp.fields import Field
+from orders.api.ucp.guests import enter_cart
 from orders.api.ucp.operations import requires
+from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.responses import success_response
 from orders.errors import ServiceError
 from orders.models import CheckoutSession
@@ -37,17 +39,19 @@ EMPTIED = {
 @requires(CART)
 def create(caller: Caller, cart: Any, *, key: str, content: str) -> ActionResponse:
     request = read_estimate(cart, merchant_id=caller.shop.id, current=None)
-    call = _call(caller, "create_cart", key, content)
+    # Unrelated guests can choose the same key, so it must not lead to an earlier cart.
+    call = _call(caller, "create_cart", "" if caller.guest else key, content)
     return operations.open_session(caller, call, request, lifetime=CART_LIFETIME)
 
 
 @requires(CART)
 def get(caller: Caller, cart_id: str) -> ActionResponse:
-    return _show(caller, cart_id)
+    return _show(*enter_cart(caller, cart_id))
 
 
 @requires(CART)
 def update(caller: Caller, cart_id: str, cart: Any, *, key: str, content: str) -> ActionResponse:
+    caller, cart_id = enter_cart(caller, cart_id, to_change=True)
     call = _call(caller, "update_cart", key, content)
     operations.find_cart(call, cart_id)
 
@@ -65,6 +69,7 @@ def update(caller: Caller, cart_id: str, cart: Any, *, key: str, content: str) -
 
 @requires(CART)
 def cancel(caller: Caller, cart_id: str, *, key: str) -> ActionResponse:
+    caller, cart_id = enter_cart(caller, cart_id)
     call = _call(caller, "cancel_cart", key)
     current = operations.find_cart(call, cart_id)
     try:
@@ -74,8 +79,16 @@ def cancel(caller: Caller, cart_id: str, *, key: str) -> ActionResponse:
 
 
 def _call(caller: Caller, operation: str = "", key: str = "", content: str = "") -> Call:
-    render = partial(render_cart, shop=caller.shop, agreement=caller.agreement)
-    return replace(operations.new_call(caller, operation, key, content), render=render)
+    call = operations.new_call(caller, operation, key, content)
+    return replace(call, render=partial(_render, caller))
+
+
+def _render(caller: Caller, session: Session) -> dict[str, Any]:
+    if not caller.guest:
+        return render_cart(session, shop=caller.shop, agreement=caller.agreement)
+    # Once the cart has joined an account, a repeat would reveal that account's other orders.
+    cart = render_cart(replace(session, repeat=None), shop=caller.shop, agreement=caller.agreement)
+    return cart | {"id": BuyerLink.of(session.checkout.id, caller.guest).segment}
 
 
 def _render_emptied(call: Call, session: Session) -> dict[str, Any]:

@@ -19,7 +19,7 @@ from idempotency.responses import ActionResponse
 from orders import models
 from orders.api.buyer.languages import browser_locale
 from orders.api.problems import flat_errors
-from orders.api.protocols import checkouts, completion
+from orders.api.protocols import checkouts, completion, guest_limits
 from orders.api.protocols.buyer_advice import NO_TOKEN, buyer_advice, cause_of
 from orders.api.protocols.calls import Call
 from orders.api.protocols.sessions import Session, Status
@@ -67,7 +67,7 @@ NOT_READY_CODES = ("out_of_stock", "checkout_not_ready")
 
 
 def requires(capability: str) -> Callable[[Operation[Arguments]], Operation[Arguments]]:
-    """Require a capability, and report a missing resource in the error envelope."""
+    """Require a capability, limit guests, and report a missing resource in the error envelope."""
 
     def decorate(function: Operation[Arguments]) -> Operation[Arguments]:
         @wraps(function)
@@ -81,7 +81,8 @@ def requires(capability: str) -> Callable[[Operation[Arguments]], Operation[Argu
                 )
                 return _failure(caller, [messages.error("capabilities_incompatible", content)])
             try:
-                return function(caller, *args, **kwargs)
+                with guest_limits.limited(caller.request, caller.principal):
+                    return function(caller, *args, **kwargs)
             except NotFound as error:
                 return _failure(caller, [messages.error(error.code, error.detail)])
             except CheckoutInProgress as error:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable
 from datetime import timedelta
 from threading import Lock
 from typing import Any, ClassVar
@@ -59,6 +60,9 @@ class ProfileUnreachable(ProfileError):
 
 
 _profiles: ExpiringCache[Key, PlatformProfile] = ExpiringCache(size=200)
+_guest_profiles: ExpiringCache[Key, dict[str, Any]] = ExpiringCache(
+    size=200, seconds=DEFAULT_AGE.total_seconds()
+)
 _failures: ExpiringCache[Key, tuple[type[ProfileError], str]] = ExpiringCache(seconds=15)
 _fetch_locks: WeakValueDictionary[Key, Lock] = WeakValueDictionary()
 _fetch_locks_guard = Lock()
@@ -87,6 +91,26 @@ def platform_profile(url: str, *, merchant_id: str, refresh: bool = False) -> di
         if fallback is None:
             raise
         return _document(fallback)
+
+
+def guest_profile(
+    url: str, *, merchant_id: str, before_fetch: Callable[[], None]
+) -> dict[str, Any]:
+    """Like `platform_profile`, but store nothing, so that guests cannot evict others' profiles.
+
+    `before_fetch` raises to prevent a fetch.
+    """
+    key = (merchant_id, url)
+    if document := _guest_profiles.get(key):
+        return document
+    if (profile := _profiles.get(key) or _read(key)) and not _is_due(profile, refresh=False):
+        return _document(profile)
+    before_fetch()
+    connection.close()
+    with slow_request(merchant_id):
+        document, _ = _download(url)
+    _guest_profiles.put(key, document)
+    return document
 
 
 def parse_profile(raw: bytes) -> dict[str, Any]:
@@ -183,6 +207,14 @@ def _raise_recent_failure(key: Key) -> None:
 
 
 def _fetch(merchant_id: str, url: str) -> PlatformProfile:
+    document, lifetime = _download(url)
+    now = timezone.now()
+    return store_fetched_profile(
+        merchant_id=merchant_id, url=url, document=document, expires_at=now + lifetime, now=now
+    )
+
+
+def _download(url: str) -> tuple[dict[str, Any], timedelta]:
     try:
         response = guarded_http.request(
             "GET",
@@ -200,14 +232,7 @@ def _fetch(merchant_id: str, url: str) -> PlatformProfile:
     if response.status != 200:
         advice = " Redirects are not followed." if 300 <= response.status < 400 else ""
         raise ProfileUnreachable(f"The profile URL returned HTTP {response.status}.{advice}")
-    now = timezone.now()
-    return store_fetched_profile(
-        merchant_id=merchant_id,
-        url=url,
-        document=parse_profile(response.body),
-        expires_at=now + _lifetime(response.headers.get("Cache-Control", "")),
-        now=now,
-    )
+    return parse_profile(response.body), _lifetime(response.headers.get("Cache-Control", ""))
 
 
 def _lifetime(cache_control: str) -> timedelta:

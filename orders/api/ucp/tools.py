@@ -42,7 +42,8 @@ INSTRUCTIONS = (
     " with their ids or with a `cart_id`, then update_checkout until the status"
     " is ready_for_complete, then complete_checkout. `messages` says what is missing. If you"
     " have no payment token, send no instrument: the result says whether the buyer can pay at"
-    " `continue_url`. After they have paid, get_checkout returns the order."
+    " `continue_url`. After they have paid, get_checkout returns the order. Without credentials, at"
+    " most the catalogue and cart tools work: send the buyer to the cart's `continue_url`."
 )
 
 
@@ -162,11 +163,19 @@ def _cancel_cart(caller: Caller, args: _Arguments) -> ActionResponse:
     return cart_operations.cancel(caller, args.id, key=args.key(required=True))
 
 
+GUEST_ACTIONS = frozenset(
+    {_search_catalog, _lookup_catalog, _get_product}
+    | {_create_cart, _get_cart, _update_cart, _cancel_cart}
+)
+
+
 def _run(action: Action, call: ToolCall, *, body_name: str = "checkout") -> ToolResult:
     """Return a business outcome, also a negative one, as an ordinary result."""
     try:
         arguments = _Arguments(call, body_name)
-        response = action(identify(call.request, arguments.profile_url), arguments)
+        serves_guests = action in GUEST_ACTIONS
+        caller = identify(call.request, arguments.profile_url, serves_guests=serves_guests)
+        response = action(caller, arguments)
     except Exception as error:
         raise _rpc_error(protocol_error(error, call.request)) from error
     return ToolResult(document=response.body)

@@ -102,14 +102,14 @@ def order(request: HttpRequest, order_id: str) -> HttpResponse:
 
 @_view("POST")
 def create_cart(request: HttpRequest) -> HttpResponse:
-    caller, key = _caller(request), required_key(request)
+    caller, key = _shopper(request), required_key(request)
     body, content = _body(request)
     return to_http_response(cart_operations.create(caller, body, key=key, content=content), key=key)
 
 
 @_view("GET", "PUT")
 def cart(request: HttpRequest, cart_id: str) -> HttpResponse:
-    caller = _caller(request)
+    caller = _shopper(request)
     if request.method != "PUT":
         return to_http_response(cart_operations.get(caller, cart_id), key="")
     key, (body, content) = required_key(request), _body(request)
@@ -120,23 +120,23 @@ def cart(request: HttpRequest, cart_id: str) -> HttpResponse:
 
 @_view("POST")
 def cancel_cart(request: HttpRequest, cart_id: str) -> HttpResponse:
-    caller, key = _caller(request), required_key(request)
+    caller, key = _shopper(request), required_key(request)
     return to_http_response(cart_operations.cancel(caller, cart_id, key=key), key=key)
 
 
 @_view("POST")
 def search(request: HttpRequest) -> HttpResponse:
-    return to_http_response(catalogue.search(_caller(request), _body(request)[0]), key="")
+    return to_http_response(catalogue.search(_shopper(request), _body(request)[0]), key="")
 
 
 @_view("POST")
 def lookup(request: HttpRequest) -> HttpResponse:
-    return to_http_response(catalogue.lookup(_caller(request), _body(request)[0]), key="")
+    return to_http_response(catalogue.lookup(_shopper(request), _body(request)[0]), key="")
 
 
 @_view("POST")
 def product(request: HttpRequest) -> HttpResponse:
-    return to_http_response(catalogue.get_product(_caller(request), _body(request)[0]), key="")
+    return to_http_response(catalogue.get_product(_shopper(request), _body(request)[0]), key="")
 
 
 def not_found(request: HttpRequest) -> HttpResponse:
@@ -145,6 +145,11 @@ def not_found(request: HttpRequest) -> HttpResponse:
 
 def _caller(request: HttpRequest) -> Caller:
     return identify(request, profile_url_of(request))
+
+
+def _shopper(request: HttpRequest) -> Caller:
+    """Return the caller of a catalogue or cart operation, who may be a guest."""
+    return identify(request, profile_url_of(request), serves_guests=True)
 
 
 def _body(request: HttpRequest) -> tuple[Any, str]:
