@@ -125,6 +125,19 @@ class ProductReader:
                 matches[id_] = _match(groups[name], groups)
         return matches
 
+    def variants(self, group: str) -> list[ListedProduct]:
+        """Return a group's variants, or none if the store cannot look up its groups."""
+        return self._groups([group]).get(group, [])
+
+    def titles(self, items: Sequence[ListedProduct]) -> dict[str, str]:
+        """Return the title of each of these SKUs' groups. A remote store is not asked again."""
+        names = {item.group for item in items} - {""}
+        known = self._groups(() if self.is_remote else names)
+        return {
+            name: product_title([*known.get(name, ()), *(v for v in items if v.group == name)])
+            for name in names
+        }
+
     def _scan(
         self, read: ReadBatch, filters: ProductFilter, start: _Position, limit: int
     ) -> tuple[list[list[ListedProduct]], _Position | None, bool]:
@@ -170,6 +183,29 @@ class ProductReader:
             for item in self.less_held(self.storefront.find_variants(wanted)):
                 groups.setdefault(item.group, []).append(item)
         return groups
+
+
+def product_title(variants: Sequence[ListedProduct]) -> str:
+    """Return the store's title, or else what names like "Tee - Red / M" or "Red tee" share."""
+    first = variants[0]
+    if first.group and first.group_title:
+        return first.group_title
+    if not first.group or (len(variants) > 1 and all(v.name == first.name for v in variants)):
+        return first.name
+    title, *others = (_without_options(item).split() for item in variants)
+    shared = [word for word in title if all(word in other for other in others)]
+    return " ".join(shared).strip(" -,/") or first.name
+
+
+def _without_options(item: ListedProduct) -> str:
+    name = item.name
+    for separator in re.finditer(r" - |, | \(", name):
+        suffix = name[separator.end() :]
+        for label in sorted(item.options.values(), key=len, reverse=True):
+            suffix = suffix.replace(label, "", 1)
+        if not suffix.strip(" -,/)"):
+            return name[: separator.start()]
+    return name
 
 
 def _match(found: list[ListedProduct], groups: dict[str, list[ListedProduct]]) -> Match:

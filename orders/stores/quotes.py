@@ -316,6 +316,7 @@ class ListedProduct:
     gtin: str = ""
     tax_class: str = ""
     regular_amount: int = 0  # the price outside a sale; it counts only above `unit_amount`
+    group_title: str = ""  # the name of the product whose variant this is, if the store has one
 
     @property
     def held_as(self) -> str:

@@ -8,7 +8,7 @@ from typing import Any
 from orders.api.mcp.arguments import Arguments, Caller, ProductQuery
 from orders.api.mcp.cards.picture_hosts import cache_origins
 from orders.api.protocols.products import product_page
-from orders.api.validation.inputs import validated
+from orders.api.validation.inputs import Text, validated
 from orders.currencies import format_amount, read_amount
 from orders.models import Merchant
 
@@ -21,10 +21,15 @@ NOTHING_FILTERED = "Nothing matches. Keep the buyer's limits, and use fewer word
 MORE = "For more products, repeat this call with `next_cursor` as `cursor`."
 
 
+class CardQuery(ProductQuery):
+    group = Text(required=False, max_length=200)
+
+
 def find_products(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     arguments.pop("open_checkout_id", None)  # only the card reads it
-    fields = validated(ProductQuery, arguments)
-    result = product_page(caller.principal, {name: str(value) for name, value in fields.items()})
+    fields = validated(CardQuery if caller.from_card else ProductQuery, arguments)
+    parameters = {name: str(value) for name, value in fields.items()}
+    result = product_page(caller.principal, parameters, group=fields.get("group", ""))
     cache_origins(caller.principal.merchant_id, result["data"])
     if result["data"]:
         outcome = f"{NEAR} {BUY}" if result["near"] else BUY

@@ -25,29 +25,40 @@ from orders.stores.feeds.short_ids import full_sku
 from orders.stores.filtered_pages import filtered_page
 from orders.stores.listed_stock import less_held
 from orders.stores.product_groups import ProductReader
-from orders.stores.quotes import ListedProduct
+from orders.stores.quotes import ListedProduct, ProductPage
 from orders.stores.registry import storefront_for
 from orders.stores.transport import time_limit
 
 log = structlog.get_logger(__name__)
 
 TIMEOUT = 10  # seconds, for all the requests that one page takes
+MAX_VARIANTS = 500
 
 
-def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, Any]:
+def product_page(
+    principal: Principal, parameters: dict[str, str], *, group: str = ""
+) -> dict[str, Any]:
     """Return a list response. Call it outside a transaction.
+
+    If the store can look up `group`, its variants replace the search.
 
     Raises:
         Invalid, StoreNotReached, ServiceUnavailable, RateLimited
     """
     limit, filters = limit_of(parameters), _filters(parameters)
     with reading_products(principal) as reader:
-        sku = full_sku(principal.merchant_id, parameters.get("sku", ""))
-        read = reader.batches(filters, query=parameters.get("q", ""), sku=sku)
-        cursor = parameters.get("cursor", "")
-        page = filtered_page(read, filters, cursor=cursor, limit=limit, is_remote=reader.is_remote)
+        if variants := reader.variants(group):
+            page = ProductPage(products=tuple(variants[:MAX_VARIANTS]))
+        else:
+            sku = full_sku(principal.merchant_id, parameters.get("sku", ""))
+            read = reader.batches(filters, query=parameters.get("q", ""), sku=sku)
+            cursor = parameters.get("cursor", "")
+            page = filtered_page(
+                read, filters, cursor=cursor, limit=limit, is_remote=reader.is_remote
+            )
+        titles = reader.titles(page.products)
     return {
-        "data": [_document(product) for product in page.products],
+        "data": [_document(product, titles) for product in page.products],
         "next_cursor": page.next_cursor,
         "near": page.near,
     }
@@ -80,10 +91,11 @@ def reading_products(principal: Principal) -> Iterator[ProductReader]:
         raise StoreNotReached(f"The merchant's store did not list its products.{cause}") from error
 
 
-def _document(product: ListedProduct) -> dict[str, Any]:
+def _document(product: ListedProduct, titles: dict[str, str]) -> dict[str, Any]:
     is_reduced = product.regular_amount > product.unit_amount
     sale = {"regular_amount": product.regular_amount} if is_reduced else {}
-    return ListedProductDocument.of(product, stock=product.stock, **sale)
+    title = {"group_title": titles[product.group]} if product.group else {}
+    return ListedProductDocument.of(product, stock=product.stock, **sale, **title)
 
 
 def _filters(parameters: dict[str, str]) -> ProductFilter:

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from django.utils.encoding import iri_to_uri
 
 from orders.accounting.line_items import with_options
+from orders.stores.product_groups import product_title
 from orders.stores.quotes import ListedProduct
 
 Variants = Sequence[ListedProduct]
@@ -76,27 +76,6 @@ def relaxed(
 
 def available_first(variants: Iterable[ListedProduct]) -> list[ListedProduct]:
     return sorted(variants, key=lambda item: not _is_available(item))
-
-
-def product_title(variants: Variants) -> str:
-    """Stores name only variants, as in "Tee - Red / M" or "Red tee". Return the shared part."""
-    first = variants[0]
-    if not first.group or (len(variants) > 1 and all(v.name == first.name for v in variants)):
-        return first.name
-    title, *others = (_without_options(item).split() for item in variants)
-    shared = [word for word in title if all(word in other for other in others)]
-    return " ".join(shared).strip(" -,/") or first.name
-
-
-def _without_options(item: ListedProduct) -> str:
-    name = item.name
-    for separator in re.finditer(r" - |, | \(", name):
-        suffix = name[separator.end() :]
-        for label in sorted(item.options.values(), key=len, reverse=True):
-            suffix = suffix.replace(label, "", 1)
-        if not suffix.strip(" -,/)"):
-            return name[: separator.start()]
-    return name
 
 
 def _variant(item: ListedProduct, product_description: str) -> dict[str, Any]:

@@ -187,6 +187,7 @@ class ListedProductDocument(Document):
     taxable: bool
     tax_class: TaxClass
     group: Group
+    group_title: Annotated[str, "Present with a `group`: the product's own name."] = OPTIONAL
     options: OptionValues
     category: str
     url: PageUrl

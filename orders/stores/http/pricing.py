@@ -63,6 +63,8 @@ def _details(product: Fields) -> dict[str, Any]:
     for name in TEXT_DETAILS:
         with suppress(ValueError):
             details[name] = clean(name, product.added(name, ""), currency="")
+    with suppress(ValueError):
+        details["group_title"] = clean("name", product.added("group_title", ""), currency="")
     return details
 
 

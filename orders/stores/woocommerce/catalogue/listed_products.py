@@ -62,6 +62,7 @@ def listed_variants(record: Record, parent: Record, currency: str) -> Iterator[L
             name=plain_name(f"{parent['name']} - {values}" if values else parent["name"]),
             stock_sku=stock_sku(record, parent),
             group=skus.base_sku(parent),
+            group_title=plain_name(parent["name"]),
             options=options,
             url=variation_link(repaired_permalink(shared.url), map(_selection, choices)),
         )

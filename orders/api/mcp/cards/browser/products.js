@@ -24,11 +24,8 @@ function groupVariants(listed) {
   return products;
 }
 
-/** Return "Tee" for "Tee - Blue / M" and "Tee (M)". */
 function titleOf({ variants: [first], names }) {
-  const values = names.map((name) => first.options[name].replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"));
-  const suffix = new RegExp(`([-–\\s,/(]+(${values.join("|")})){1,${values.length || 1}}\\)?$`, "i");
-  return (values.length && first.name.replace(suffix, "")) || first.name;
+  return (names.length && first.group_title) || first.name;
 }
 
 function valuesOf(product, name) {
@@ -41,14 +38,16 @@ function matching(product, chosen) {
   return product.variants.filter((variant) => [...chosen].every(([name, value]) => variant.options[name] === value));
 }
 
-/** A search returns only the variants that match it and fit on its page, so look for the rest. */
+/** A search returns only the variants that match it and fit on its page, so ask for the rest. */
 async function loadVariants(product) {
+  const { group } = product.variants[0];
   let cursor = null;
   for (let count = 0; count < MAX_VARIANT_PAGES; count++) {
-    const page = await callTool("find_products", { q: titleOf(product), limit: 100, cursor });
+    // `q` is for a store that cannot look up a group.
+    const page = await callTool("find_products", { group, q: titleOf(product), limit: 100, cursor });
     for (const variant of page.data) if (belongsTo(product, variant)) product.variants.push(variant);
     cursor = page.next_cursor;
-    if (!cursor || !page.data.some((variant) => variant.group === product.variants[0].group)) break;
+    if (!cursor || !page.data.some((variant) => variant.group === group)) break;
   }
   render();
 }
@@ -140,7 +139,7 @@ function productView(product) {
   const { description } = variants[0] ?? product.variants[0];
   const isChosen = variants.length > 0 && product.chosen.size === product.names.length;
   const prompt = h("button.primary", { disabled: true }, variants.length ? t("Choose options") : t("Not available"));
-  const about = h("div.about", {}, h("h2", {}, titleOf(product)), price, description && h("p.muted.clamped", {}, description));
+  const about = h("div.about", {}, h("h2", {}, isChosen ? variants[0].name : titleOf(product)), price, description && h("p.muted.clamped", {}, description));
   const options = product.names.map((name) => optionChoice(product, name));
   return [
     header(state.isNear ? t("Similar products") : "", state.products.length > 1 && button(t("Back"), showProducts), cartButton()),
