@@ -13,6 +13,7 @@ from django.http import HttpRequest
 from django.http.request import split_domain_port
 
 from orders.api.protocols.caches import ExpiringCache
+from orders.api.public_url import public_url
 from orders.handlers.modes import offered_handlers, provider_mode, with_credentials
 from orders.models import AgentSettings, Merchant, MerchantHost
 from orders.platforms.payment_settings import PaymentSettings, payment_forms_of, payment_settings_of
@@ -84,6 +85,17 @@ def merchant_of_public_url() -> str | None:
         return None
     host, _ = split_domain_port(urlsplit(settings.SARVEX_URL).netloc)
     return _merchants_by_host.load(host, _read_merchant_id) or None
+
+
+def shop_url(request: HttpRequest, shop: Shop) -> str:
+    """Return a URL that serves this merchant: without an API key, only the host selects it."""
+    url = public_url(request)
+    if not shop.hosts or urlsplit(url).hostname in shop.hosts:
+        return url
+    scheme = urlsplit(url).scheme
+    if merchant_of_host(request) == shop.id:
+        return f"{scheme}://{request.get_host()}"
+    return f"{scheme}://{shop.hosts[0]}"
 
 
 def only_merchant() -> str | None:

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from typing import Any
-from urllib.parse import urlsplit
 
 from django.http import HttpRequest
 
-from orders.api.protocols.shops import Shop, merchant_of_host, shop_of
+from orders.api.protocols.shops import Shop, merchant_of_host, shop_of, shop_url
 from orders.api.public_url import public_url
 from orders.api.ucp.capabilities import CAPABILITIES, LATEST, PARENTS, PREVIOUS
 from orders.api.ucp.errors import ProtocolError
@@ -21,7 +20,7 @@ TRANSPORTS = {"rest": ("/ucp", "rest.openapi.json"), "mcp": ("/ucp/mcp", "mcp.op
 
 
 def business_profile(request: HttpRequest, shop: Shop, version: str) -> dict[str, Any]:
-    base_url, specs = _base_url(request, shop), f"https://ucp.dev/{version}"
+    base_url, specs = shop_url(request, shop), f"https://ucp.dev/{version}"
     services = [
         {
             "version": version,
@@ -60,18 +59,7 @@ def plugin_profile(request: HttpRequest, merchant_id: str, version: str) -> dict
 
 
 def business_profile_url(request: HttpRequest, shop: Shop) -> str:
-    return _base_url(request, shop) + PATH
-
-
-def _base_url(request: HttpRequest, shop: Shop) -> str:
-    """Return a URL that serves this merchant: without an API key, only the host selects it."""
-    url = public_url(request)
-    if not shop.hosts or urlsplit(url).hostname in shop.hosts:
-        return url
-    scheme = urlsplit(url).scheme
-    if merchant_of_host(request) == shop.id:
-        return f"{scheme}://{request.get_host()}"
-    return f"{scheme}://{shop.hosts[0]}"
+    return shop_url(request, shop) + PATH
 
 
 def _capability(name: str, version: str) -> dict[str, Any]:

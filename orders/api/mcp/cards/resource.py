@@ -14,10 +14,10 @@ from orders import currencies
 from orders.api.buyer.branding import Branding
 from orders.api.mcp.authentication import authenticate
 from orders.api.mcp.cards.labels import BUYER_ERROR_MESSAGES, translated_labels
-from orders.api.mcp.cards.picture_hosts import picture_origins
+from orders.api.mcp.cards.picture_hosts import origins_of, picture_origins
 from orders.api.mcp_server.servers import Resource
 from orders.api.protocols import guest_limits
-from orders.api.protocols.shops import shop_of
+from orders.api.protocols.shops import Shop, shop_of, shop_url
 from orders.api.public_url import optional_public_url
 
 BROWSER = Path(__file__).with_name("browser")
@@ -62,7 +62,25 @@ def _read(request: HttpRequest) -> dict[str, Any]:
             "ui": {
                 "csp": {"resourceDomains": origins, "connectDomains": []},
                 "prefersBorder": False,
-            }
+            },
+            **_chatgpt_meta(request, shop, origins),
+        },
+    }
+
+
+def _chatgpt_meta(request: HttpRequest, shop: Shop, pictures: list[str]) -> dict[str, Any]:
+    """`ui.domain` stays unset, because each chat requires another format for it.
+
+    ChatGPT adds the chat's URL to links to `redirect_domains`, so carriers are not among them.
+    """
+    if not (links := origins_of([optional_public_url(request)])):
+        return {}
+    return {
+        "openai/widgetDomain": "/".join(shop_url(request, shop).split("/")[:3]),
+        "openai/widgetCSP": {
+            "connect_domains": [],
+            "resource_domains": pictures,
+            "redirect_domains": links,
         },
     }
 
