@@ -4,10 +4,16 @@ from dataclasses import replace
 
 import pytest
 
-from orders.models import CheckoutSession, Merchant, Product
+from orders.models import CheckoutSession, Merchant, Product, ShippingOption
 from tests.journeys.chat_host import ChatHost
 from tests.support.buyers.buyer import add_public_keys
-from tests.support.shops.clothes_shop import DELIVERY, serve_drawing, stock_clothes
+from tests.support.shops.clothes_shop import (
+    ADDRESS,
+    DELIVERY,
+    add_tees,
+    serve_drawing,
+    stock_clothes,
+)
 from tests.support.shops.shop import new_key
 from tests.support.shops.stores import items
 
@@ -56,6 +62,8 @@ def test_a_buyer_picks_a_size_and_follows_the_order(acme, visitor, open_chat):
     cart = chat.card("update_checkout", checkout_id=checkout_id, **DELIVERY)
     cart.press("One more: Stoneware mug")
     assert "€28.00 Shipping (DHL) €4.00 Total €47.00" in cart.text
+    assert "Ship to: Mia Weber, Torstraße 1, 10119 Berlin, Germany" in cart.text
+    cart.examine()
     assert cart.link("Go to checkout") == chat.model_context["buyer_url"]
     cart.frame.wait_for_selector(".line img")
     cart.show("card-cart")
@@ -65,6 +73,8 @@ def test_a_buyer_picks_a_size_and_follows_the_order(acme, visitor, open_chat):
     assert chat.call("complete_checkout", **paying)["error"]["code"] == "amount_changed"
     order = chat.card("complete_checkout", **paying, expected_amount_total=4700)
     order.see("Order confirmed")
+    cart.see("Order confirmed")
+    assert "Go to checkout" not in cart.text
     path = f"/merchants/{acme.id}/orders/{order.result['structuredContent']['order_id']}/ship"
     parcel = {"carrier": "DHL", "tracking_number": "00340434161094042557"}
     assert acme.call("POST", path, parcel, role="merchant", key=new_key()).status == 200
@@ -73,9 +83,90 @@ def test_a_buyer_picks_a_size_and_follows_the_order(acme, visitor, open_chat):
     order.examine()
     order.show("card-order")
 
-    cart.press("One more: Stoneware mug")
-    assert "Order shipped" in cart.text
-    assert carts(acme) == [{"SHIRT-Forest-M": 1, "MUG": 2}]
+
+def test_the_title_follows_the_chosen_size(acme, phone, open_chat):
+    add_tees(acme)
+    chat = open_chat(phone)
+    assert "Black tee €15.00 Choose options" in chat.card("find_products").text
+
+    card = chat.card("find_products", q="large tee", limit=1)
+    card.choose("S")
+
+    assert "Black tee, small" in card.text
+    assert "large" not in card.text
+
+
+def test_a_card_offers_no_checkout_that_cannot_be_paid(acme, phone, open_chat, stripe):
+    chat = open_chat(phone, token=acme.keys["agent"])
+    cards = [chat.card("create_checkout", line_items=items(TOTE=n), **DELIVERY) for n in (1, 2, 3)]
+    paid, cancelled, paying = (card.result["structuredContent"]["id"] for card in cards)
+    chat.page.wait_for_load_state("networkidle")
+    chat.call("complete_checkout", checkout_id=paid, payment=CARD)
+    chat.call("cancel_checkout", checkout_id=cancelled)
+    challenge = CARD | {"token": "pm_card_threeDSecure2Required"}
+    chat.call("complete_checkout", checkout_id=paying, payment=challenge)
+
+    cards[2].frame.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+    cards[2].see("Confirm your payment")
+    cards[0].press("One more: Canvas tote")
+    cards[0].see("Order confirmed")
+    reloaded = chat.draw(cards[1].result)
+    reloaded.see("Checkout cancelled")
+    sold_out = chat.card("create_checkout", line_items=items(MUG=3), **DELIVERY)
+
+    assert not any("Go to checkout" in card.text for card in (cards[0], reloaded, sold_out))
+    assert sold_out.link("View details") == sold_out.result["structuredContent"]["buyer_url"]
+    assert carts(acme)[0] == {"TOTE": 1}
+
+
+def test_an_order_shows_its_address_and_pending_requests(acme, phone, open_chat):
+    chat = open_chat(phone, token=acme.keys["agent"], locale="de-DE")
+    cart = chat.card("create_checkout", line_items=items(TOTE=2, MUG=1), **DELIVERY)
+    assert "Lieferadresse: Mia Weber, Torstraße 1, 10119 Berlin, Deutschland" in cart.text
+    cart.examine()
+    checkout_id = cart.result["structuredContent"]["id"]
+    order_id = chat.call("complete_checkout", checkout_id=checkout_id, payment=CARD)["order_id"]
+    moved = ADDRESS | {"line1": "Ringweg 2"}
+    chat.call("request_address_change", order_id=order_id, shipping_address=moved)
+
+    card = chat.card("get_order", order_id=order_id)
+    assert "Lieferadresse: Mia Weber, Torstraße 1, 10119 Berlin, Deutschland" in card.text
+    assert "Angefragte Adresse: Mia Weber, Ringweg 2" in card.text
+    card.examine()
+
+    mug = [{"index": 1, "quantity": 1}]
+    chat.call("request_cancellation", order_id=order_id, line_items=mug)
+    card.press("Aktualisieren")
+    assert "Stornierungsanfrage" in card.text
+    card.examine()
+
+    path = f"/merchants/{acme.id}/orders/{order_id}/ship"
+    assert acme.call("POST", path, {}, role="merchant", key=new_key()).status == 200
+    card.press("Aktualisieren")
+    assert "anfrage" not in card.text.lower()
+    card.examine()
+    chat.call("request_return", order_id=order_id, line_items=mug)
+    card.press("Aktualisieren")
+    assert "Rückgabeanfrage" in card.text
+    card.examine()
+    card.press("Artikel")
+    assert "Gesamt 66,00 €" in card.text
+
+
+def test_a_pickup_shows_its_place_instead_of_the_address(acme, phone, open_chat):
+    pickup = {"name": "Shop", "description": "Markt 3", "amount": 0, "pickup": True}
+    option = ShippingOption.objects.create(merchant_id=acme.id, **pickup)
+    chat = open_chat(phone, token=acme.keys["agent"])
+    fields = {"line_items": items(TOTE=1), "shipping_option": option.id, **DELIVERY}
+    cart = chat.card("create_checkout", **fields)
+    texts = [cart.text]
+
+    chat.card("complete_checkout", checkout_id=cart.result["structuredContent"]["id"], payment=CARD)
+    cart.see("Order confirmed")
+
+    for text in (*texts, cart.text):
+        assert "Pickup: Shop, Markt 3" in text
+        assert "Torstraße" not in text
 
 
 def test_a_guest_keeps_one_cart_across_retries_and_cards(acme, phone, open_chat):

@@ -78,6 +78,19 @@ def stock_clothes(shop, pictures="https://cdn.example.com"):
     open_to_guests(shop)
 
 
+def add_tees(shop):
+    """Add a product whose variants' names do not quote their options."""
+    for size in ("large", "medium", "small"):
+        Product.objects.create(
+            merchant_id=shop.id,
+            sku=f"TEE-{size[0].upper()}",
+            name=f"Black tee, {size}",
+            unit_amount=1500,
+            group="tee",
+            options={"Size": size[0].upper()},
+        )
+
+
 def serve_drawing(route):
     background, shapes = DRAWINGS[route.request.url.rpartition("/")[2]]
     svg = f"""<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 100 100">

@@ -75,6 +75,12 @@ LABELS = (
     gettext_noop("The shop has not confirmed that. Try again in a moment."),
     gettext_noop("Open this link in your browser: %(url)s"),
     gettext_noop("Ask your assistant for the current status."),
+    gettext_noop("Items"),
+    gettext_noop("Address"),
+    gettext_noop("Requested address:"),
+    # The headings of `destinations`.
+    gettext_noop("Ship to"),
+    gettext_noop("Buyer's address"),
     # The labels of `PriceSum`.
     gettext_noop("Discount"),
     gettext_noop("Rounding"),

@@ -10,7 +10,9 @@ from django.conf import settings
 from orders.accounting.store_changes import store_notice
 from orders.accounting.store_lines import current_lines, goods_notice
 from orders.base.locales import use_locale
+from orders.core.messages.destinations import destinations
 from orders.core.purchase_status.flags import PurchaseFacts
+from orders.core.request_results import results_by_order
 from orders.models import Order
 from orders.printing.contents import Dates, parcel_rows
 from orders.purchases.buyer_status import order_status
@@ -19,6 +21,7 @@ from orders.purchases.buyer_status import order_status
 def order_meta(order: Order, facts: PurchaseFacts) -> dict[str, Any]:
     """Return a result's `_meta`. Without a locale, the card chooses among all languages."""
     locale, dates, texts = order.checkout.locale, Dates.of(order), {}
+    pending = [result for result in results_by_order([order])[order.id] if result.waiting_for]
     for tag in [locale] if locale else dict(settings.LANGUAGES):
         with use_locale(tag):
             status = order_status(replace(facts, store_notice=store_notice(order)), dates.zone)
@@ -30,5 +33,12 @@ def order_meta(order: Order, facts: PurchaseFacts) -> dict[str, Any]:
                 ),
                 **({"is_edited": True} if current_lines(order) else {}),
                 "parcels": parcel_rows(order, dates),
+                "destination": next(
+                    iter(destinations(order.checkout.pricing, order.shipping_address).items()), None
+                ),
+                "requests": [
+                    {"message": each.buyer_message, "items": each.items, "address": each.address}
+                    for each in pending
+                ],
             }
     return {"sarvex/order": {"locale": locale, "texts": texts}}

@@ -4,6 +4,7 @@ import re
 from secrets import token_hex
 
 import pytest
+from django.test import Client
 from django.utils import timezone
 
 from orders.accounting.price_rows import _LABELS
@@ -12,11 +13,13 @@ from orders.api.mcp.cards.labels import BUYER_ERROR_MESSAGES, LABELS
 from orders.api.mcp.cards.picture_hosts import origins_of
 from orders.api.mcp.cards.resource import SCRIPT, URI
 from orders.api.mcp.prices import AS_PAID
-from orders.models import Product
+from orders.api.protocols import caches
+from orders.models import MerchantHost, Product
 from orders.stores.connect import set_store
 from tests.protocols.guests import Chat
 from tests.protocols.models import Model
-from tests.support.shops.clothes_shop import DELIVERY, stock_clothes
+from tests.support.shops.clothes_shop import DELIVERY, add_tees, stock_clothes
+from tests.support.shops.http_store import http_store  # noqa: F401
 from tests.support.shops.stores import items
 
 pytestmark = pytest.mark.slow
@@ -38,7 +41,8 @@ def declared_origins(chat, uri=URI):
 
 def test_the_cards_have_every_word_that_they_show():
     assert set(re.findall(r'\bt\("([^"]+)"', SCRIPT)) | _LABELS | {
-        *BUYER_ERROR_MESSAGES.values()
+        *BUYER_ERROR_MESSAGES.values(),
+        "Buyer's address",
     } == set(LABELS)
 
 
@@ -60,6 +64,101 @@ def test_a_guest_reads_the_cards_with_the_picture_hosts(acme, guest):
     guest.call("find_products", sku="MUG")
 
     assert "https://new.example" in declared_origins(guest)
+
+
+def test_chatgpt_gets_the_shops_origin_and_that_of_its_links(acme, guest, settings):
+    def meta():
+        return guest.rpc("resources/read", uri=URI).json()["result"]["contents"][0]["_meta"]
+
+    settings.SARVEX_URL = "https://pay.example"
+    assert meta()["openai/widgetDomain"] == "https://pay.example"
+    MerchantHost.objects.create(merchant_id=acme.id, host=f"{acme.id}.example")
+    caches.clear_all()
+
+    assert meta()["openai/widgetDomain"] == f"https://{acme.id}.example"
+    assert "domain" not in meta()["ui"]
+    assert meta()["openai/widgetCSP"] == {
+        "connect_domains": [],
+        "resource_domains": ["https://cdn.example.com"],
+        "redirect_domains": ["https://pay.example"],
+    }
+
+
+def test_the_cards_links_are_declared_and_accept_chatgpts_parameter(acme, guest, settings):
+    settings.SARVEX_URL = "http://testserver"
+    MerchantHost.objects.create(merchant_id=acme.id, host=f"{acme.id}.example")
+    caches.clear_all()
+    model = Model(acme)
+    order = model.complete(model.create(SHIRT, **DELIVERY), "a")
+    challenge = model.complete(model.create(**DELIVERY), "b", "pm_card_threeDSecure2Required")
+    cart = guest.call("create_checkout", line_items=SHIRT)
+    links = [cart["buyer_url"], order["order_url"], challenge["action_url"]]
+
+    [content] = guest.rpc("resources/read", uri=URI).json()["result"]["contents"]
+
+    assert content["_meta"]["openai/widgetCSP"]["redirect_domains"] == origins_of(links)
+    for link in links:
+        plain, marked = (Client().get(link, query) for query in ({}, {"redirectUrl": "x"}))
+        assert marked.status_code == plain.status_code < 400
+
+
+def titles(result):
+    return {product["sku"]: product.get("group_title") for product in result["data"]}
+
+
+@pytest.mark.fast
+def test_a_variant_has_its_groups_title_even_alone_on_a_page(acme, guest):
+    add_tees(acme)
+
+    assert titles(guest.call("find_products", sku="TEE-L")) == {"TEE-L": "Black tee"}
+    assert titles(guest.call("find_products", sku="MUG")) == {"MUG": None}
+    listed = acme.call("GET", f"/merchants/{acme.id}/products?sku=SHIRT-Navy-M").json()
+    assert titles(listed) == {"SHIRT-Navy-M": "Pocket shirt"}
+
+
+def test_a_card_gets_a_groups_variants_whatever_their_names(acme, guest):
+    add_tees(acme)
+    Product.objects.filter(merchant=acme.id, sku="TEE-S").update(name="Mini")
+    Product.objects.filter(merchant=acme.id, sku="TEE-M").update(is_hidden=True)
+
+    found = guest.call("find_products", group="tee", q="Black tee", from_card=True)
+
+    assert (list(titles(found)), found["next_cursor"]) == (["TEE-L", "TEE-S"], None)
+
+
+def test_woocommerce_gives_the_parents_name(acme, guest, woo):
+    tee = woo.add_product("TEE", "", name="Tee - Red Label")
+    for size in "SM":
+        woo.add_product(f"TEE-{size}", "20.00", parent=tee, attributes={"Size": size})
+    credentials, now = woo.credentials(), timezone.now()
+    set_store(merchant_id=acme.id, kind="woocommerce", options=credentials, actor="test", now=now)
+
+    assert titles(guest.call("find_products", sku="TEE-S")) == {"TEE-S": "Tee - Red Label"}
+    variants = guest.call("find_products", group="TEE", from_card=True)
+    assert titles(variants) == dict.fromkeys(["TEE-S", "TEE-M"], "Tee - Red Label")
+
+
+@pytest.mark.parametrize(("sent", "title"), [("Basic tee", "Basic tee"), (7, "Black tee")])
+def test_an_http_store_may_send_the_title(acme, guest, http_store, sent, title):  # noqa: F811
+    http_store.connect(acme)
+    shared = {"currency": "usd", "unit_amount": 1, "stock": 1, "group": "g", "group_title": sent}
+    products = [
+        shared | {"sku": size[0], "name": f"Black tee, {size}", "options": {"Size": size[0]}}
+        for size in ("Large", "Small")
+    ]
+    http_store.reply("products.list", 200, {"products": products})
+
+    found = guest.call("find_products", group="g", q="tee", from_card=True)
+
+    assert titles(found) == {"L": title, "S": title}
+
+
+def test_a_carts_card_knows_whether_its_page_takes_payment(acme, guest):
+    def meta(**cart):
+        return guest.send("create_checkout", **cart).json()["result"]["_meta"]["sarvex/cart"]
+
+    assert meta(line_items=SHIRT) == {"address": [], "has_page": True}
+    assert not meta(line_items=items(MUG=3))["has_page"]
 
 
 def test_cards_can_call_no_tool_that_pays_or_changes_an_order(acme):

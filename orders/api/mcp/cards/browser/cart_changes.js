@@ -14,7 +14,11 @@ function randomHex() {
 
 /** An empty message asks the other cards what they know. Some sandboxes forbid the channel. */
 function openChannel() {
-  const onmessage = ({ data }) => (data ? learn(data) : otherCards.postMessage(known));
+  const onmessage = ({ data }) => {
+    if (!data) otherCards.postMessage(known);
+    else if (!data.shown) learn(data);
+    else if (data.shown.id === state.watched?.id && data.shown.stage !== state.watched.stage) recheck();
+  };
   try {
     // A channel reaches every tab, and another tab has another chat.
     const tab = (sessionStorage.sarvexTab ??= randomHex());

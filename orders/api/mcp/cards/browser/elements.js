@@ -75,10 +75,13 @@ function header(title, ...controls) {
   return h("header", {}, h("div", {}, shop, h("h1", { tabIndex: -1 }, title || config.shop.name)), ...controls);
 }
 
+function expand() {
+  state.isExpanded = true;
+}
+
 /** Keep a card short: a long list shows its first rows until the buyer asks for all. */
 function shortList(rows, draw, limit) {
   const shown = state.isExpanded || rows.length <= limit + 1 ? rows : rows.slice(0, limit);
-  const expand = () => (state.isExpanded = true);
   const more = shown.length < rows.length && button(t("Show all (%(count)s)", { count: rows.length }), expand, { style: "quiet" });
   return rows.length > 0 && h("div", {}, h("ul.rows", {}, shown.map(draw)), more);
 }

@@ -27,7 +27,7 @@ function request(method, params) {
 }
 
 function documentOf(result) {
-  return { ...result.structuredContent, ...result._meta?.["sarvex/order"] };
+  return { ...result.structuredContent, ...result._meta?.["sarvex/cart"], ...result._meta?.["sarvex/order"] };
 }
 
 /** `from_card` keeps the server from assuming that the model has seen the result. */

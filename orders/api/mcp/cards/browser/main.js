@@ -25,8 +25,9 @@ function render() {
   (same ?? view.querySelector("h1")).focus({ preventScroll: true });
 }
 
-function show(draw) {
-  state.draw = draw;
+/** `watched` has the id and stage of a checkout whose change would make this view wrong. */
+function show(draw, watched) {
+  Object.assign(state, { draw, watched });
   render();
 }
 
@@ -88,14 +89,20 @@ function reportSize() {
 
 host.listeners
   .set("ui/notifications/tool-input", noteInput)
-  .set("ui/notifications/tool-result", showResult)
+  .set("ui/notifications/tool-result", (result) => {
+    showResult(result);
+    recheck(); // a reloaded chat sends its old results again
+  })
   .set("ui/notifications/tool-cancelled", () => showNoResult({}))
   .set("ui/notifications/host-context-changed", applyContext);
 
 // The buyer is back from the page, and may have paid.
 document.addEventListener("visibilitychange", () => {
-  if (!document.hidden && state.hasLeft && state.refresh && canCallTools()) act(state.refresh);
+  if (document.hidden) return;
+  if (state.hasLeft && state.refresh && canCallTools()) act(state.refresh);
+  else recheck();
 });
+new IntersectionObserver((entries) => entries.at(-1).isIntersecting && recheck()).observe(main);
 
 const { hostCapabilities = {}, hostContext = {} } = await request("ui/initialize", {
   protocolVersion: "2026-01-26",

@@ -29,12 +29,22 @@ async function showPurchase(cart) {
   const stage = stageOf(cart);
   remember({ checkoutId: cart.checkout_id });
   Object.assign(state, { locale: cart.locale, hasCart: stage === "open", refresh: () => refreshCart(cart.checkout_id) });
-  if (stage === "open") return show(() => cartView(cart));
-  if (stage === "unknown") return show(() => unknownView(cart));
+  const shown = { id: cart.checkout_id, stage };
+  otherCards?.postMessage({ shown });
+  if (stage === "open") return show(() => cartView(cart), shown);
+  if (stage === "unknown") return show(() => unknownView(cart), shown);
   if (stage === "closed" || !cart.order_id) return show(() => closedView(cart));
   // A completed checkout's order may have been cancelled since, so only the order gives a status.
   showOrder({ ...cart.order, ...cart });
   await state.refresh().catch(() => {});
+}
+
+/** A card outlives its result: the checkout may since have been paid or closed elsewhere. */
+async function recheck() {
+  const { watched } = state;
+  const cart = watched?.id && canCallTools() && (await readCart(watched.id).catch(() => null));
+  // Only the buyer's own refresh turns a doubtful payment back into an offer to pay.
+  if (cart && state.watched === watched && ![watched.stage, "open"].includes(stageOf(cart))) await showPurchase(cart);
 }
 
 /** These errors have a link only while the checkout is open and its page can take the payment. */
@@ -44,19 +54,20 @@ function needsBuyer({ error, buyer_url }) {
 
 function showHandOver({ error, buyer_url }) {
   state.refresh = state.calledWith && (() => refreshCart(state.calledWith));
-  show(() => [
+  const draw = () => [
     header("", refreshButton()),
     banner("warn", t("This order needs your approval"), t(config.handOvers[error.code])),
     actions(linkButton(t("Go to checkout"), buyer_url)),
-  ]);
+  ];
+  show(draw, { id: state.calledWith, stage: "open" });
 }
 
 function refreshButton() {
   return canCallTools() && state.refresh && button(t("Refresh"), state.refresh, { style: "quiet" });
 }
 
-function actions(link) {
-  return h("div.actions", {}, state.products.length > 0 && button(t("Continue shopping"), showProducts), link);
+function actions(...buttons) {
+  return h("div.actions", {}, state.products.length > 0 && button(t("Continue shopping"), showProducts), buttons);
 }
 
 function banner(tone, title, message) {
@@ -100,6 +111,19 @@ function problemText({ code, type }) {
   return texts[code] ?? (type === "error" && !code.endsWith("_required") && t("This cart cannot be ordered yet. Ask your assistant."));
 }
 
+function destinationRow(heading, lines) {
+  return lines?.length > 0 && h("p.muted", {}, h("strong", {}, `${heading}: `), lines.filter(Boolean).join(", "));
+}
+
+/** The server lays out the address, but only the card knows the language for its country. */
+function cartDestination({ address, shipping_address, shipping_options, shipping_option }) {
+  const option = shipping_options?.find(({ id }) => id === shipping_option);
+  if (option?.pickup) return destinationRow(t("Pickup"), [option.name, option.description]);
+  const code = shipping_address?.country;
+  const country = /^[A-Z]{2}$/.test(code) && new Intl.DisplayNames(locale(), { type: "region" }).of(code);
+  return destinationRow(option ? t("Ship to") : t("Address"), address && country ? [...address.slice(0, -1), country] : address);
+}
+
 function cartView(cart) {
   const messages = cart.messages ?? [];
   const problems = (index) => {
@@ -110,14 +134,16 @@ function cartView(cart) {
   const row = (line, index) => lineRow(line, cart.currency, canChange && stepper(cart, line), problems(`${index}`));
   const hidesProblem = cart.prices.lines.some((_, index) => index >= 3 && problems(`${index}`));
   const isEstimate = messages.some(({ code, type }) => type === "error" && /^(address|shipping)_/.test(code));
+  const destination = cartDestination(cart);
   return [
     header(t("Your cart"), refreshButton()),
-    shortList(cart.prices.lines, row, hidesProblem ? Infinity : 3),
+    shortList(cart.prices.lines, row, hidesProblem ? Infinity : destination ? 2 : 3),
     sums(cart, isEstimate ? t("Estimated total") : t("Total")),
+    destination,
     isEstimate && h("p.muted", {}, t("Shipping and tax are confirmed at checkout.")),
     problems() && h("p.problem", {}, problems()),
     cart.repeat_of && h("p.problem", {}, t("You may have just bought the same items.")),
-    actions(linkButton(t("Go to checkout"), cart.buyer_url)),
+    actions(cart.has_page === false ? linkButton(t("View details"), cart.buyer_url, "plain") : linkButton(t("Go to checkout"), cart.buyer_url)),
   ];
 }
 
@@ -143,16 +169,26 @@ function parcelRow(parcel) {
   return h("li.parcel", {}, about, linkButton(t("Track this parcel"), parcel.tracking_url, "plain"));
 }
 
+function requestRow({ message, items, address }) {
+  const details = address.length ? `${t("Requested address:")} ${address.join(", ")}` : items.join(", ");
+  return h("li.banner.warn", {}, h("p", {}, message), details && h("p", {}, details));
+}
+
 function orderView(order) {
   const texts = order.texts?.[language()];
   const number = /^\d+$/.test(order.number) ? `#${order.number}` : order.number;
-  const parcels = texts?.parcels ?? [];
+  const { parcels = [], requests = [], destination } = texts ?? {};
+  // Directories allow 500 pixels, so the prices give way to requests, and on a phone to parcels.
+  const isFolded = order.prices && !state.isExpanded && (requests.length > 0 || (parcels.length > 0 && innerWidth <= 480));
+  const prices = !isFolded && order.prices;
   return [
     header(number ? t("Order %(number)s", { number }) : t("Your order"), refreshButton()),
     texts && banner(texts.tone, texts.title, texts.message),
+    shortList(requests, requestRow, 1),
     shortList(parcels, parcelRow, 1),
-    order.prices && !texts?.is_edited && shortList(order.prices.lines, (line) => lineRow(line, order.currency), parcels.length ? 1 : 2),
-    order.prices && sums(order, t("Total")),
-    actions(linkButton(t("View order"), order.order_url)),
+    destination && destinationRow(t(destination[0]), destination[1]),
+    prices && !texts?.is_edited && shortList(prices.lines, (line) => lineRow(line, order.currency), parcels.length || destination ? 1 : 2),
+    prices && sums(order, t("Total")),
+    actions(isFolded && button(t("Items"), expand), linkButton(t("View order"), order.order_url)),
   ];
 }
