@@ -16,6 +16,7 @@ from orders.api.mcp import advice, completion, guests, sign_ins
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id
 from orders.api.mcp.authentication import authenticate
 from orders.api.mcp.blanks import given_arguments
+from orders.api.mcp.cards.cart_meta import with_cart_meta
 from orders.api.mcp.checkout_results import current_checkout
 from orders.api.mcp.prices import with_price_advice
 from orders.api.mcp_server.servers import ToolCall, ToolResult
@@ -91,7 +92,7 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
         if tool == COMPLETE and (caller.guest or not is_listed):
             action = _reject_payment
         with guest_limits.limited(call.request, principal):
-            document = with_price_advice(action(caller, arguments))
+            document = with_cart_meta(with_price_advice(action(caller, arguments)))
         if caller.guest:
             document = guests.with_secret(document, actor=caller.guest)
     except Exception as error:  # noqa: BLE001 (`response_for` logs it)
