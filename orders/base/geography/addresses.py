@@ -70,10 +70,11 @@ def store_address(address: Mapping[str, str]) -> dict[str, str]:
     """Return the normalised address, with a state's code only where every store uses that code.
 
     Elsewhere the buyer's spelling stays, since "Tokyo" belongs on a label and "13" does not.
+    A missing code is added if the postal code serves only one state.
     """
     fields = normalized(address)
-    if "state" in fields:
-        code = region_of(fields).state if fields.get("country") in NEEDS_STATE else ""
+    code = region_of(fields).state if fields.get("country") in NEEDS_STATE else ""
+    if code or "state" in fields:
         fields["state"] = code or address["state"].strip()
     return fields
 

@@ -55,7 +55,7 @@ def _named_states(country: str, text: str) -> set[str]:
 
 def _implied_states(country: str, text: str, postal_code: str) -> set[str]:
     served = served_states(country, postal_code)
-    if country not in NEEDS_STATE:
+    if country not in NEEDS_STATE or not text:
         return served
     # The state's code replaces the text here, so "Bayern" with 80331 must not become Colorado.
     name, names = fold(text), states(country)

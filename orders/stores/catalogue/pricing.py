@@ -181,9 +181,10 @@ def _buyers_region(
         is_needed = rates or (options and not is_collected)
         return _Region(options=pickups, problem=quotes.address_required() if is_needed else None)
     country, state = regions.locate(cart.address, rates, options)
-    if state is None:  # the country's rate or postage could be the wrong one
+    if state is None:  # the country's rate could be the wrong one
         problem = replace(quotes.address_required(), message=cart_text("state_required"))
-        return _Region(options=pickups if is_collected else (), problem=problem)
+        offered = pickups if is_collected else regions.common_options(cart.address, options)
+        return _Region(options=offered, problem=problem)
     return _Region(
         rates=regions.rates_at(cart.address, state, rates),
         options=regions.shipping_options(country, state, options),

@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from orders.base.geography.addresses import region_of
 from orders.base.geography.communities import communities, community_code
 from orders.base.geography.countries import states
+from orders.base.geography.postal_areas import served_states
 from orders.base.geography.territories import TERRITORIES, territory_states
 from orders.base.geography.vat_areas import OUTSIDE_VAT_AREA, place_outside_vat_area
 from orders.models import ShippingOption, TaxRate
@@ -104,6 +105,17 @@ def shipping_options(
     if any(option.states and not option.pickup for option in served):
         return [option for option in served if option.states or option.pickup]
     return _territory_options(country, served, options) if country in TERRITORIES else served
+
+
+def common_options(
+    address: Mapping[str, str], options: Sequence[ShippingOption]
+) -> list[ShippingOption]:
+    """Return the options that serve every state in which an address without one can be."""
+    country = region_of(address).country
+    possible = served_states(country, address.get("postal_code", ""))
+    possible = possible or {"", *named_states(country, (), options)}
+    by_state = [shipping_options(country, state, options) for state in possible]
+    return [option for option in options if all(option in served for served in by_state)]
 
 
 def _territory_options(
