@@ -26,9 +26,8 @@ from orders.core.access import Principal
 SIGN_IN = Tool(
     name=sign_ins.sign_in.__name__,
     title="Sign in",
-    description="Ask the buyer to sign in and connect you to their account, for their order history"
-    " and for a budget with which you can buy again. Buying works without it. It is best called"
-    " before create_checkout, because a guest's cart does not join the account.",
+    description="Ask the buyer to sign in, for their earlier orders or a budget with which you can"
+    " buy again. Buying works without it. For a budget, call it before they pay.",
     input_schema=schemas.SIGN_IN,
     output_schema={
         "type": "object",
