@@ -457,7 +457,6 @@ ALIASES: dict[str, str] = {
     "orders.api.mcp.cards.words:WORDS": "LABELS",
     "orders.api.mcp.cards.words:translated_words": "translated_labels",
     "orders.api.mcp.guests:ONLY_READ": "READ_ONLY",
-    "orders.api.mcp.order_requests:REFUSED": "REJECTED",
     "orders.api.openapi.card_schemas:WIDENING": "INCREASE_ERRORS",
     "orders.api.openapi.examples:under_way": "pending_operation",
     "orders.api.openapi.mandate_schemas:WITH_A_CONFIRMATION": "CONFIRMATION_ERRORS",
@@ -1987,6 +1986,8 @@ ALIASES: dict[str, str] = {
     "orders.checkouts.complete_free_checkout:complete_free_checkout": (
         "orders.retired:complete_free_checkout"
     ),
+    "orders.api.mcp.advice:HTTP_FIELDS": "orders.api.mcp.next_steps:HTTP_FIELDS",
+    "orders.api.mcp.advice:error_document": "orders.api.mcp.next_steps:error_document",
     "orders.api.mcp.attempts:complete_once": "orders.retired:complete_once",
     "orders.api.mcp.checkouts:RECENT": "orders.checkouts.repeats:RECENT",
     "orders.api.mcp.checkouts:payment_handlers": "orders.retired:payment_handlers",

@@ -2,6 +2,7 @@
 
 import json
 import re
+from typing import NamedTuple
 
 import jsonschema_rs
 
@@ -10,6 +11,22 @@ from tests.protocols.mcp import Mcp
 
 INPUT = {tool.name: tool.input_schema for tool in TOOLS}
 OUTPUT = {tool.name: jsonschema_rs.Draft202012Validator(tool.output_schema) for tool in TOOLS}
+CALL = re.compile(r"\b([a-z]+(?:_[a-z]+)+)\((.*?)\)")
+ARGUMENT = re.compile(r"(\w+)(?:=(<.*?>|{.*?}|\[.*?\]))?")
+
+
+class Call(NamedTuple):
+    """An argument's value is JSON, a `<description>`, or "" for one that the model has."""
+
+    tool: str
+    arguments: dict[str, str]
+
+
+def suggested_call(result):
+    """Return the call in a result's next step, or None. A step never has two."""
+    calls = CALL.findall(result["next_step"])
+    assert len(calls) <= 1, result["next_step"]
+    return next((Call(tool, dict(ARGUMENT.findall(text))) for tool, text in calls), None)
 
 
 class Model(Mcp):
@@ -19,6 +36,7 @@ class Model(Mcp):
         result = super().call(tool, **arguments)
         OUTPUT[tool].validate(result)
         assert result["next_step"]
+        suggested_call(result)
         if "error" in result:
             assert not re.search(r"Idempotency-Key|POST /|pm_card_visa", json.dumps(result))
         return result

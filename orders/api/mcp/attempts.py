@@ -14,7 +14,7 @@ from django.conf import settings
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import ActionResponse, Claim
 from idempotency.statements import fetch_row
-from orders.api.mcp.advice import AdvisedError
+from orders.api.mcp.advice import BY_CODE, AdvisedError
 from orders.api.protocols.pay import PaymentRequest
 from orders.core import access
 from orders.core.rules.checkout_rules import CheckoutInProgress
@@ -116,6 +116,5 @@ def _used_for(purchase: str) -> AdvisedError:
     return AdvisedError(
         keys.KeyReused.code,
         f"This idempotency_key was used for {purchase}. Nothing was charged by this call.",
-        "If you are retrying that purchase, call get_request_status with the key. Only if the"
-        " buyer wants a separate purchase, call complete_checkout with a new idempotency_key.",
+        BY_CODE[keys.KeyReused.code],
     )

@@ -29,15 +29,13 @@ from orders.handlers.base import Result
 from orders.models import Mandate, Operation
 from orders.models.compiled import next_object, one_row
 
-_CALL = (
-    'call complete_checkout with this checkout_id, {"handler": "saved"} as `payment`, and'
-    " `amount_total` as `expected_amount_total`."
-)
+_PAYMENT = {"handler": SAVED}
 PAY = (
     "The buyer's budget covers this purchase, and they have agreed to such payments in advance. If"
-    f" it is what they asked for, {_CALL}"
+    f" it is what they asked for, call {advice.pay(payment=_PAYMENT)}."
 )
-PAY_AGAIN = f"Once they have asked for a second order, {_CALL}"
+PAY_AGAIN = f"{advice.SECOND_ORDER} call {advice.pay('repeat_of', payment=_PAYMENT)}."
+_ADD_ADDRESS = advice.update(shipping_address=advice.CORRECTIONS["shipping_address"])
 CAN_SET = "While paying there, they can set a budget, so that you can buy without them next time."
 NO_BUDGET = f"You have no budget for this purchase. {advice.GIVE_LINK} {CAN_SET}"
 FAILED = f"Do not retry or create another checkout. {advice.GIVE_LINK}"
@@ -54,22 +52,20 @@ BY_CODE = {
     mandate_rules.MandateSuspended.code: PAUSED,
     mandate_rules.MandateRevoked.code: REVOKED,
     mandate_rules.MandateLimitExceeded.code: f"Do not split the purchase. {advice.GIVE_LINK}"
-    f" {ONE_TAP} To raise the budget, give them the link from get_mandate.",
+    f" {ONE_TAP} To raise the budget, they use the link that get_mandate shows.",
     mandate_rules.MandateExpired.code: f"{advice.GIVE_LINK} {ONE_TAP}",
     **dict.fromkeys(DECLINES, FAILED),
 }
 BY_REASON = {
-    saved_payment.NO_ADDRESS: "Ask the buyer where to send it, unless they have told you. Do not"
-    " guess from an earlier order, which may have been a gift. Then call update_checkout with the"
-    " `shipping_address` and its `name`. They can choose a default on their account page.",
-    saved_payment.NO_RECIPIENT: "Ask the buyer if you do not know them. Then call update_checkout"
-    " with the whole `shipping_address`, including `name`.",
+    saved_payment.NO_ADDRESS: f"{advice.NO_ADDRESS} Then call {_ADD_ADDRESS}. They can choose a"
+    " default on their account page.",
+    saved_payment.NO_RECIPIENT: f"Ask the buyer if you do not know them. Then call {_ADD_ADDRESS}.",
     saved_payment.NO_BUDGET: NO_BUDGET,
     saved_payment.REPEAT_LIMIT: "Tell the buyer. Only if they want yet another, give them"
     f" `buyer_url`. {ONE_TAP}",
     saved_payment.NEW_ADDRESS: f"{advice.GIVE_LINK} {ONE_TAP} They can also approve the"
     " address for later orders there.",
-    saved_payment.OTHER_EMAIL: 'Call update_checkout with ["buyer"] as `remove` to use the account'
+    saved_payment.OTHER_EMAIL: f"Call {advice.update(remove=['buyer'])} to use the account"
     " email. If the order needs the other email, give the buyer `buyer_url` instead.",
 }
 
@@ -135,9 +131,9 @@ def budgets_step(budgets: list[dict[str, Any]], account_url: str) -> str:
     statuses = {budget["status"] for budget in budgets}
     if Mandate.Status.ACTIVE in statuses:
         return (
-            "`left` is what you can still spend without the buyer. To buy, call create_checkout and"
-            " follow its `next_step`. Only the buyer can change a budget. To raise, lower or pause"
-            f" it, they open their account page: {account_url}"
+            f"To buy, call {advice.CREATE}. `left` is what you can still spend without the buyer."
+            " Only the buyer can change a budget. To raise, lower or pause it, they open their"
+            f" account page: {account_url}"
         )
     if statuses:
         return (

@@ -12,12 +12,13 @@ from django.http import HttpRequest
 from django.utils import timezone
 
 from orders.api.authentication import OPERATOR, Forbidden
-from orders.api.mcp import advice, completion, guests, sign_ins
+from orders.api.mcp import advice, completion, guests, links, sign_ins
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id
 from orders.api.mcp.authentication import authenticate
 from orders.api.mcp.blanks import given_arguments
 from orders.api.mcp.cards.cart_meta import with_cart_meta
 from orders.api.mcp.checkout_results import current_checkout
+from orders.api.mcp.next_steps import error_document
 from orders.api.mcp.prices import with_price_advice
 from orders.api.mcp_server.servers import ToolCall, ToolResult
 from orders.api.problems import response_for
@@ -26,6 +27,7 @@ from orders.api.protocols.shops import shop_of
 from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.core.access import Principal
+from orders.errors import NotFound
 
 Action = Callable[[Caller, Arguments], dict[str, Any]]
 
@@ -47,7 +49,7 @@ GUEST_TOOLS = frozenset(
         "request_address_change",
     }
 )
-USE_CHECKOUT_ID = "Call get_checkout with a cart's `checkout_id` to see whether it is paid."
+USE_CHECKOUT_ID = f"To see whether a cart is paid, call {advice.GET_CHECKOUT}."
 
 
 def is_offered(tool: str, principal: Principal) -> bool:
@@ -76,7 +78,7 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
     if is_guest(principal.actor) and is_listed and tool not in {*GUEST_TOOLS, REQUEST_STATUS}:
         return sign_ins.ask_to_sign_in(call, principal.merchant_id)
     platform = f"MCP {call.client}".strip()
-    caller = Caller(
+    caller = sender = Caller(
         request=call.request,
         principal=principal,
         platform=platform,
@@ -87,7 +89,9 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
     try:
         guest_limits.count_request(call.request, principal)
         _check_access(tool, principal, read_only=read_only)
-        caller, arguments = guests.enter_cart(caller, tool, given_arguments(tool, call.arguments))
+        sent = links.without_link(given_arguments(tool, call.arguments))
+        caller, arguments = guests.enter_cart(caller, tool, sent)
+        arguments = links.with_matching_id(caller, arguments)
         arguments.pop(FROM_CARD, None)
         if tool == COMPLETE and (caller.guest or not is_listed):
             action = _reject_payment
@@ -96,12 +100,14 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
         if caller.guest:
             document = guests.with_secret(document, actor=caller.guest)
     except Exception as error:  # noqa: BLE001 (`response_for` logs it)
-        document = _error(error, call.request)
-    with suppress(OperationalError, InterfaceError):  # the result matters more than the note
-        if note := sign_ins.account_note(tool, document, sender=principal):
-            document["next_step"] += f" {note}"
-        if note := sign_ins.earlier_orders_note(tool, document, sender=caller):
-            document["next_step"] += f" {note}"
+        document = _error(error, call.request, tool=tool)
+        if caller.guest and document["error"].get("order_id"):
+            document["error"]["order_id"] += guests.secret_in(sent)
+    if document.get("error", {}).get("code") == NotFound.code or "pending_checkout_ids" in document:
+        with suppress(OperationalError, InterfaceError):  # the result matters more than this
+            document["next_step"] = sign_ins.step_for_unseen(
+                sender, tool, document["next_step"], is_link=links.has_link(call.arguments)
+            )
     return _result(document)
 
 
@@ -123,8 +129,8 @@ def _reject_payment(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     return error | {name: checkout[name] for name in names if checkout.get(name)}
 
 
-def _error(error: Exception, request: HttpRequest) -> dict[str, Any]:
-    return advice.error_document(orjson.loads(response_for(error, request).content))
+def _error(error: Exception, request: HttpRequest, *, tool: str = "") -> dict[str, Any]:
+    return error_document(orjson.loads(response_for(error, request).content), tool=tool)
 
 
 def _result(document: dict[str, Any]) -> ToolResult:

@@ -7,10 +7,8 @@ from typing import Any, NamedTuple
 import orjson
 from django.db.models import Exists, OuterRef, QuerySet
 
-from orders.api.mcp.budgets import BY_REASON
 from orders.base.geography.addresses import PLACE_FIELDS
 from orders.base.geography.places import abbreviated
-from orders.checkouts.saved_payment import NO_ADDRESS
 from orders.core.buyers.address_books import create_book
 from orders.models import Connection, Consent
 from orders.models.address_books import entry_id
@@ -58,13 +56,10 @@ def account_email(connection_id: str) -> str:
 def defaults_notice(defaults: dict[str, Any], checkout: dict[str, Any]) -> str:
     """Name the defaults that the checkout has. A replayed one may have been made without them."""
     used = [NOTICES[name] for name, value in defaults.items() if checkout[name] == value]
-    notice = f"Filled in for you: {'; '.join(used)}. To change them, call update_checkout."
+    notice = f"Filled in for you: {'; '.join(used)}. The buyer can name others."
     notices = [notice] if used else []
     if len(checkout.get("shipping_options", ())) > 1:
         notices.append("Tell the buyer which of `shipping_options` the order has.")
-    is_needed = any(message["code"] == "address_required" for message in checkout["messages"])
-    if is_needed and not checkout["shipping_address"]:
-        notices.append(f"The order has no address. {BY_REASON[NO_ADDRESS]}")
     return " ".join(notices)
 
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
+from orders.api.authentication import OPERATOR
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
-from orders.api.mcp.budgets import BY_REASON, PAY, PAY_AGAIN, budget_for
+from orders.api.mcp.budgets import budget_for
+from orders.api.mcp.next_steps import OpenCart, cart_step, payment_step
 from orders.api.mcp.order_status import status_fields
 from orders.api.mcp.prices import order_prices, with_prices
 from orders.api.protocols.checkouts import has_late_payment, unless_lost
@@ -15,7 +17,6 @@ from orders.api.protocols.shops import Shop, shop_of
 from orders.api.public_url import optional_public_url
 from orders.base.actor_names import connection_id_of, is_guest
 from orders.checkouts.repeats import AGENT, Purchaser, Repeat, find_repeat
-from orders.checkouts.saved_payment import REPEAT_LIMIT
 from orders.checkouts.seen_totals import record_seen
 from orders.core import access
 from orders.core.checkouts import checkout_for_reader, with_buyer_url
@@ -50,20 +51,16 @@ def current_checkout(caller: Caller, checkout_id: str) -> dict[str, Any]:
 
 def checkout_result(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
     principal, shop = caller.principal, shop_of(caller.principal.merchant_id)
-    base_url, completes = (
-        optional_public_url(caller.request),
-        can_complete(shop, caller.guest or principal.actor),
-    )
+    base_url = optional_public_url(caller.request)
     checkout = with_buyer_url(checkout, actor=principal.actor, base_url=base_url)
     result, status = {"checkout_id": checkout["id"], **checkout}, checkout["status"]
     if status == Status.OPEN:
         result["payment_handlers"] = payment_handlers(shop)
     if next_action := (checkout["operation"] or {}).get("next_action"):
-        next_step = advice.NEEDS_BUYER if completes else advice.NEEDS_BUYER_ON_PAGE
+        next_step = payment_step(is_paying=False, needs_buyer=True)
         return result | {"action_url": next_action["url"], "next_step": next_step}
-    has_failed = (checkout["operation"] or {}).get("status") == Operation.Status.FAILED
-    if has_failed and has_late_payment(caller.call(), checkout["id"]):
-        next_step = advice.NEEDS_REVIEW if completes else advice.NEEDS_REVIEW_ON_PAGE
+    if _has_failed(checkout) and has_late_payment(caller.call(), checkout["id"]):
+        next_step = payment_step(is_paying=False, needs_review=True)
         return result | {"payment_unconfirmed": True, "next_step": next_step}
     if status == Status.OPEN:
         return result | payment_advice(caller, checkout)
@@ -71,57 +68,56 @@ def checkout_result(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
         order = access.order(principal, checkout["order_id"])
         return result | status_fields(caller, order) | order_prices(order)
     if status == Status.COMPLETING:
-        return result | {"next_step": advice.PENDING if completes else advice.PENDING_ON_PAGE}
+        return result | {"next_step": payment_step(is_paying=False)}
     next_step = advice.PAID_BY_OTHER if status == Status.COMPLETED else advice.CLOSED
     return result | {"next_step": next_step}
 
 
 def payment_advice(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
     """Return the `payment_handlers` and `next_step` of an open checkout with its `buyer_url`."""
-    actor, shop = caller.guest or caller.principal.actor, shop_of(caller.principal.merchant_id)
-    completes, handlers = can_complete(shop, actor), payment_handlers(shop)
-    errors = [message for message in checkout.get("messages", ()) if message["type"] == "error"]
-    is_free = not (errors or checkout["amount_total"])
-    page_can_fix = all(error["field"].startswith(("shipping_", "buyer.")) for error in errors)
-    has_page = page_can_fix and checkout["buyer_url"] and (is_free or shop.accepts_buyer_payments)
-    if errors:
-        steps = [advice.NOT_READY, advice.NO_TOKEN_ADVICE if has_page else ""]
-    elif not completes:
-        steps = [advice.GIVE_LINK if has_page else advice.CANNOT_PAY]
-    elif is_free:
-        steps = [advice.FREE]
-    else:
-        steps = [advice.READY, advice.NO_TOKEN_ADVICE if has_page else ""]
-    purchaser = AGENT
-    if connection_id_of(actor) and completes and not is_free:
+    shop, purchaser = shop_of(caller.principal.merchant_id), AGENT
+    cart, handlers = _open_cart(caller, checkout, shop), payment_handlers(shop)
+    if connection_id_of(caller.principal.actor) and cart.can_complete and not cart.is_free:
         budget = budget_for(caller, checkout)
         purchaser = budget.purchaser
         handlers = [budget.handler, *handlers] if budget.handler else handlers
-        if budget.handler and not errors:
-            steps = [budget.next_step]
-        elif has_page and not budget.handler:
-            steps = [advice.NOT_READY if errors else "", budget.next_step]
-    repeat = None if caller.guest else _repeat(caller, checkout, purchaser)
-    needs_buyer = bool(repeat and repeat.is_over_limit and purchaser.limits_repeats)
-    if repeat and steps == [PAY]:
-        steps = [f"{REPEAT_LIMIT} {BY_REASON[REPEAT_LIMIT]}" if needs_buyer else PAY_AGAIN]
-    steps = [_unless_code_failed(step, checkout) for step in steps]
-    if "fees" in checkout:
-        includes_tax = checkout.get("prices", {}).get("includes_tax")
-        steps.insert(0, advice.FEES_WITH_TAX if includes_tax else advice.FEES)
+        if budget.handler or cart.has_page:
+            cart = cart._replace(budget_step=budget.next_step)
     result: dict[str, Any] = {"payment_handlers": handlers}
-    if repeat:
-        result["repeat_of"], can_name = repeat.reference, completes and not needs_buyer
-        warning = advice.repeat_warning(repeat.reference, must_be_named=can_name)
-        steps = [repeat.description, warning, *steps]
-    return result | {"next_step": " ".join(filter(None, steps))}
+    if not caller.guest and (repeat := _repeat(caller, checkout, purchaser)):
+        result["repeat_of"] = repeat.reference
+        cart = cart._replace(
+            repeat_of=repeat.reference,
+            repeat_description=repeat.description,
+            is_over_repeat_limit=repeat.is_over_limit and purchaser.limits_repeats,
+        )
+    return result | {"next_step": cart_step(cart)}
 
 
-def _unless_code_failed(step: str, checkout: dict[str, Any]) -> str:
-    """Replace the advice to pay if the buyer expects a discount that the total lacks."""
-    codes = {message["code"] for message in checkout.get("messages", ())}
-    is_in_doubt = "discount_code_invalid" in codes and step in (PAY, PAY_AGAIN, advice.READY)
-    return advice.INVALID_CODE if is_in_doubt else step
+def _open_cart(caller: Caller, checkout: dict[str, Any], shop: Shop) -> OpenCart:
+    principal, messages = caller.principal, checkout.get("messages", ())
+    # A guest's cart that has joined an account has another actor.
+    can_change = principal.role != OPERATOR and caller.guest in ("", principal.actor)
+    fields = [message["field"] for message in messages if message["type"] == "error"]
+    is_free = not (fields or checkout["amount_total"])
+    page_can_fix = all(field.startswith(("shipping_", "buyer.")) for field in fields)
+    has_page = page_can_fix and checkout["buyer_url"] and (is_free or shop.accepts_buyer_payments)
+    fees = advice.FEES_WITH_TAX if checkout.get("prices", {}).get("includes_tax") else advice.FEES
+    return OpenCart(
+        can_change=can_change,
+        can_complete=can_change and can_complete(shop, principal.actor),
+        has_page=bool(has_page),
+        is_free=is_free,
+        error_fields=fields,
+        lacks_address="shipping_address" in fields and not checkout["shipping_address"],
+        has_invalid_code=any(message["code"] == "discount_code_invalid" for message in messages),
+        has_failed=_has_failed(checkout),
+        notes=[fees if "fees" in checkout else "", advice.KEEP_ID if caller.guest else ""],
+    )
+
+
+def _has_failed(checkout: dict[str, Any]) -> bool:
+    return (checkout["operation"] or {}).get("status") == Operation.Status.FAILED
 
 
 def _repeat(caller: Caller, document: dict[str, Any], purchaser: Purchaser) -> Repeat | None:

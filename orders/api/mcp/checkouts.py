@@ -20,6 +20,7 @@ from orders.api.mcp.cart_defaults import (
     with_approved_spelling,
 )
 from orders.api.mcp.checkout_results import checkout_result, current_checkout
+from orders.api.mcp.next_steps import amended
 from orders.api.mcp.prices import with_prices
 from orders.api.mcp.purchase_references import as_resumed, reference_claim
 from orders.api.protocols.checkouts import unless_lost
@@ -73,8 +74,7 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         return as_resumed(_result(caller, response))
     result = _result(caller, response)
     if connection_id and result["status"] == Status.OPEN:
-        notice = defaults_notice(defaults, result)
-        return result | {"next_step": f"{result['next_step']} {notice}".rstrip()}
+        return amended(result, note=defaults_notice(defaults, result))
     return result
 
 
@@ -108,7 +108,7 @@ def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     result = _result(caller, response)
     if replaces and (nulls := [f"`{name}`" for name, value in body.items() if value is None]):
         notice = f"Your null removed {' and '.join(nulls)}. To keep a field, leave it out."
-        return _with_notice(result, notice)
+        return amended(result, warning=notice)
     return result
 
 
@@ -137,7 +137,3 @@ def _result(caller: Caller, response: ActionResponse) -> dict[str, Any]:
     if response.replayed:
         return current_checkout(caller, checkout["id"])
     return checkout_result(caller, checkout)
-
-
-def _with_notice(result: dict[str, Any], notice: str) -> dict[str, Any]:
-    return result | {"next_step": f"{notice} {result['next_step']}".lstrip()}

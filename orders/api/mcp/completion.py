@@ -14,8 +14,9 @@ from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
 from orders.api.mcp.attempts import read_checkout_and_attempts, retry_or_start
 from orders.api.mcp.budgets import step_after
 from orders.api.mcp.checkout_results import payment_advice, payment_handlers
-from orders.api.mcp.order_details import number_step, with_indexes, with_requests
-from orders.api.mcp.order_status import status_fields
+from orders.api.mcp.next_steps import OrderState, amended, error_document, order_step, payment_step
+from orders.api.mcp.order_details import with_indexes, with_requests
+from orders.api.mcp.order_status import order_urls, read_status
 from orders.api.mcp.prices import with_paid_prices
 from orders.api.problems import response_for
 from orders.api.protocols.buyer_advice import (
@@ -38,9 +39,11 @@ from orders.core.buyers.buyer_links import SEPARATOR
 from orders.core.charge_details import SAVED
 from orders.core.checkouts import retrieve_checkout
 from orders.core.request_results import results_by_order
+from orders.core.rules.checkout_rules import AmountChanged
 from orders.errors import NotFound, ServiceError
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
 from orders.models import CheckoutSession
+from orders.purchases.purchase_facts import facts_of_orders
 
 Status = CheckoutSession.Status
 
@@ -80,7 +83,7 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
             )
             response = retry_or_start(request, claim, attempts)
     except Exception as error:  # noqa: BLE001 (`response_for` logs it)
-        result = _after_error(caller, checkout_id, _problem(caller, error))
+        result = _after_error(caller, checkout_id, _problem(caller, error, checkout))
     else:
         result = _result(caller, shop, checkout_id, response)
     if checkout and "order" in result:
@@ -88,8 +91,11 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     return _with_budget_advice(caller, result) if uses_budget else result
 
 
-def _problem(caller: Caller, error: Exception) -> dict[str, Any]:
-    if isinstance(error, TotalNotSeen):
+def _problem(
+    caller: Caller, error: Exception, checkout: CheckoutSession | None = None
+) -> dict[str, Any]:
+    is_fixed = checkout and checkout.pricing is None  # the merchant's prices cannot be updated
+    if isinstance(error, TotalNotSeen) or (isinstance(error, AmountChanged) and is_fixed):
         error = advice.AdvisedError(
             error.code, error.detail, advice.NEW_TOTAL, **error.extra_fields
         )
@@ -124,9 +130,10 @@ def _result(
 
 
 def pending(checkout_id: str, *, next_action: dict[str, Any] | None = None) -> dict[str, Any]:
-    result = {"status": "pending", "checkout_id": checkout_id, "next_step": advice.PENDING}
+    next_step = payment_step(is_paying=True, needs_buyer=bool(next_action))
+    result = {"status": "pending", "checkout_id": checkout_id, "next_step": next_step}
     if next_action:
-        result["status"], result["next_step"] = "requires_action", advice.NEEDS_BUYER
+        result["status"] = "requires_action"
         result["action_url"] = next_action["url"]
         result["action_expires_at"] = next_action["expires_at"]
     return result
@@ -139,34 +146,42 @@ def _earlier_order(caller: Caller, checkout_id: str, order_id: str) -> dict[str,
         document, requests = order_document(order), results_by_order([order])[order.id]
         document["number"] = order.public_number
         result = _completed(caller, with_requests(document, requests) if requests else document)
-        status = status_fields(caller, order)
+        status, state = read_status(caller, order, facts_of_orders([order])[order.id])
     except (NotFound, OperationalError, InterfaceError):  # a cached order can outlive a restore
         return pending(checkout_id)
-    return result if status["next_step"] == result["next_step"] else result | status
+    has_changed = state.change or state.is_edited
+    return result | status | {"next_step": order_step(state)} if has_changed else result
 
 
 def _as_first_returned(result: dict[str, Any], stored: dict[str, Any]) -> dict[str, Any]:
     """Replay an earlier release's result without the fields and advice that were added since."""
     if "order" not in result:
         return result
-    added = {"livemode", "number", "shipments", "shipping_option", "shipping_holds"}
-    added = (added | {"fees", "shipping_option_amount"}) - stored.keys()
-    order = {name: value for name, value in result["order"].items() if name not in added}
-    if "number" in stored:
+    added = {"livemode", "number", "shipments", "shipping_option", "shipping_holds", "fees"}
+    added |= {"shipping_option_amount", "shipping_amount", "tax_amount", "discount_amount"}
+    missing = added - stored.keys()
+    order = {name: value for name, value in result["order"].items() if name not in missing}
+    if "number" not in stored:
+        order["line_items"] = stored["line_items"]
+    if "tax_amount" in stored or "status_detail" in result:
         return result | {"order": order}
-    result |= {"order": order | {"line_items": stored["line_items"]}}
-    return result if "status_detail" in result else result | {"next_step": advice.PAID}
+    next_step = order_step(OrderState(order["number"])) if "number" in stored else advice.PAID
+    result.pop("receipt_url", None)
+    return result | {"order": order, "next_step": next_step}
 
 
 def _completed(caller: Caller, order: dict[str, Any]) -> dict[str, Any]:
     checkout_id = order["checkout_session_id"]
+    urls = order_urls(
+        caller.call().buyer_url(checkout_id), amount_captured=order["amount_captured"]
+    )
     return {
         "status": "completed",
         "checkout_id": checkout_id,
         "order_id": order["order_id"],
         "order": with_indexes(order),
-        "order_url": caller.call().buyer_url(checkout_id),
-        "next_step": f"{advice.PAID} {number_step(order['number'])}",
+        **urls,
+        "next_step": order_step(OrderState(order["number"], has_receipt="receipt_url" in urls)),
     }
 
 
@@ -177,15 +192,15 @@ def _after_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> d
         return pending(checkout_id)
     if code == "checkout_in_progress":
         if not operation or (operation.get("error") or {}).get("code") == KEY_TAKEN_ELSEWHERE:
-            review = {"message": problem["detail"], "next_step": advice.NEEDS_REVIEW}
-            return pending(checkout_id) | review
+            next_step = payment_step(is_paying=True, needs_review=True)
+            return pending(checkout_id) | {"message": problem["detail"], "next_step": next_step}
         return pending(checkout_id, next_action=operation.get("next_action"))
     if code == "not_found":
-        return advice.error_document(problem)
+        return error_document(problem)
     try:
         return _superseded(caller, checkout_id) or _error(caller, checkout_id, problem)
     except NotFound:
-        return advice.error_document(problem)
+        return error_document(problem)
     except (ServiceError, OperationalError, InterfaceError):
         return pending(checkout_id)
 
@@ -207,7 +222,7 @@ def _error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> dict[st
 def _advised_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> dict[str, Any]:
     """Return the error, with the buyer's page as a next step if that can help."""
     result, cause = (
-        advice.error_document(problem),
+        error_document(problem),
         cause_of(problem["code"], problem.get("errors", ())),
     )
     page = buyer_advice(caller.request, caller.principal, checkout_id, cause=cause, short=True)
@@ -220,5 +235,5 @@ def _advised_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) ->
         result["error"]["message"] += f" {page.message}"
         result["next_step"] = advice.NO_TOKEN_ADVICE if page.can_pay else advice.NEEDS_PAYMENT
     else:
-        result["next_step"] += f" {page.message}"
+        result = amended(result, note=page.message)
     return result | {"buyer_url": page.url}

@@ -10,6 +10,7 @@ from typing import Any
 
 from orders.api.authentication import Forbidden
 from orders.api.lost import lost_in_restore
+from orders.api.mcp.advice import GET_CHECKOUT
 from orders.api.mcp.arguments import Arguments, Caller
 from orders.api.mcp.cards.guest_keys import guest_of_card
 from orders.api.mcp.cart_defaults import account_email
@@ -29,11 +30,11 @@ JOINED_CART_TOOLS = {
         "order_id",
     ),
 }
-READ_ONLY = "Only the buyer's connected assistant can change it or pay for it. Call get_checkout."
+READ_ONLY = f"Only the buyer's connected assistant can change or pay for it. Call {GET_CHECKOUT}."
 USE_WHOLE_ID = (
-    f"Pass the id exactly as a result gave it, with the part after `{SEPARATOR}`. An order's"
-    " number is not enough for a guest. This does not mean that nothing was paid: ask the buyer"
-    " before you create another checkout."
+    "This does not mean that nothing was paid: ask the buyer before you create another checkout."
+    f" Pass the id exactly as a result gave it, with the part after `{SEPARATOR}`, or the link in"
+    " the buyer's receipt. An order's number is not enough for a guest."
 )
 
 
@@ -41,7 +42,7 @@ def enter_cart(caller: Caller, tool: str, arguments: Arguments) -> tuple[Caller,
     """Return the owner of the cart whose secret is in the arguments, and those with plain ids.
 
     A connected assistant takes over the unpaid carts that it made as a guest, and keeps access to
-    the others. Any other call with credentials is returned unchanged.
+    the others. For any other call with credentials, a secret grants nothing.
 
     Raises:
         NotFound, Forbidden, and the errors of `lost_in_restore`.
@@ -50,7 +51,7 @@ def enter_cart(caller: Caller, tool: str, arguments: Arguments) -> tuple[Caller,
     name = next((name for name in ID_ARGUMENTS if name in arguments), "")
     plain_id, separator, secret = str(arguments.get(name, "")).partition(SEPARATOR)
     if not (is_guest(actor) or (separator and connection_id_of(actor))):
-        return caller, arguments
+        return caller, arguments | {name: plain_id} if separator else arguments
     # Drop the key: separate chats choose identical keys, and no guest call charges anything.
     keyless = {name: value for name, value in arguments.items() if name != "idempotency_key"}
     if not name:
@@ -60,10 +61,10 @@ def enter_cart(caller: Caller, tool: str, arguments: Arguments) -> tuple[Caller,
         claim = caller.call().claim("update_checkout", plain_id)
         join_account(claim, only_for=account_email(connection_id_of(actor)), now=caller.now)
         creator, owner = cart_actors(merchant_id, plain_id, secret)
-    if not owner:
+    if not owner and is_guest(actor):
         lost = lost_in_restore(merchant_id, [plain_id])
         raise lost or NotFound(f"No such {name.removesuffix('_id')}.", next_step=USE_WHOLE_ID)
-    if owner == actor:
+    if owner in (actor, ""):
         return caller, arguments | {name: plain_id}
     if owner != creator and JOINED_CART_TOOLS.get(tool) != name:
         raise Forbidden("This cart has joined a buyer's account.", next_step=READ_ONLY)
@@ -79,3 +80,9 @@ def with_secret(result: dict[str, Any], *, actor: str) -> dict[str, Any]:
     secret = buyer_url(checkout_id, actor=actor, base_url="").partition(SEPARATOR)[2]
     ids = {name: f"{result[name]}{SEPARATOR}{secret}" for name in ID_FIELDS if result.get(name)}
     return result | ids
+
+
+def secret_in(arguments: Arguments) -> str:
+    """Return the suffix that makes another id of the same purchase whole."""
+    whole_id = next((str(arguments[name]) for name in ID_ARGUMENTS if name in arguments), "")
+    return "".join(whole_id.partition(SEPARATOR)[1:])

@@ -17,10 +17,12 @@ from orders.api.mcp.arguments import (
 from orders.api.mcp.budgets import budgets_step
 from orders.api.mcp.cards.order_texts import order_meta
 from orders.api.mcp.checkout_results import can_complete, current_checkout
-from orders.api.mcp.order_details import DETAILS, request_step, with_requests
+from orders.api.mcp.next_steps import compose, order_step
+from orders.api.mcp.order_details import with_requests
 from orders.api.mcp.order_numbers import resolve_number
-from orders.api.mcp.order_status import status_fields, with_withdrawal
+from orders.api.mcp.order_status import possible_request, read_status, with_withdrawal
 from orders.api.mcp.prices import order_prices
+from orders.api.mcp.schemas import ORDER_STATUS
 from orders.api.mcp.shared_orders import account_url, as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.shops import shop_of
@@ -58,11 +60,15 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     )
     facts = facts_of_orders([order])[order.id]
     document |= order_prices(order) | {"_meta": order_meta(order, facts)}
-    document["number"] = order.public_number
-    requests, status = results_by_order([order])[order.id], status_fields(caller, order, facts)
+    document |= {"number": order.public_number, "checkout_id": order.checkout_id}
+    requests, (status, state) = (
+        results_by_order([order])[order.id],
+        read_status(caller, order, facts),
+    )
     current = [*requests[:1], *(result for result in requests[1:] if result.waiting_for)]
-    steps = filter(None, [warning, status["next_step"], *map(request_step, current), DETAILS])
-    result = with_requests(document, requests) | status | {"next_step": " ".join(steps)}
+    state = state._replace(requests=current, offer=possible_request(caller, order, requests))
+    next_step = compose(order_step(state), warnings=[warning], notes=[advice.DETAILS])
+    result = with_requests(document, requests) | status | {"next_step": next_step}
     return with_withdrawal(caller, order, as_shown_to(caller, order, result))
 
 
@@ -89,10 +95,10 @@ def _mandate_step(caller: Caller, mandates: list[dict[str, Any]]) -> str:
     if connection_id_of(principal.actor):
         return budgets_step(mandates, account_url(caller))
     if mandates:
-        return "Send the id of the buyer's active mandate to complete_checkout as `mandate`."
+        return "When you pay, send the id of the buyer's active mandate as `mandate`."
     if principal.requires_mandate:
         return "You cannot pay without a mandate. Ask the person you are acting for."
-    return "You have no mandate, and need none to call complete_checkout."
+    return "You have no mandate, and need none to pay."
 
 
 def get_request_status(caller: Caller, arguments: Arguments) -> dict[str, Any]:
@@ -112,9 +118,8 @@ def get_request_status(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         status = Status.CANCELED
     elif status == Status.OPEN and operation.get("status") == Operation.Status.FAILED:
         status = "payment_failed"
-        next_step = f"The last payment failed: see `checkout.operation.error`. {next_step}"
     result = {"idempotency_key": key, "status": status, "checkout_id": checkout_id}
-    names = ("order_id", "order_url", "action_url", "status_detail", "status_message")
+    names = ("order_id", "action_url", *ORDER_STATUS)
     result |= {name: checkout[name] for name in names if checkout.get(name)}
     return result | {"checkout": checkout, "next_step": next_step}
 

@@ -6,11 +6,13 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 
+from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, OrderListQuery
-from orders.api.mcp.order_details import DETAILS, EDITED, with_requests
+from orders.api.mcp.next_steps import compose
+from orders.api.mcp.order_details import with_requests
 from orders.api.mcp.order_status import order_link, status_of
 from orders.api.mcp.prices import order_prices
-from orders.api.mcp.shared_orders import UNVERIFIED, as_shown_to, shared_with
+from orders.api.mcp.shared_orders import as_shown_to, shared_with
 from orders.api.validation.inputs import validated
 from orders.base.actor_names import connection_id_of
 from orders.core import access
@@ -41,12 +43,12 @@ FIELDS = (
 LISTED = (
     "To say where an order is, give the buyer its `number`, `status_message`, tracking and"
     " `order_url`; `order_id` is only for tools. The status `to_ship` means that some or all of it"
-    " has not been sent yet. To order again, call create_checkout with only the `sku` and"
-    f" `quantity` of its items. {DETAILS} Each of `requests` has its own `status_message`."
+    f" has not been sent yet. {advice.DETAILS} Each of `requests` has its own `status_message`."
 )
+REORDER = f"Only if the buyer wants to order again, call {advice.CREATE}."
 EMPTY = (
     "You have no orders. Orders that the buyer placed without you are not listed unless they are"
-    " shared with you. To buy, call find_products."
+    f" shared with you. To buy, call {advice.call('find_products')}."
 )
 OTHERS = (
     "The buyer also has orders that you cannot see, from another assistant, an earlier connection"
@@ -54,8 +56,8 @@ OTHERS = (
 )
 SHARED = "These orders can be for different buyers. Show a buyer only their own."
 PENDING = (
-    "The payments for `pending_checkout_ids` have no order yet, but may have succeeded. Call"
-    " get_checkout for each before you buy the same again."
+    "The payments for `pending_checkout_ids` have no order yet, but may have succeeded. Before you"
+    f" buy the same again, call {advice.call('get_checkout', checkout_id='each of them')}."
 )
 MORE = "For older orders, repeat this call with `next_cursor` as `cursor`."
 
@@ -85,20 +87,19 @@ def list_orders(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         summary |= {"number": order.public_number} | status.fields | order_link(caller, order)
         summaries.append(as_shown_to(caller, order, summary))
     has_others = _has_other_orders(principal.actor, shared)
-    steps = [
-        PENDING if pending else "",
-        LISTED if orders else "" if has_others else EMPTY,
-        EDITED if any(order.store_lines for order in orders) else "",
-        UNVERIFIED if any("shared" in summary for summary in summaries) else "",
+    action = PENDING if pending else REORDER if orders else "" if has_others else EMPTY
+    warnings = [
         OTHERS if has_others else "",
+        advice.UNVERIFIED if any("shared" in summary for summary in summaries) else "",
         SHARED if orders and not connection_id_of(principal.actor) else "",
+    ]
+    notes = [
+        LISTED if orders else "",
+        advice.EDITED if any(order.store_lines for order in orders) else "",
         MORE if listed["next_cursor"] else "",
     ]
-    return listed | {
-        "data": summaries,
-        "pending_checkout_ids": pending,
-        "next_step": " ".join(filter(None, steps)),
-    }
+    next_step = compose(action, warnings=warnings, notes=notes)
+    return listed | {"data": summaries, "pending_checkout_ids": pending, "next_step": next_step}
 
 
 def _pending_checkout_ids(caller: Caller) -> list[str]:

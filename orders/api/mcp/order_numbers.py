@@ -24,8 +24,8 @@ from orders.search.references import SERIAL_WAS_SHOWN, numbered_by_store
 
 MAX_MATCHES = 20
 CHECK_NUMBER = (
-    "Check the number, and any `email`, with the buyer. You see only your own orders, so this does"
-    " not mean that nothing was paid."
+    "You see only your own orders, so this does not mean that nothing was paid. Check the number,"
+    " and any `email`, with the buyer."
 )
 ASK_FOR_EMAIL = (
     "You order for several buyers, so a number is not enough. Ask the buyer for the order's email"

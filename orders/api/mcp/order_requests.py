@@ -8,7 +8,7 @@ from typing import Any
 
 import orjson
 
-from orders.api.mcp.advice import AdvisedError
+from orders.api.mcp import advice
 from orders.api.mcp.arguments import (
     AddressChangeArguments,
     Arguments,
@@ -17,13 +17,14 @@ from orders.api.mcp.arguments import (
     ReturnArguments,
     pop_key,
 )
-from orders.api.mcp.order_details import public_request, request_step
+from orders.api.mcp.next_steps import compose, error_step, request_step
+from orders.api.mcp.order_details import public_request
 from orders.api.mcp.order_numbers import with_order_id
-from orders.api.mcp.order_status import with_withdrawal
+from orders.api.mcp.order_status import possible_request, with_withdrawal
 from orders.api.mcp.shared_orders import as_shown_to, visible_order
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.validation.inputs import StrictSerializer, validated
-from orders.core.request_results import results_of
+from orders.core.request_results import results_by_order, results_of
 from orders.core.rules.item_rules import quantities_of
 from orders.errors import Invalid
 from orders.models import OrderRequest
@@ -33,19 +34,11 @@ from orders.payments.retries.keys import KeyReused
 
 # A model may retry with a new key or none, and the merchant may have decided by then.
 RETRY_WINDOW = timedelta(minutes=10)
-REJECTED = (
-    "No request was made. Tell the buyer `message`. get_order shows the order's `requests` and what"
-    " has shipped: request_cancellation is for unshipped items, request_return for shipped ones."
-)
-CORRECT_ITEMS = "Call get_order, then send the `index` of each of its `line_items` with a quantity."
-CORRECT_ADDRESS = "Ask the buyer for the fields in `errors`, then send the whole address again."
-NEW_KEY = (
-    "Call get_order to see the order's `requests`. For another one, use a new idempotency_key."
-)
-REPEATED = (
-    "This is the earlier request for the same change, and no new one was made. A further one is"
-    " possible after the merchant's decision, from ten minutes after this one was made."
-)
+TOOLS: dict[str, str] = {
+    OrderRequest.Type.CANCEL: "request_cancellation",
+    OrderRequest.Type.RETURN: "request_return",
+    OrderRequest.Type.ADDRESS: "request_address_change",
+}
 
 
 def request_cancellation(caller: Caller, arguments: Arguments) -> dict[str, Any]:
@@ -85,11 +78,15 @@ def _request(
             now=caller.now,
         )
     except (OrderRequestError, Invalid, KeyReused) as error:
-        steps = {OrderRequestError.code: REJECTED, KeyReused.code: NEW_KEY}
-        next_step = steps.get(error.code, CORRECT_ADDRESS if new.address else CORRECT_ITEMS)
-        advice = {"next_step": next_step}
-        advice = advice if new.address else with_withdrawal(caller, order, advice)
-        raise AdvisedError(error.code, error.detail, **advice, **error.extra_fields) from error
+        step = error_step({"code": error.code, **error.extra_fields}, tool=TOOLS[request_type])
+        if isinstance(error, OrderRequestError):
+            offer = possible_request(caller, order, results_by_order([order])[order.id])
+            step = compose(advice.REJECTED, notes=[advice.OFFERS.get(offer, "")])
+        fields = {"next_step": step}
+        fields = fields if new.address else with_withdrawal(caller, order, fields)
+        raise advice.AdvisedError(
+            error.code, error.detail, **fields, **error.extra_fields
+        ) from error
     order.refresh_from_db()
     [result] = results_of([request_of(order, orjson.loads(response.body)["id"])])
     is_new = "Location" in response.headers and not response.replayed
@@ -97,7 +94,7 @@ def _request(
         "order_id": order.id,
         "checkout_id": order.checkout_id,
         "request": public_request(result),
-        "next_step": f"{request_step(result)} {'' if is_new else REPEATED}".strip(),
+        "next_step": request_step(result, is_new=is_new),
     }
     document = as_shown_to(caller, order, document)
     return document if new.address else with_withdrawal(caller, order, document)

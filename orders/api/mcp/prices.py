@@ -6,6 +6,7 @@ from typing import Any
 
 from orders.accounting.charged_prices import charged_prices
 from orders.accounting.price_rows import PriceRows, PriceSum, price_rows
+from orders.api.mcp.next_steps import amended
 from orders.api.protocols.option_amounts import option_amount
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Quote
@@ -71,7 +72,7 @@ def with_price_advice(result: dict[str, Any]) -> dict[str, Any]:
     """Point the model to `prices` where the other fields differ from them."""
     purchases = result.get("data", [result.get("checkout", result)])
     if any(purchase.get("prices", {}).get("includes_tax") for purchase in purchases):
-        return result | {"next_step": f"{result['next_step']} {AS_PAID}"}
+        return amended(result, note=AS_PAID)
     return result
 
 

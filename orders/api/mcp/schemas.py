@@ -81,7 +81,7 @@ ADDRESS_FIELDS = {
 ADDRESS = _object(
     ADDRESS_FIELDS,
     "country",
-    description="Replaces the whole address. A part gives an estimate.",
+    description="Replaces the whole address. Country and postal code give an estimate.",
 )
 ITEM = _object(
     {"sku": _text("From find_products."), "quantity": {"type": "integer", "minimum": 1}},
@@ -94,7 +94,7 @@ CART = {
     "shipping_address": ADDRESS,
     "shipping_option": _text("An `id` from `shipping_options`."),
     "discount_codes": _array(_text(), maxItems=10),
-    "locale": _text(),
+    "locale": _text("The buyer's, such as de-AT."),
 }
 PAYMENT = _object(
     {
@@ -114,7 +114,7 @@ FIND_PRODUCTS = _object(
         "min_price": {"type": "integer"},
         "max_price": {"type": "integer", "description": "Minor units: under $20 is 2000."},
         "in_stock": {"type": "boolean"},
-        "open_checkout_id": _text(),
+        "open_checkout_id": _text("The buyer's unpaid cart, if any."),
         "limit": LIMIT,
         "cursor": CURSOR,
     }
@@ -158,7 +158,7 @@ COMPLETE_CHECKOUT = _object(
     "checkout_id",
 )
 LIST_ORDERS = _object({"limit": LIMIT, "cursor": CURSOR})
-NAMED_ORDER = {"order_id": _text("Its id or number."), "email": _text("Only if asked for.")}
+NAMED_ORDER = {"order_id": _text("Its id, number or link."), "email": _text("Only if asked for.")}
 GET_ORDER = _object(NAMED_ORDER, "order_id")
 REQUEST = {
     **NAMED_ORDER,
@@ -191,6 +191,7 @@ ORDER_STATUS = {
     "status_detail": _text("The order's current state, such as to_ship, cancelled or refunded."),
     "status_message": _text("That state in words for the buyer."),
     "order_url": _text("The page where the buyer can see the order."),
+    "receipt_url": _text("Its printable receipt, once it is paid."),
 }
 NEXT_CURSOR = _nullable(_text())
 PAYMENT_HANDLERS = _array(
@@ -238,7 +239,7 @@ REQUESTS = _array({"type": "object"}, description="The buyer's requests, newest 
 ORDER = _result(
     _fields(OrderDocument)
     | ORDER_STATUS
-    | {"requests": REQUESTS, "prices": PRICES, "withdrawal_url": _text()}
+    | {"checkout_id": _text(), "requests": REQUESTS, "prices": PRICES, "withdrawal_url": _text()}
 )
 ORDER_REQUEST = _result(
     {

@@ -7,8 +7,9 @@ from typing import Any
 
 import orjson
 
-from orders.api.mcp.advice import NEEDS_REVIEW_ON_PAGE, error_document
+from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller
+from orders.api.mcp.next_steps import compose, error_document
 from orders.api.mcp.shared_orders import sharing_advice
 from orders.api.mcp_server.jsonrpc import SERVER_ERROR, RpcError
 from orders.api.mcp_server.servers import ToolCall, ToolResult
@@ -16,7 +17,6 @@ from orders.api.oauth.tokens import challenge
 from orders.api.protocols.shops import shop_of
 from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.base.actor_names import connection_id_of, is_guest
-from orders.core.access import Principal
 from orders.errors import Unauthenticated
 
 # These clients start OAuth for a tool's result, and not for a 401.
@@ -26,31 +26,30 @@ CONNECT = (
     "Ask the buyer to connect their account, then call the tool again. For an earlier order, they"
     " sign in with its email and choose to share their orders."
 )
-AS_GUEST = "You are a guest: keep each `checkout_id` whole, because nothing else finds its cart."
+AS_GUEST = f"You are a guest. {advice.KEEP_ID}"
 INVITATION = (
     "If the buyer asks about an earlier order, call sign_in, then list_orders. If they want you to"
     " buy again later, call sign_in before you create a checkout."
 )
 FOR_EARLIER_ORDER = (
-    "For an earlier order, call sign_in. The buyer signs in with the order's email, and chooses to"
-    " share their orders."
+    f"To read an earlier order here, call {advice.call('sign_in')}. The buyer signs in with the"
+    " order's email, and chooses to share their orders."
 )
 NO_SIGN_IN = (
     "You cannot look up an order from another chat. The buyer can open the link at which they paid,"
-    " or contact the shop: call get_shop_info."
+    f" or contact the shop: call {advice.call('get_shop_info')}."
 )
 ORDER_TOOLS = ("get_order", "request_cancellation", "request_return", "request_address_change")
-CAN_SIGN_IN = "If the buyer wants you to buy again later, call sign_in before they pay."
 EARLIER_CARTS = (
-    "Carts that you made as a guest may be paid. Before you buy the same again, call get_checkout"
-    " with their whole `checkout_id`. That adds an unpaid one to the account."
+    "Carts that you made as a guest may be paid. Before you buy the same again, read each by its"
+    " whole `checkout_id`. That adds an unpaid one to the account."
 )
 
 
 def sign_in(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     """A guest gets `ask_to_sign_in` instead, and its client repeats the call afterwards."""
-    sharing = sharing_advice(caller) or "list_orders has the earlier orders of their email."
-    return {"signed_in": True, "next_step": f"The buyer is signed in. {EARLIER_CARTS} {sharing}"}
+    sharing = sharing_advice(caller) or "list_orders shows the earlier orders of their email."
+    return {"signed_in": True, "next_step": f"{EARLIER_CARTS} The buyer is signed in. {sharing}"}
 
 
 def ask_to_sign_in(call: ToolCall, merchant_id: str) -> ToolResult:
@@ -70,22 +69,14 @@ def ask_to_sign_in(call: ToolCall, merchant_id: str) -> ToolResult:
     )
 
 
-def earlier_orders_note(tool: str, result: dict[str, Any], *, sender: Caller) -> str:
-    """Return how the caller gets to see the orders that it did not place."""
-    principal, code = sender.principal, result.get("error", {}).get("code")
-    if not (tool == "list_orders" or (tool in ORDER_TOOLS and code == "not_found")):
-        return ""
-    if is_guest(principal.actor):
-        return FOR_EARLIER_ORDER if is_sign_in_enabled(principal.merchant_id) else NO_SIGN_IN
-    return sharing_advice(sender) if connection_id_of(principal.actor) else ""
-
-
-def account_note(tool: str, result: dict[str, Any], *, sender: Principal) -> str:
-    """Return the sign-in advice to append to a next step."""
-    is_open = "payment_handlers" in result and result["next_step"] != NEEDS_REVIEW_ON_PAGE
-    if is_guest(sender.actor):
-        return CAN_SIGN_IN if is_open and is_sign_in_enabled(sender.merchant_id) else ""
-    if not connection_id_of(sender.actor):
-        return ""
-    may_miss = tool == "list_orders" or result.get("error", {}).get("code") == "not_found"
-    return EARLIER_CARTS if may_miss and shop_of(sender.merchant_id).accepts_guests else ""
+def step_for_unseen(caller: Caller, tool: str, step: str, *, is_link: bool) -> str:
+    """Add how to reach the purchases that the caller cannot see, without saying if any exist."""
+    actor, merchant_id = caller.principal.actor, caller.principal.merchant_id
+    was_guest = connection_id_of(actor) and shop_of(merchant_id).accepts_guests
+    wants_order, remedy = is_link or tool in (*ORDER_TOOLS, "list_orders"), ""
+    if wants_order and is_guest(actor):
+        remedy = FOR_EARLIER_ORDER if is_sign_in_enabled(merchant_id) else NO_SIGN_IN
+    elif wants_order and connection_id_of(actor):
+        remedy = sharing_advice(caller)
+    warnings = [EARLIER_CARTS if was_guest else ""]
+    return compose(advice.OPEN_LINK if is_link else step, warnings=warnings, notes=[remedy])

@@ -38,7 +38,8 @@ def test_every_entry_point_explains_the_remainder_of_a_voucher(shop):
     assert [(m["code"], m["message"]) for m in rest["messages"]] == [("total_not_chargeable", TEXT)]
     assert (acp["status"], acp["messages"][0]["content"]) == ("not_ready_for_payment", TEXT)
     assert (ucp["status"], ucp["messages"][0]["content"]) == ("incomplete", TEXT)
-    assert Model(shop).call("get_checkout", checkout_id=rest["id"])["next_step"] == advice.NOT_READY
+    next_step = Model(shop).call("get_checkout", checkout_id=rest["id"])["next_step"]
+    assert (next_step.startswith(advice.NOT_READY), "`buyer_url`" in next_step) == (True, False)
     assert TEXT in tab.go(rest["buyer_url"])
     assert not tab.can_pay
     for mugs in (1, 3):  # free, and above the minimum

@@ -9,7 +9,7 @@ from orders.api.mcp.tools import TOOLS
 from orders.api.protocols import caches
 from orders.buyers import budgets
 from orders.models import AgentSettings, ShippingOption
-from tests.protocols.models import Model, StrictModel, code_of
+from tests.protocols.models import Model, StrictModel, code_of, suggested_call
 from tests.support.buyers.budgets import SAVED, Assistant, stocked
 from tests.support.buyers.buyer import ADDRESS, EMAIL
 from tests.support.shops.stores import items
@@ -141,7 +141,7 @@ def test_a_repeat_purchase_must_reference_the_latest_purchase(assistant, model):
     assert code_of(rejected) == "repeated_purchase"
     for result in (second, model.call("get_checkout", checkout_id=second["id"]), rejected):
         assert first["id"] in result["next_step"]
-        assert "`repeat_of`" in result["next_step"]
+        assert "repeat_of" in suggested_call(result).arguments
     intended = pay(model, second, repeat_of=first["id"])
     assert code_of(pay(model, cart(model, 1), repeat_of=first["id"])) == "repeated_purchase"
     assert pay(model, second)["order_id"] == intended["order_id"] != order_id
@@ -172,7 +172,7 @@ def test_a_late_settlement_does_not_renew_a_used_repeat_of(assistant, model, str
 def test_recovers_from_an_invented_email_and_token(assistant, model):
     assistant.grant()
     checkout = cart(model, buyer={"email": "user@example.com"})
-    assert '["buyer"] as `remove`' in checkout["next_step"]
+    assert 'remove=["buyer"]' in checkout["next_step"]
     assert code_of(model.complete(checkout["id"], None, "pm_invented")) == "payment_method_unknown"
 
     corrected = model.call("update_checkout", checkout_id=checkout["id"], remove=["buyer"])

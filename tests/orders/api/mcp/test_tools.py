@@ -17,7 +17,7 @@ from orders.api.validation import cart_inputs, checkout_inputs
 from orders.models import ApiKey, CheckoutSession, Product
 from orders.payments.retries import keyless
 from tests.protocols.mcp import Mcp
-from tests.protocols.models import Model, code_of
+from tests.protocols.models import Model, code_of, suggested_call
 from tests.protocols.ucp import stock_shop
 from tests.support.database.threads import at_once
 from tests.support.shops.shop import new_key
@@ -97,7 +97,8 @@ class TestPurchase:
     def test_prompts_for_an_address_and_a_shipping_option(self, acme):
         options, model = stock_shop(acme), Model(acme)
         checkout = model.call("create_checkout", line_items=items(MUG=2), shipping_option=None)
-        assert checkout["next_step"] == f"{advice.NOT_READY} {advice.NO_TOKEN_ADVICE}"
+        assert checkout["next_step"].startswith(advice.NOT_READY)
+        assert list(suggested_call(checkout).arguments) == ["checkout_id", "shipping_address"]
         assert code_of(model.complete(checkout["id"], "key")) == "checkout_not_ready"
 
         ready = model.call(
