@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
+from orders.api.mcp.advice import CREATE
 from orders.api.mcp.arguments import Arguments, Caller, ProductQuery
 from orders.api.mcp.cards.picture_hosts import cache_origins
 from orders.api.protocols.products import product_page
@@ -14,9 +15,9 @@ from orders.models import Merchant
 
 PRICES = ("min_price", "max_price")
 PRICE_PHRASE = re.compile(r"[$€£¥]|\b(under|below|over|above|than|up to) \d", re.IGNORECASE)
-BUY = "To buy, call create_checkout with each product's `sku` and a quantity."
+BUY = f"To buy, call {CREATE}."
 NEAR = "These products only resemble `q`. Check with the buyer that one is what they meant."
-NOTHING = "Nothing matches. Call find_products with fewer words, or without arguments."
+NOTHING = "Nothing matches. Repeat this call with fewer words, or without arguments."
 NOTHING_FILTERED = "Nothing matches. Keep the buyer's limits, and use fewer words or no `q`."
 MORE = "For more products, repeat this call with `next_cursor` as `cursor`."
 
