@@ -81,7 +81,7 @@ ADDRESS_FIELDS = {
 ADDRESS = _object(
     ADDRESS_FIELDS,
     "country",
-    description="Replaces the whole address. Country and postal code give an estimate.",
+    description="The whole address, or a part for an estimate.",
 )
 ITEM = _object(
     {"sku": _text("From find_products."), "quantity": {"type": "integer", "minimum": 1}},
@@ -149,8 +149,7 @@ COMPLETE_CHECKOUT = _object(
         },
         "mandate": _text("A mandate's id, from get_mandate. Not for saved."),
         "repeat_of": _text(
-            "Only if the buyer knows of a recent purchase of the same items, and wants them again:"
-            " the `repeat_of` that a result gave you."
+            "From a result, and only if the buyer knows of that purchase and wants it again."
         ),
         "buyer": BUYER,
         "idempotency_key": KEY,
