@@ -25,7 +25,7 @@ MOVED = {
     "payment-methods.md": "providers/overview.md",
     "performance.md": "contributors/performance.md",
     "providers.md": "providers/overview.md",
-    "python-client.md": "agents/python.md",
+    "python-client.md": "agents/python-client.md",
     "python.md": "reference/python.md",
     "rate-limits.md": "operators/rate-limits.md",
     "reports.md": "merchants/reports.md",

@@ -20,7 +20,7 @@ from tests.support.shops.shop import BASKET
 
 pytestmark = pytest.mark.slow
 
-PURCHASE, OUTCOMES, OTHER_ROUTES, *_ = examples("docs/agents/python.md")
+PURCHASE, OUTCOMES, OTHER_ROUTES, *_ = examples("docs/agents/python-client.md")
 
 
 @pytest.fixture
@@ -35,7 +35,7 @@ def execute(code, **names):
 
 
 @pytest.mark.parametrize(
-    ("page", "books"), [("README.md", (1, 0)), ("docs/agents/python.md", (1, 1))]
+    ("page", "books"), [("README.md", (1, 0)), ("docs/agents/python-client.md", (1, 1))]
 )
 def test_the_first_example_can_run_twice(acme, web, page, books):
     stock_shop(acme, ships=False)
@@ -67,14 +67,14 @@ def test_the_buyer_is_told_the_outcome(acme, stripe, clock, token, authenticates
         clock.meanwhile = [lambda: stripe.authenticate(acme.operations()[0]["reference"])]
 
     names = {"checkout": acme.checkout(), "token": token, "tell_buyer": messages.append}
-    execute(OUTCOMES, sarvex=connect(acme), **names)
+    execute(OUTCOMES, client=connect(acme), **names)
 
     assert message in messages[-1]
 
 
 @pytest.mark.filterwarnings("ignore::ResourceWarning")  # the first loop ends without `close_async`
 def test_other_routes_work_and_one_client_serves_two_event_loops(acme, sarvex):
-    capture_all = execute(OTHER_ROUTES, sarvex=sarvex)["capture_all"]
+    capture_all = execute(OTHER_ROUTES, client=sarvex)["capture_all"]
 
     async def capture_and_close():
         async with sarvex:
@@ -121,10 +121,10 @@ def test_async_calls_retry_and_resume_side_by_side(acme, web, stripe):
 @pytest.mark.extended
 def test_a_type_checker_knows_the_arguments_and_fields(tmp_path):
     mistakes = [
-        'sarvex.orders.refund("o1", amount=500)',
-        'sarvex.orders.refund("o1", reference="a", amuont=500)',
+        'client.orders.refund("o1", amount=500)',
+        'client.orders.refund("o1", reference="a", amuont=500)',
         "order.amount_totl",
-        'sarvex.orders.retrieve_async("o1").status',
+        'client.orders.retrieve_async("o1").status',
     ]
     (tmp_path / "shop.py").write_text("\n".join([PURCHASE, *mistakes]))
 

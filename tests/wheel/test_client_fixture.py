@@ -19,7 +19,7 @@ def test_runs_an_integrators_test_without_touching_their_database(installations)
         "DATABASE_URL": "postgresql://integrator@127.0.0.1:1/production",
     }
     with short_folder() as folder:
-        for code in examples("docs/agents/python.md"):
+        for code in examples("docs/agents/python-client.md"):
             if code.startswith("# "):
                 (folder / code.split()[1]).write_text(code)
 

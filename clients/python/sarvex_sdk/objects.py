@@ -72,6 +72,9 @@ class Order(_Resource):
     status: str
     currency: str
     line_items: list[SarvexObject]
+    shipping_amount: int
+    tax_amount: int
+    discount_amount: int
     amount_total: int
     amount_captured: int
     amount_refunded: int

@@ -27,6 +27,7 @@ class CreateCheckout(UpdateCheckout, total=False):
     expires_in: int
     metadata: Mapping[str, str]
     provider_customers: Mapping[str, str]
+    success_url: str
 
 
 class Pay(TypedDict, total=False):

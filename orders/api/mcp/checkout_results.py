@@ -9,6 +9,7 @@ from orders.api.authentication import OPERATOR
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Caller
 from orders.api.mcp.budgets import budget_for
+from orders.api.mcp.cards.cart_meta import has_page
 from orders.api.mcp.next_steps import OpenCart, cart_step, payment_step
 from orders.api.mcp.order_status import status_fields
 from orders.api.mcp.prices import order_prices, with_prices
@@ -100,13 +101,11 @@ def _open_cart(caller: Caller, checkout: dict[str, Any], shop: Shop) -> OpenCart
     can_change = principal.role != OPERATOR and caller.guest in ("", principal.actor)
     fields = [message["field"] for message in messages if message["type"] == "error"]
     is_free = not (fields or checkout["amount_total"])
-    page_can_fix = all(field.startswith(("shipping_", "buyer.")) for field in fields)
-    has_page = page_can_fix and checkout["buyer_url"] and (is_free or shop.accepts_buyer_payments)
     fees = advice.FEES_WITH_TAX if checkout.get("prices", {}).get("includes_tax") else advice.FEES
     return OpenCart(
         can_change=can_change,
         can_complete=can_change and can_complete(shop, principal.actor),
-        has_page=bool(has_page),
+        has_page=has_page(checkout),
         is_free=is_free,
         error_fields=fields,
         lacks_address="shipping_address" in fields and not checkout["shipping_address"],

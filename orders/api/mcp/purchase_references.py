@@ -11,6 +11,7 @@ from typing import Any
 
 from idempotency.responses import Claim
 from orders.api.mcp.arguments import MAX_KEY_LENGTH, Caller
+from orders.api.mcp.next_steps import amended
 from orders.errors import invalid
 from orders.models import CheckoutSession
 
@@ -44,5 +45,5 @@ def as_resumed(checkout: dict[str, Any]) -> dict[str, Any]:
     if checkout["status"] in (Status.CANCELED, Status.EXPIRED):
         return checkout | {"next_step": CLOSED}
     if checkout["status"] == Status.OPEN:
-        return checkout | {"next_step": f"{UNCHANGED} {checkout['next_step']}"}
+        return amended(checkout, warning=UNCHANGED)
     return checkout

@@ -66,7 +66,7 @@ class TestDocument:
             ("connectors.md", "providers/writing-a-handler.md"),
             ("back-office.md", "merchants/ui.md"),
             ("pages.md", "merchants/ui.md"),
-            ("python-client.md", "agents/python.md"),
+            ("python-client.md", "agents/python-client.md"),
             ("payment-methods.md", "providers/overview.md"),
             ("decisions/0080-what-an-absence-proves.md", "decisions/0080-proof-of-absence.md"),
             ("decisions/0072-doors.md", "decisions/README.md"),

@@ -33,7 +33,7 @@ class TestTheGuide:
         while publish_events():
             pass
         names: dict[str, Any] = {
-            "sarvex": connect(acme),
+            "client": connect(acme),
             "SECRET": new_webhook_secret(),
             "store_once": stored_events.setdefault,
         }
