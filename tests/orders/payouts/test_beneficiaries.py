@@ -116,7 +116,7 @@ class TestExistingAccount:
         ("fields", "field"),
         [
             ({"destination": "ada@example.com"}, "destination"),
-            ({"destination": ""}, "destination"),
+            ({"destination": " "}, "destination"),
             ({"destination": "acct_1", "email": "ada@example.com"}, "email"),
             ({"handler": "adyen", "destination": "x"}, "handler"),
             ({"handler": "paypal"}, "destination"),
