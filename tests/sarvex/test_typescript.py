@@ -78,9 +78,13 @@ def proxy(web, faults):
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self):
-            body = self.rfile.read(int(self.headers["Content-Length"]))
-            response = requests.post(
-                web + self.path, data=body, headers=dict(self.headers), timeout=TEST_TIMEOUT
+            body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+            response = requests.request(
+                self.command,
+                web + self.path,
+                data=body,
+                headers=dict(self.headers),
+                timeout=TEST_TIMEOUT,
             )
             status, content = response.status_code, response.content
             content_type = response.headers["Content-Type"]
@@ -92,6 +96,9 @@ def proxy(web, faults):
             self.send_header("Content-Type", content_type)
             self.end_headers()
             self.wfile.write(content)
+
+        def do_GET(self):
+            self.do_POST()
 
     with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
         Thread(target=server.serve_forever, daemon=True).start()
@@ -142,7 +149,13 @@ class TestTheExample:
 
         assert (declined.returncode, declined.stdout) == (1, "")
         assert "payment_declined" in declined.stderr
-        assert_paid_once(acme, buy())
+        assert_paid_once(acme, buy(), buy("pm_card_chargeDeclined"))
+
+    def test_reports_no_decline_while_another_card_may_pay(self, acme, buy):
+        buy("pm_card_chargeDeclined")
+        buy("pm_card_threeDSecure2Required")
+
+        assert "StillUnknown" in buy("pm_card_chargeDeclined").stderr
 
     def test_hands_over_3d_secure_and_resumes(self, acme, stripe, buy):
         first = buy("pm_card_threeDSecure2Required")
@@ -158,10 +171,17 @@ class TestTheExample:
         buy()
         acme.order_action(acme.orders()[0]["order_id"], "refund")
 
-        result = buy("pm_card_mastercard")
+        for result in (buy(), buy("pm_card_mastercard")):
+            assert (result.returncode, result.stdout) == (1, "")
+            assert "refunded" in result.stderr
+
+    def test_does_not_take_another_checkouts_order_for_its_own(self, acme, buy):
+        acme.bought(metadata={"merchant_order_id": "order-1001"})
+
+        result = buy()
 
         assert (result.returncode, result.stdout) == (1, "")
-        assert "refunded" in result.stderr
+        assert "merchant_order_already_paid" in result.stderr
 
     def test_gives_up_at_its_deadline_and_a_rerun_finds_the_order(self, acme, web, project, buy):
         source = (project / "buy.mjs").read_text()
