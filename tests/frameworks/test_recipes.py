@@ -5,6 +5,7 @@ import signal
 
 import pytest
 
+from orders.models import Operation
 from tests.frameworks.programs import LOCK, PAGE
 from tests.frameworks.proxy import cut, drop, error_page
 
@@ -96,6 +97,16 @@ def test_the_last_line_reports_a_purchase_that_is_not_paid(program, acme, stripe
     assert declined.stdout.splitlines()[-1].strip() == "payment_failed", declined
     assert challenged.stdout.splitlines()[-1].startswith("requires_action http"), challenged
     assert stripe.summary(acme.account).charges == 0
+
+
+@pytest.mark.sample("genai")
+def test_the_last_line_does_not_invite_a_second_payment_after_a_late_charge(program, acme):
+    program.run(DECLINED[0])
+    Operation.objects.filter(merchant=acme.id).update(contradicted_by=f"pi_{acme.id}")
+
+    rerun = program.run(DECLINED[0])
+
+    assert rerun.stdout.splitlines()[-1].strip() == "pending", rerun
 
 
 def test_the_page_names_the_locked_versions():

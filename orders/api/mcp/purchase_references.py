@@ -22,6 +22,10 @@ REFERENCE = re.compile(f"[ -~]{{1,{MAX_KEY_LENGTH}}}")
 UNCHANGED = (
     "This purchase already had a checkout, so this call changed nothing. Check its contents."
 )
+NOTHING_NEW = (
+    "This purchase already had a payment, so this call ordered nothing. Only its `line_items`"
+    " count: if the buyer wants anything else, tell them that it was not bought."
+)
 CLOSED = "This purchase's checkout is closed, and it cannot have another. Tell the buyer."
 
 
@@ -44,6 +48,5 @@ def as_resumed(checkout: dict[str, Any]) -> dict[str, Any]:
         return checkout
     if checkout["status"] in (Status.CANCELED, Status.EXPIRED):
         return checkout | {"next_step": CLOSED}
-    if checkout["status"] == Status.OPEN:
-        return amended(checkout, warning=UNCHANGED)
-    return checkout
+    is_open = checkout["status"] == Status.OPEN
+    return amended(checkout, warning=UNCHANGED if is_open else NOTHING_NEW)

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 from django.utils import timezone
 
-from orders.api.mcp.purchase_references import UNCHANGED
+from orders.api.mcp.purchase_references import NOTHING_NEW, UNCHANGED
 from orders.models import CheckoutSession
 from tests.idempotency.rows import backdate_responses
 from tests.protocols.guests import Chat, open_to_guests
@@ -35,6 +35,7 @@ def test_a_rerun_with_other_arguments_and_keys_gets_the_paid_checkout(shop, stri
     cart = rerun.call("create_checkout", line_items=items(MUG=3), idempotency_key="c")
 
     assert (cart["status"], cart["order_id"]) == ("completed", order_id)
+    assert cart["next_step"].startswith(NOTHING_NEW)
     assert rerun.complete(cart["checkout_id"], "d")["order_id"] == order_id
     assert rerun.call("get_request_status", idempotency_key="task-1")["order_id"] == order_id
     assert stripe.summary(shop.account).charges == 1
