@@ -159,6 +159,17 @@ class TestADecline:
         assert (error.code, charges(acme)) == ("amount_changed", 0)
 
 
+def test_a_stores_new_price_is_paid_only_after_an_update(acme):
+    product, checkouts = add_product(acme), connect(acme, "agent").checkouts
+    cart = checkouts.create(reference="errand", line_items=items(MUG=1))
+    connect(acme).request("POST", f"products/{product.sku}", {"unit_amount": 1700}, reference="a")
+    raised(ConflictError, checkouts.pay, cart, reference="errand", payment=card())
+
+    cart = checkouts.update(cart.id, reference="errand-reprice")
+
+    assert checkouts.pay(cart, reference="errand", payment=card()).amount_captured == 1700
+
+
 class TestAChallenge:
     @pytest.fixture
     def challenge(self, acme, clock):

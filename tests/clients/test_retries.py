@@ -138,6 +138,7 @@ def test_keys_stay_the_same_in_every_version(reference, key):
         lambda client: client.orders.refund("o1", reference="return-1", amount=Decimal("5.00")),
         lambda client: client.checkouts.pay("cs_1", reference=" "),
         lambda client: client.request("POST", "orders/o1/refund", {}),
+        lambda client: list(client.list("orders?status=refunded")),
         lambda _: SarvexClient(**OPTIONS | {"api_key": None}),
         lambda _: SarvexClient(**OPTIONS | {"base_url": "pay.example.com"}),
     ],

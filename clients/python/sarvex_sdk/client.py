@@ -80,6 +80,8 @@ class Service:
         self.transport, self.root = transport, root
 
     def _path(self, path: str) -> str:
+        if "?" in path:  # httpx would replace it with the parameters
+            raise ValueError("Pass filters as parameters, not in the path.")
         return (path if path.startswith("/") else f"{self.root}/{path}").rstrip("/")
 
     def _post(
