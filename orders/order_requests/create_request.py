@@ -16,7 +16,7 @@ from orders.accounting.line_items import line_name
 from orders.accounting.order_units import units_of
 from orders.accounting.replacements import exchanged_units
 from orders.base.actor_names import connection_id_of
-from orders.base.geography.addresses import store_address
+from orders.base.geography.addresses import store_address, with_company
 from orders.core.api_objects.request_documents import request_document
 from orders.core.audit_entries import Origin
 from orders.core.buyers.address_books import buyers_of, read_book
@@ -136,7 +136,8 @@ def _with_recipient(order: Order, address: Mapping[str, str]) -> dict[str, str]:
     current, new = order.shipping_address or {}, store_address(address)
     if new.get("name") not in (None, current.get("name") or order.buyer.get("name")):
         return new
-    return {name: current[name] for name in ("name", "phone") if name in current} | new
+    kept = {name: current[name] for name in ("name", "phone") if name in current}
+    return kept | with_company(new, current)
 
 
 def _is_approved(order: Order, new: NewRequest, actor: str) -> bool:

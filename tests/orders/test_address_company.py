@@ -98,6 +98,18 @@ def test_stays_when_the_buyer_changes_the_street_before_and_after_paying(acme, s
     ]
 
 
+@pytest.mark.parametrize(
+    ("changes", "company"), [({"line2": "Floor 3"}, COMPANY), ({"line1": "9 Elm St"}, None)]
+)
+def test_stays_with_its_building_for_a_client_that_omits_it(acme, stripe, changes, company):
+    order_id, address = acme.bought(shipping_address=OFFICE), ADDRESS | changes
+
+    request = send_request(acme, order_id, type="address", shipping_address=address).json()
+    acme.order_action(order_id, "shipping", {"shipping_address": address})
+
+    assert request["shipping_address"].get("company") == company_of(acme, order_id) == company
+
+
 def test_another_one_needs_the_buyers_confirmation(acme, stripe):
     order_id = acme.bought(shipping_address=OFFICE)
     address = OFFICE | {"company": "Rival Ltd"}

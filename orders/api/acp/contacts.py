@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from orders.base.geography.addresses import line2_without_company
 from orders.base.geography.countries import country_code
 
 Fields = dict[str, Any]
@@ -30,7 +31,10 @@ def render_buyer(native: Fields, sent: Fields | None) -> Fields | None:
 
 
 def native_address(details: Fields) -> Fields | None:
-    """Return the address in `fulfillment_details`."""
+    """Return the address in `fulfillment_details`.
+
+    The company also starts the second line, where released programs and most providers read it.
+    """
     if not (address := details.get("address")):
         return None
     return {
@@ -39,7 +43,7 @@ def native_address(details: Fields) -> Fields | None:
         **_filled(
             name=address["name"] or details.get("name"),
             company=address.get("company"),
-            line2=address.get("line_two"),
+            line2=_join(", ", address.get("company"), address.get("line_two")),
             city=address["city"],
             state=address["state"],
             postal_code=address["postal_code"],
@@ -56,7 +60,7 @@ def render_details(native: Fields | None, sent: Fields | None) -> Fields:
         return {}
     address = {
         "line_one": native["line1"],
-        **_filled(company=native.get("company"), line_two=native.get("line2")),
+        **_filled(company=native.get("company"), line_two=line2_without_company(native)),
         **{key: native.get(key, "") for key in ("name", "city", "state", "country", "postal_code")},
     }
     return _filled(name=native.get("name"), phone_number=native.get("phone")) | {"address": address}

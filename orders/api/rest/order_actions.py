@@ -34,6 +34,7 @@ from orders.api.validation.order_inputs import (
     ShipInput,
     ShippingInput,
 )
+from orders.base.geography.addresses import with_company
 from orders.core import access
 from orders.core.rules.fee_rules import with_fees
 from orders.core.rules.item_rules import ItemChoice, quantities_of
@@ -142,7 +143,11 @@ class UpdateShipping(OrderActionEndpoint):
     route, serializer_class, requires_body = "update_shipping", ShippingInput, True
 
     def perform(self, request: OrderActionRequest) -> ActionResponse:
-        return update_shipping(claim=request.claim, changes=request.fields, now=request.now)
+        changes = request.fields
+        if "shipping_address" in changes and "company" not in self.body["shipping_address"]:
+            address = with_company(changes["shipping_address"], request.order.shipping_address)
+            changes = changes | {"shipping_address": address}
+        return update_shipping(claim=request.claim, changes=changes, now=request.now)
 
 
 @extend_schema_view(post=extend_schema(**schemas.CAPTURE_ORDER))

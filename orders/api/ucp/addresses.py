@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from orders.base.geography.addresses import place_of
 from orders.base.geography.countries import country_code
 
 MAX_LENGTHS = {
@@ -39,13 +38,6 @@ def native_address(destination: Mapping[str, str]) -> dict[str, str]:
         address["country"] = country
     if name := full_name(destination):
         address["name"] = name
-    return address
-
-
-def with_company(address: dict[str, str], current: Mapping[str, str] | None) -> dict[str, str]:
-    """UCP has no company, so the current address's stays for as long as its place does."""
-    if current and "company" in current and place_of(current) == place_of(address):
-        return address | {"company": current["company"]}
     return address
 
 

@@ -14,6 +14,7 @@ from orders.api.ucp.errors import ProtocolError
 from orders.api.ucp.fields import Field
 from orders.api.ucp.fulfillment import Shipping, read_shipping, shipping_of
 from orders.api.validation.cart_inputs import MAX_ITEMS
+from orders.base.geography.addresses import with_company
 from orders.base.locales import supported_locale
 from orders.models import CheckoutSession, Merchant, ShippingOption, TaxRate
 
@@ -42,7 +43,7 @@ def read_cart(body: Any, *, merchant_id: str, current: CheckoutSession | None) -
         root, merchant_id, shipping_of(current) if current else Shipping()
     )
     if current and (address := delivery["shipping_address"]):
-        delivery["shipping_address"] = addresses.with_company(address, current.shipping_address)
+        delivery["shipping_address"] = with_company(address, current.shipping_address)
     return _request(fields | delivery, kept, shipping)
 
 

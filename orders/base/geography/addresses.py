@@ -129,7 +129,7 @@ def wrong_fields(address: Mapping[str, str]) -> list[str]:
 
 def address_lines(address: Mapping[str, str] | None) -> list[str]:
     """Return the postal fields in the country's layout, and its name in the active language."""
-    fields = _filled(address or {})
+    fields = _filled({**(address or {}), "line2": line2_without_company(address or {})})
     code = fields.get("country", "")
     country = countries().get(country_code(code) or "")
     layout = _layout(country, fields)
@@ -145,6 +145,20 @@ def address_lines(address: Mapping[str, str] | None) -> list[str]:
     names = formats.territories if (formats := active_formats()) else {}
     lines.append(names.get(country_code(code) or "", country.name) if country else code)
     return [line for line in "\n".join(lines).split("\n") if line]
+
+
+def line2_without_company(address: Mapping[str, str]) -> str:
+    """An address from ACP repeats its company at the start of `line2`."""
+    line2, company = address.get("line2") or "", address.get("company")
+    return "" if line2 == company else line2.removeprefix(f"{company}, " if company else "")
+
+
+def with_company(address: dict[str, str], current: Mapping[str, str] | None) -> dict[str, str]:
+    """Keep the current company for a client that omits it, unless the building changes."""
+    if not current or "company" in address or "company" not in current:
+        return address
+    old, new = (place_of({**fields, "line2": ""}) for fields in (current, address))
+    return address | {"company": current["company"]} if old == new else address
 
 
 def _filled(address: Mapping[str, str]) -> dict[str, str]:

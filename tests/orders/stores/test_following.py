@@ -132,13 +132,23 @@ class TestAnAddressInWooCommerce:
         sync(order_id)
         assert woo.orders()[0]["shipping"]["address_1"] == "1 Market St"
 
+    def test_is_corrected_beside_a_company_that_only_the_shop_knows(self, shop, woo):
+        order_id = buy(shop)
+        woo.edit_order(sync(order_id).stored_id, shipping={"company": "Mill Ltd"})
+
+        do(shop, order_id, "shipping", shipping_address=MOVED)
+        sync(order_id)
+
+        shipping = woo.orders()[0]["shipping"]
+        assert (shipping["address_1"], shipping["company"]) == ("9 Elm St", "Mill Ltd")
+
     def test_has_a_company_that_either_side_can_change(self, shop, woo):
         checkout = open_cart(shop, buyer=BUYER, shipping_address=ADDRESS | {"company": "Mill Ltd"})
         order_id = shop.complete(checkout, new_key()).json()["order_id"]
         stored_id = sync(order_id).stored_id
         assert woo.orders()[0]["shipping"]["company"] == "Mill Ltd"
 
-        do(shop, order_id, "shipping", shipping_address=ADDRESS)
+        do(shop, order_id, "shipping", shipping_address=ADDRESS | {"company": None})
         sync(order_id)
         assert woo.orders()[0]["shipping"]["company"] == ""
 

@@ -32,7 +32,10 @@ def new_address(
         return {}
     if record["status"] in copies.STATUSES and not correction.is_after_shipping:
         return {}
-    return _fields(client, order, correction.address)
+    fields = _fields(client, order, correction.address)
+    if not any("company" in (old or {}) for old in (*correction.earlier, correction.address)):
+        del fields["company"]  # one that only the shop has stays
+    return fields
 
 
 def address_update(
@@ -51,6 +54,8 @@ def address_update(
     if not (changes and correction):
         return {}
     theirs, known = recipient_of(record["shipping"]), (*correction.earlier, correction.address)
+    if "company" not in address:
+        theirs.pop("company", None)
     # An order that was created with a corrected address still got the state that was quoted.
     is_as_created = any(not _changed_fields(shipping_fields(order, old), record) for old in known)
     if not is_as_created and all(edited_fields(client, order, old or {}, theirs) for old in known):
@@ -95,7 +100,7 @@ def _changed_fields(address: Mapping[str, str], record: Record) -> list[str]:
 def _format_address(address: Mapping[str, str]) -> str:
     name = f"{address['first_name']} {address['last_name']}".strip()
     names = ("company", "address_1", "address_2", "city", "state", "postcode", "country", "phone")
-    return ", ".join(filter(None, (name, *(address[name] for name in names))))
+    return ", ".join(filter(None, (name, *map(address.get, names))))
 
 
 def _meta(values: Mapping[str, str]) -> Record:

@@ -6,6 +6,7 @@ import pytest
 import time_machine
 from django.utils import timezone
 
+from orders.base.geography.addresses import address_lines
 from orders.models import AgentSettings, Merchant, Product, Store
 from orders.stores.connect import set_store
 from tests.orders.api.acp.shops import add_code, add_shipping, charges, error, state, totals
@@ -80,7 +81,8 @@ class TestSession:
         order = acme.order(paid["order"]["id"])
         assert order["buyer"] == {"email": "ada@example.com", "name": "Ada Byron"}
         assert order["shipping_address"]["company"] == "Mill Ltd"
-        assert "line2" not in order["shipping_address"]
+        assert order["shipping_address"]["line2"] == "Mill Ltd"
+        assert address_lines(order["shipping_address"]).count("Mill Ltd") == 1
         assert order["shipping_address"]["phone"] == "+15035550100"
         assert order["metadata"] == {"chat": "c1"}
 
