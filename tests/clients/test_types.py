@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from unittest.mock import create_autospec
+
 import pytest
 
 from sarvex_sdk import objects, params
+from sarvex_sdk.client import Orders
 
 
 @pytest.fixture
@@ -34,3 +37,11 @@ def test_every_declared_field_exists(fields):
         objects.Event: "Event",
     }.items():
         assert declared.__annotations__.keys() <= fields(name)
+
+
+def test_a_mock_takes_the_arguments_of_the_method():
+    orders = create_autospec(Orders, instance=True)
+
+    orders.refund("o1", reference="return-1", amount=500)
+    with pytest.raises(TypeError, match="reference"):
+        orders.refund("o1", amount=500)

@@ -6,7 +6,7 @@ import re
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping
 from copy import deepcopy
 from dataclasses import dataclass
-from functools import wraps
+from inspect import Signature, signature
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack
 
 import httpx
@@ -32,14 +32,16 @@ def both(
         args, kwargs = deepcopy((args, kwargs))  # `resume` must send the same values
         return Job(service.transport, lambda call: flow(service, call, *args, **kwargs))
 
-    @wraps(flow, assigned=["__doc__"])
     def run(service: S, /, *args: P.args, **kwargs: P.kwargs) -> T:
         return job(service, args, kwargs).run()
 
-    @wraps(flow, assigned=["__doc__"])
     async def run_async(service: S, /, *args: P.args, **kwargs: P.kwargs) -> T:
         return await job(service, args, kwargs).run_async()
 
+    service, _call, *parameters = signature(flow).parameters.values()
+    for method in (run, run_async):  # for `help` and `create_autospec`
+        method.__doc__ = flow.__doc__
+        vars(method)["__signature__"] = Signature([service, *parameters])
     return run, run_async
 
 
