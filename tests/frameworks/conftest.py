@@ -3,7 +3,7 @@ import pytest
 from tests.frameworks.model import Model
 from tests.frameworks.programs import Program, code_under, install_frameworks
 from tests.frameworks.proxy import Proxy
-from tests.frameworks.servers import serving
+from tests.support.deployment.exchanges import serving
 from tests.support.shops.stores import add_product
 
 HEADINGS = {

@@ -3,13 +3,7 @@
 import json
 from collections import defaultdict
 
-import requests
-
-from tests.support.runner.timeouts import TEST_TIMEOUT
-
-
-def deliver(exchange, response):
-    exchange.reply(response.status_code, response.content)
+from tests.support.deployment.exchanges import Exchange
 
 
 def drop(exchange, response):
@@ -32,15 +26,10 @@ class Proxy:
         self.target, self.faults = target, defaultdict(list)
 
     def __call__(self, exchange):
-        response = requests.post(
-            self.target + exchange.path,
-            data=exchange.body,
-            headers=dict(exchange.headers),
-            timeout=TEST_TIMEOUT,
-        )
+        response = exchange.forward(self.target)
         message = json.loads(exchange.body)
         faults = self.faults[message.get("params", {}).get("name") or message["method"]]
-        (faults.pop(0) if faults else deliver)(exchange, response)
+        (faults.pop(0) if faults else Exchange.deliver)(exchange, response)
 
     @property
     def unused_faults(self):

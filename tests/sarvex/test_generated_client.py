@@ -6,16 +6,13 @@ import os
 import re
 import subprocess
 import sys
-from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from threading import Thread
 
 import pytest
-import requests
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
+from tests.support.deployment.exchanges import serving
 from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.support.shops.shop import Shop
 
@@ -58,34 +55,20 @@ def run(client, program, shop, web):
     )
 
 
-@contextmanager
 def failing_proxy(web):
     """Forward every request, but replace the first response on each path with an error page."""
     pages = iter([(503, b'{"message": "no upstream"}'), (502, HTML), (500, HTML)])
     failed_paths = set()
 
-    class Handler(BaseHTTPRequestHandler):
-        def do_POST(self):
-            body = self.rfile.read(int(self.headers["Content-Length"]))
-            response = requests.post(
-                web + self.path, data=body, headers=dict(self.headers), timeout=TEST_TIMEOUT
-            )
-            status, content = response.status_code, response.content
-            content_type = response.headers["Content-Type"]
-            if self.path not in failed_paths:
-                failed_paths.add(self.path)
-                (status, content), content_type = next(pages), "text/html"
-            self.send_response(status)
-            self.send_header("Content-Type", content_type)
-            self.end_headers()
-            self.wfile.write(content)
+    def respond(exchange):
+        response = exchange.forward(web)
+        if exchange.path in failed_paths:
+            exchange.deliver(response)
+        else:
+            failed_paths.add(exchange.path)
+            exchange.reply(*next(pages), {"Content-Type": "text/html"})
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}"
-        finally:
-            server.shutdown()
+    return serving(respond)
 
 
 class TestTheReleasedExample:

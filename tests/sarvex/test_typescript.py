@@ -4,14 +4,12 @@ import json
 import os
 import re
 import subprocess
-from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from threading import Thread
 
 import pytest
 import requests
 
 from sarvex.dev.servers import CHECKOUT
+from tests.support.deployment.exchanges import serving
 from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.system
@@ -72,40 +70,17 @@ def buy(project, acme, web, stripe):
     return run_example
 
 
-@contextmanager
 def proxy(web, faults):
     """Forward every request, and replace the responses to completions with `faults`, in turn."""
 
-    class Handler(BaseHTTPRequestHandler):
-        def do_POST(self):
-            body = self.rfile.read(int(self.headers["Content-Length"] or 0))
-            response = requests.request(
-                self.command,
-                web + self.path,
-                data=body,
-                headers=dict(self.headers),
-                timeout=TEST_TIMEOUT,
-            )
-            status, content = response.status_code, response.content
-            content_type = response.headers["Content-Type"]
-            if self.path.endswith("/complete") and faults:
-                if (status := faults.pop(0)) == "lost":
-                    return
-                content, content_type = b"<html>Bad Gateway</html>", "text/html"
-            self.send_response(status)
-            self.send_header("Content-Type", content_type)
-            self.end_headers()
-            self.wfile.write(content)
+    def respond(exchange):
+        response = exchange.forward(web)
+        if not (exchange.path.endswith("/complete") and faults):
+            exchange.deliver(response)
+        elif (status := faults.pop(0)) != "lost":
+            exchange.reply(status, b"<html>Bad Gateway</html>", {"Content-Type": "text/html"})
 
-        def do_GET(self):
-            self.do_POST()
-
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
-        Thread(target=server.serve_forever, daemon=True).start()
-        try:
-            yield f"http://127.0.0.1:{server.server_port}"
-        finally:
-            server.shutdown()
+    return serving(respond)
 
 
 def assert_paid_once(shop, *results):
