@@ -1988,6 +1988,7 @@ ALIASES: dict[str, str] = {
     ),
     "orders.api.mcp.advice:HTTP_FIELDS": "orders.api.mcp.next_steps:HTTP_FIELDS",
     "orders.api.mcp.advice:error_document": "orders.api.mcp.next_steps:error_document",
+    "orders.api.mcp.order_requests:REFUSED": "orders.api.mcp.advice:REJECTED",
     "orders.api.mcp.attempts:complete_once": "orders.retired:complete_once",
     "orders.api.mcp.checkouts:RECENT": "orders.checkouts.repeats:RECENT",
     "orders.api.mcp.checkouts:payment_handlers": "orders.retired:payment_handlers",
