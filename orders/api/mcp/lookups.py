@@ -58,13 +58,10 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     document = (
         order_document(order) if caller.principal.is_agent else merchant_order_document(order)
     )
-    facts = facts_of_orders([order])[order.id]
-    document |= order_prices(order) | {"_meta": order_meta(order, facts)}
+    facts, requests = facts_of_orders([order])[order.id], results_by_order([order])[order.id]
+    document |= order_prices(order) | {"_meta": order_meta(order, facts, requests)}
     document |= {"number": order.public_number, "checkout_id": order.checkout_id}
-    requests, (status, state) = (
-        results_by_order([order])[order.id],
-        read_status(caller, order, facts),
-    )
+    status, state = read_status(caller, order, facts)
     current = [*requests[:1], *(result for result in requests[1:] if result.waiting_for)]
     state = state._replace(requests=current, offer=possible_request(caller, order, requests))
     next_step = compose(order_step(state), warnings=[warning], notes=[advice.DETAILS])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -12,16 +13,18 @@ from orders.accounting.store_lines import current_lines, goods_notice
 from orders.base.locales import use_locale
 from orders.core.messages.destinations import destinations
 from orders.core.purchase_status.flags import PurchaseFacts
-from orders.core.request_results import results_by_order
+from orders.core.request_results import RequestResult
 from orders.models import Order
 from orders.printing.contents import Dates, parcel_rows
 from orders.purchases.buyer_status import order_status
 
 
-def order_meta(order: Order, facts: PurchaseFacts) -> dict[str, Any]:
+def order_meta(
+    order: Order, facts: PurchaseFacts, requests: Sequence[RequestResult]
+) -> dict[str, Any]:
     """Return a result's `_meta`. Without a locale, the card chooses among all languages."""
     locale, dates, texts = order.checkout.locale, Dates.of(order), {}
-    pending = [result for result in results_by_order([order])[order.id] if result.waiting_for]
+    pending = [result for result in requests if result.waiting_for]
     for tag in [locale] if locale else dict(settings.LANGUAGES):
         with use_locale(tag):
             status = order_status(replace(facts, store_notice=store_notice(order)), dates.zone)
