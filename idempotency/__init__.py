@@ -1,6 +1,1 @@
 """Idempotency keys, response replay and the transactional outbox."""
-
-from importlib import import_module
-
-# Installs the aliases of this package's old paths, which a script can import before Django's setup.
-import_module("orders.aliases")

@@ -21,7 +21,6 @@ from sarvex.config.integrity import integrity_hashes
 from sarvex.config.keys import read_keys
 from sarvex.config.readers import env, env_bool, env_int, home_folder, hosts, invalid, seconds, url
 from sarvex.config.redis_url import broker_tls, broker_url, client_url
-from sarvex.config.renamed_entries import Schedule, dotted_paths
 from sarvex.config.variables import variables
 from sarvex.home import metrics_folder, read_env, sandbox_url
 from sarvex.installation import IMPORT_ROOT, RESOURCES
@@ -194,7 +193,7 @@ CELERY_BEAT_SCHEDULER = "sarvex.beat.Scheduler"
 # Tasks never expire: a worker checks expiry by its own clock, so one that is ahead of beat would
 # drop them all. Hours without a worker queue thousands of tasks, which is harmless: the first of
 # each kind does the work that is due, and the rest return immediately.
-_PERIODIC_TASKS: dict[str, dict[str, Any]] = {
+CELERY_BEAT_SCHEDULE: dict[str, dict[str, Any]] = {
     "deliver the outbox": {"task": "idempotency.deliver_due", "schedule": 2.0},
     "look up unknown outcomes": {"task": "orders.reconcile_operations", "schedule": 5.0},
     "sync cards": {"task": "orders.sync_cards", "schedule": 5.0},
@@ -221,7 +220,6 @@ _PERIODIC_TASKS: dict[str, dict[str, Any]] = {
     "export audit digests": {"task": "audit.hand_over_digests", "schedule": 60.0},
     "delete expired data": {"task": "orders.prune", "schedule": crontab(hour=4, minute=10)},
 }
-CELERY_BEAT_SCHEDULE = Schedule(_PERIODIC_TASKS)
 
 # --- Payment handlers ---------------------------------------------------------------------------
 
@@ -288,7 +286,7 @@ SARVEX_DEFAULT_MERCHANT = env.str("SARVEX_DEFAULT_MERCHANT", default="").strip()
 # --- Outbox -------------------------------------------------------------------------------------
 
 OUTBOX_SUBSCRIBERS = {
-    "serving.checkout.order_intent": dotted_paths("orders.subscribers.recovery.recover_operation"),
+    "serving.checkout.order_intent": ["orders.subscribers.recovery.recover_operation"],
     "budget.declined": ["orders.buyers.automatic_pauses.pause_after_decline"],
     "budget.disputed": ["orders.buyers.automatic_pauses.pause_after_dispute"],
     "payment.wrong_mode": ["orders.anomalies.wrong_mode.report_wrong_mode"],
@@ -350,7 +348,7 @@ INSTALLED_APPS = [
 ]
 
 # API requests use only the first three. The rest apply only to UI paths.
-MIDDLEWARE = dotted_paths(
+MIDDLEWARE = [
     "sarvex.middleware.RequestContext",
     "sarvex.database.deadlines.RequestDeadline",
     "sarvex.middleware.StaticFiles",
@@ -365,7 +363,7 @@ MIDDLEWARE = dotted_paths(
     "sarvex.middleware.WebIdleTimeout",
     "sarvex.middleware.WebMessages",
     "sarvex.middleware.WebFrames",
-)
+]
 
 TEMPLATES = [
     {
@@ -384,7 +382,7 @@ TEMPLATES = [
 
 # --- Users: sign-in, sessions, cookies, transport -------------------------------------------------
 
-PASSWORD_HASHERS = dotted_paths("orders.ui.sign_in.hashing.QueuedPasswordHasher")
+PASSWORD_HASHERS = ["orders.ui.sign_in.hashing.QueuedPasswordHasher"]
 AUTH_PASSWORD_VALIDATORS = [
     {"NAME": "django.contrib.auth.password_validation.UserAttributeSimilarityValidator"},
     {"NAME": "django.contrib.auth.password_validation.MinimumLengthValidator"},
@@ -591,7 +589,6 @@ SPECTACULAR_SETTINGS = {
         "orders.api.openapi.responses.describe_problems",
         "orders.api.openapi.webhook_payloads.describe_webhooks",
         "orders.api.openapi.document_schemas.describe_documents",
-        "orders.api.openapi.schema_aliases.add_aliases",
     ],
 }
 

@@ -11,7 +11,7 @@ from django.db import migrations, models
 from django.db.models import F, Q
 from django.db.models.lookups import IsNull
 
-from orders.currencies import row_of
+from orders.currencies import get_currency
 from orders.models.buyers import name_key, phone_key
 
 MISMATCH = re.compile(r"The payment provider has ([\d,.]+) ([A-Z]{3}) \(([\d,.]+) ")
@@ -35,7 +35,7 @@ def backfill(apps: Any, schema_editor: Any) -> None:
             continue
         currency = report[2].lower()
         amount, captured = (
-            int(Decimal(text.replace(",", "")).scaleb(row_of(currency).exponent))
+            int(Decimal(text.replace(",", "")).scaleb(get_currency(currency).exponent))
             for text in (report[1], report[3])
         )
         is_returned = own.filter(handler_response__provider__result="succeeded").exists()

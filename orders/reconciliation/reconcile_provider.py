@@ -14,7 +14,6 @@ import structlog
 from django.db.models import F
 
 from orders.anomalies.anomaly_kinds import MISSING_AT_PROVIDER, NOT_RECONCILED, ORDER_DIFFERED
-from orders.base.keywords import renamed
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
 from orders.payments.outcomes.accounts import account_of
@@ -27,7 +26,6 @@ log = structlog.get_logger(__name__)
 SLACK = timedelta(hours=1)
 
 
-@renamed(so_far="counts")
 def reconcile_provider(
     *,
     merchant: Merchant,

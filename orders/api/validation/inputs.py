@@ -18,7 +18,6 @@ from rest_framework import serializers
 from rest_framework.fields import empty, get_error_detail
 
 from orders.base.emails import validate_email
-from orders.base.keywords import renamed
 from orders.currencies import MAX_AMOUNT, is_currency
 
 MAX_METADATA_KEYS = 50
@@ -51,7 +50,6 @@ class Integer(Messages, serializers.IntegerField):
 
     expected = "Must be an integer."
 
-    @renamed(least="min_value", most="max_value")
     def __init__(self, *, min_value: int, max_value: int, **options: Any) -> None:
         super().__init__(min_value=min_value, max_value=max_value, **options)
 
@@ -66,7 +64,6 @@ class Amount(Integer):
 
     expected = "Must be an integer, in the currency's minor unit: 1500 is 15.00 USD."
 
-    @renamed(least="min_value")
     def __init__(self, *, min_value: int = 0, **options: Any) -> None:
         super().__init__(min_value=min_value, max_value=MAX_AMOUNT, **options)
 
@@ -93,7 +90,6 @@ class StrictBooleanField(Messages, serializers.BooleanField):
 class Text(Messages, serializers.CharField):
     """A JSON string, which is not trimmed. Numbers and booleans are rejected."""
 
-    @renamed(most="max_length")
     def __init__(self, *, max_length: int = 500, **options: Any) -> None:
         super().__init__(max_length=max_length, trim_whitespace=False, **options)
         self._max_length = max_length

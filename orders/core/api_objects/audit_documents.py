@@ -7,7 +7,6 @@ from typing import Any, Literal
 
 from audit.models import MutationAttempt
 from orders.base.json_documents import GIVEN, Document, source
-from orders.base.keywords import renamed
 
 
 class PreconditionDocument(Document):
@@ -43,7 +42,6 @@ class MutationDocument(Document):
     traceparent: str | None
 
 
-@renamed(line="entry")
 def mutation_document(entry: MutationAttempt) -> dict[str, Any]:
     preconditions = entry.preconditions or getattr(entry, "initial_preconditions", None) or []
     return MutationDocument.of(entry, preconditions=preconditions)

@@ -9,7 +9,6 @@ from uuid import uuid4
 
 import stripe
 
-from orders.base.keywords import renamed
 from orders.handlers.base import KEY_SPENT, ChargeRequest, Outcome, Result
 from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
@@ -134,6 +133,3 @@ def _cancel(client: stripe.StripeClient, reference: str, operation_id: str) -> O
 
 def _is_unpaid(intent: dict[str, Any]) -> bool:
     return intent.get("status") in PAYABLE or is_provisional(intent)
-
-
-charge = renamed(order="request")(create_payment)  # its released name

@@ -8,7 +8,6 @@ from datetime import datetime
 from typing import Any
 
 from audit.masking import MASKED, mask
-from orders.base.keywords import renamed
 from orders.handlers.base import (
     ALREADY_CAPTURED,
     BUYER,
@@ -87,7 +86,6 @@ def id_of(value: Any) -> str:
     return str((value.get("id") if isinstance(value, dict) else value) or "")
 
 
-@renamed(told="document")
 def operation_of(document: dict[str, Any]) -> str:
     """Return the operation id in an object's metadata, or "" if it has none."""
     metadata = document.get("metadata")
@@ -313,7 +311,6 @@ def never_confirmed(intent: dict[str, Any]) -> Outcome:
     )
 
 
-@renamed(what="movement")
 def absent(movement: str, *, at: datetime | None = None) -> Outcome:
     """Return the outcome of a look-up that found nothing. `at` is by Stripe's clock."""
     message = f"Stripe has no record of {movement}."
@@ -326,7 +323,6 @@ def other_operation_outcome(movement: str) -> Outcome:
     return Outcome(result=Result.UNKNOWN, code=KEY_TAKEN, message=message)
 
 
-@renamed(told="facts")
 def declined(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
     """Build a decline from a Stripe error object."""
     code = str(error.get("code") or error.get("type") or "card_declined")

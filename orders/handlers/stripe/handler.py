@@ -12,7 +12,6 @@ import structlog
 from django.conf import settings
 from django.utils.functional import cached_property
 
-from orders.base.keywords import renamed
 from orders.base.lost_orders import OrderRecord
 from orders.base.refund_reasons import REASON_CODES
 from orders.clock import RemoteClock
@@ -171,7 +170,6 @@ class StripeHandler(Handler):
         """Update the provider clock from a response's `Date` header."""
         lazy.client.ask_time(self._base_url)
 
-    @renamed(order="request")
     def charge(self, request: ChargeRequest) -> Outcome:
         """Create and confirm a PaymentIntent."""
         return lazy.charges.create_payment(self._client, request) if self._client else NO_KEY
@@ -180,37 +178,30 @@ class StripeHandler(Handler):
         """Cancel a PaymentIntent that the buyer has not paid."""
         return lazy.charges.cancel_charge(self._client, request) if self._client else UNREADABLE
 
-    @renamed(order="request")
     def capture(self, request: ModificationRequest) -> Outcome:
         """Capture part or all of a PaymentIntent."""
         return lazy.movements.capture(self._client, request) if self._client else NO_KEY
 
-    @renamed(order="request")
     def void(self, request: ModificationRequest) -> Outcome:
         """Cancel a PaymentIntent that is not captured."""
         return lazy.movements.void(self._client, request) if self._client else NO_KEY
 
-    @renamed(order="request")
     def refund(self, request: ModificationRequest) -> Outcome:
         """Refund part or all of a PaymentIntent."""
         return lazy.movements.refund(self._client, request) if self._client else NO_KEY
 
-    @renamed(sighting="request")
     def look_up_charge(self, request: LookUpRequest) -> Outcome:
         """Retrieve by id when it is known, else search the list around the time of sending."""
         return lazy.look_ups.look_up_charge(self._client, request) if self._client else UNREADABLE
 
-    @renamed(sighting="request")
     def look_up_capture(self, request: LookUpRequest) -> Outcome:
         """Retrieve the PaymentIntent, and check whether it was captured."""
         return lazy.look_ups.look_up_capture(self._client, request) if self._client else UNREADABLE
 
-    @renamed(sighting="request")
     def look_up_void(self, request: LookUpRequest) -> Outcome:
         """Retrieve the PaymentIntent, and check whether it was cancelled."""
         return lazy.look_ups.look_up_void(self._client, request) if self._client else UNREADABLE
 
-    @renamed(sighting="request")
     def look_up_refund(self, request: LookUpRequest) -> Outcome:
         """Retrieve by id when it is known, else search the payment's refunds."""
         return lazy.look_ups.look_up_refund(self._client, request) if self._client else UNREADABLE

@@ -10,7 +10,6 @@ from typing import Any
 
 import stripe
 
-from orders.base.keywords import renamed
 from orders.handlers.base import NO_SUCH_ID, Outcome, ProviderUnreadable, Result
 from orders.handlers.look_up_request import CLOCK_SLACK, MAX_TRANSIT_TIME, LookUpRequest, Span
 from orders.handlers.stripe.challenges import is_provisional
@@ -40,7 +39,6 @@ from orders.handlers.transport import response_date
 MAX_PROCESSING_TIME = timedelta(minutes=10)
 
 
-@renamed(sighting="request")
 def look_up_charge(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the intent by its id when it is known, else find it in the list by time."""
 
@@ -60,7 +58,6 @@ def look_up_charge(client: stripe.StripeClient, request: LookUpRequest) -> Outco
     return _map_missing_id(query(fetch_outcome), request)
 
 
-@renamed(sighting="request")
 def look_up_capture(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the intent. If it is still authorised, the capture had no effect."""
     return _look_up_modification(
@@ -68,13 +65,11 @@ def look_up_capture(client: stripe.StripeClient, request: LookUpRequest) -> Outc
     )
 
 
-@renamed(sighting="request")
 def look_up_void(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the intent. If it is still authorised, the void had no effect."""
     return _look_up_modification(client, request, void_outcome, "the void")
 
 
-@renamed(sighting="request")
 def look_up_refund(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the refund by its id when it is known, else find it among the payment's refunds."""
 

@@ -13,7 +13,6 @@ from typing import Any
 
 import stripe
 
-from orders.base.keywords import renamed
 from orders.handlers.base import ModificationRequest, Outcome, Result
 from orders.handlers.connections import send_deadline
 from orders.handlers.stripe.charges import charge  # noqa: F401 (a released import path)
@@ -48,7 +47,6 @@ STATE_CONFLICT_CODES = frozenset(
 EXPIRED = frozenset({"charge_expired_for_capture", "capture_charge_authorization_expired"})
 
 
-@renamed(order="request")
 def capture(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     """Capture part or all of a PaymentIntent; Stripe releases the rest.
 
@@ -65,7 +63,6 @@ def capture(client: stripe.StripeClient, request: ModificationRequest) -> Outcom
     return _check_rejection(client, request, attempt, to_outcome)
 
 
-@renamed(order="request")
 def void(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     """Cancel a PaymentIntent, releasing its authorisation."""
     with send_deadline(request.begin_within), sending() as attempt:
@@ -76,7 +73,6 @@ def void(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     return _check_rejection(client, request, attempt, void_outcome)
 
 
-@renamed(order="request")
 def refund(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     """Refund part or all of a PaymentIntent."""
     params: stripe.params.RefundCreateParams = {
