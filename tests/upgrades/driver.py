@@ -33,6 +33,7 @@ from django.test import Client
 _QUICK_MIGRATIONS = Path(__file__).parents[2] / "sarvex/dev/quick_migrations.py"
 quick_migrations = runpy.run_path(str(_QUICK_MIGRATIONS))["quick_migrations"]
 
+FLUSH_METHODS = {"WriteBuffer": "flush", "LaterWriter": "write_out"}  # the second is before 0.6.0
 _time_travel = ExitStack()
 
 
@@ -121,16 +122,18 @@ def task(name):
 
 
 @cache
-def _background_writers():
-    from idempotency.later import LaterWriter
-
+def _buffer_flushes():
     import_module(settings.ROOT_URLCONF)
-    return [writer for writer in gc.get_objects() if type(writer) is LaterWriter]
+    return [
+        getattr(buffer, FLUSH_METHODS[type(buffer).__name__])
+        for buffer in gc.get_objects()
+        if type(buffer).__name__ in FLUSH_METHODS
+    ]
 
 
 def use_database(name):
-    for writer in _background_writers():
-        writer.write_out()
+    for flush in _buffer_flushes():
+        flush()
     _session_id.cache_clear()
     connection.close()
     connection.close_pool()

@@ -19,10 +19,11 @@ PARAMETER = re.compile(r"<([\w-]+):(\w+)>")
 
 def describe():
     """Return sets of facts, by kind. A later version may only add to each set."""
-    from orders.errors import REFUSALS
+    from orders import errors
 
+    kinds = getattr(errors, "ERROR_TYPES", None) or errors.REFUSALS  # the second is before 0.6.0
     return {
-        "error codes": {(code, kind.status, kind.retryable) for code, kind in REFUSALS.items()},
+        "error codes": {(code, kind.status, kind.retryable) for code, kind in kinds.items()},
         "command flags": set(_command_flags()),
         "environment variables": _environment_variables(),
         "settings": {name for name in dir(settings) if name.isupper()},

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
-from orders.sandbox.webhooks import signature
+from orders.sandbox.stripe.signatures import signature
 from tests.support.providers.key_checks import without_key_checks
 from tests.support.shops.shop import BASKET, Reply
 
