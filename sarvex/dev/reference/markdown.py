@@ -7,12 +7,13 @@ import tomllib
 from collections.abc import Iterable, Sequence
 from functools import cache
 from pathlib import Path
+from typing import Any
 
 from orders.admin.documents import anchor_of
 
 
 @cache
-def notes(section: str) -> dict[str, str]:
+def notes(section: str) -> dict[str, Any]:
     return tomllib.loads(Path(__file__).with_name("notes.toml").read_text("utf-8"))[section]
 
 
@@ -40,3 +41,19 @@ def code_list(values: Iterable[object]) -> str:
 
 def heading_link(heading: str) -> str:
     return f"[{heading}](#{anchor_of(heading)})"
+
+
+def link_pages(pages: dict[str, list[str]]) -> dict[str, list[str]]:
+    """Point each `#anchor` link at the page that has the heading."""
+    homes = {
+        anchor_of(block.lstrip("# ")): page
+        for page, blocks in pages.items()
+        for block in blocks
+        if block.startswith("##")
+    }
+
+    def link(block: str, page: str) -> str:
+        block = re.sub(r"\]\(#([\w-]+)", lambda found: f"]({homes[found[1]]}#{found[1]}", block)
+        return block.replace(f"]({page}#", "](#")
+
+    return {page: [link(block, page) for block in blocks] for page, blocks in pages.items()}

@@ -9,7 +9,6 @@ from sarvex.dev.reference import commands, errors, routes, settings
 from sarvex.dev.servers import CHECKOUT
 
 RENDERERS = {
-    "routes.md": routes.render,
     "errors.md": errors.render,
     "settings.md": settings.render,
     "commands.md": commands.render,
@@ -20,8 +19,9 @@ FOOTER = "This page is generated from the code by `python -m sarvex.dev.referenc
 def stale_pages() -> dict[Path, str]:
     """Return the new text of each page whose file is missing or out of date."""
     pages = {handler_reference.PAGE: handler_reference.render(), **probe_lists.render()}
-    for name, render in RENDERERS.items():
-        text = "\n\n".join(filter(None, [*render(), FOOTER]))
+    rendered = {name: list(render()) for name, render in RENDERERS.items()}
+    for name, blocks in (routes.render() | rendered).items():
+        text = "\n\n".join(filter(None, [*blocks, FOOTER]))
         # The sources link from the checkout's root, where doclint can check them.
         pages[CHECKOUT / "docs/reference" / name] = text.replace("](docs/", "](../")
     return {

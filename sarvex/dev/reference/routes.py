@@ -15,7 +15,7 @@ from orders.api import urls
 from orders.api.openapi.document_schemas import SCHEMAS, Schema
 from orders.api.openapi.responses import BODY_ERRORS, GLOBAL_ERRORS, KEY_ERRORS
 from orders.errors import PROBLEM_TYPE
-from sarvex.dev.reference.markdown import code_list, heading_link, notes, prose, table
+from sarvex.dev.reference.markdown import code_list, heading_link, link_pages, notes, prose, table
 from sarvex.openapi import openapi_document
 
 COMMON_ERRORS = {*GLOBAL_ERRORS, *BODY_ERRORS, *KEY_ERRORS, "idempotency_key_missing"}
@@ -34,7 +34,8 @@ class Schemas:
     def __init__(self, *, link_objects: bool = True) -> None:
         self.components: Schema = json.loads(openapi_document())["components"]["schemas"]
         self.link_objects = link_objects
-        self.linked: set[str] = set()
+        self.page = ""  # the page being rendered
+        self.linked: dict[str, str] = {}  # each object is described on the first page that needs it
 
     def resolve(self, schema: Schema) -> Schema:
         """Inline a reference. A referenced object gets its name as `title`."""
@@ -50,7 +51,7 @@ class Schemas:
         if "next_cursor" in schema.get("properties", ()):
             return f"page of {self.type_of(schema['properties']['data']['items'])}"
         if "properties" in schema and "title" in schema and self.link_objects:
-            self.linked.add(schema["title"])
+            self.linked.setdefault(schema["title"], self.page)
             return heading_link(f"{schema['title']} object")
         types = schema.get("type", "any")
         first, *others = [types] if isinstance(types, str) else types
@@ -76,19 +77,44 @@ class Schemas:
         ]
         return table(("Field", "Type", "Required", "Description"), rows)
 
-    def objects(self) -> Iterator[str]:
+    def objects(self) -> dict[str, list[str]]:
+        """Return the blocks that describe the linked objects, by page."""
         tables: dict[str, str] = {}
-        while pending := self.linked - tables.keys():  # a table can link to more objects
-            tables |= {name: self.fields(self.components[name]) for name in pending}
+        while pending := [name for name in self.linked if name not in tables]:
+            for name in pending:  # a table can link to more objects
+                self.page = self.linked[name]
+                tables[name] = self.fields(self.components[name])
+        blocks: dict[str, list[str]] = defaultdict(lambda: ["## Objects"])
         for name in sorted(tables):
-            yield f"### {name} object"
-            yield prose(self.components[name].get("description") or "")
-            yield tables[name]
+            description = prose(self.components[name].get("description") or "")
+            blocks[self.linked[name]] += [f"### {name} object", description, tables[name]]
+        return blocks
 
 
-def render() -> Iterator[str]:
-    schemas, paths = Schemas(), json.loads(openapi_document())["paths"]
-    sections: dict[str, list[str]] = defaultdict(list)
+def render() -> dict[str, list[str]]:
+    """Return the blocks of each page, by file name."""
+    schemas, sections = Schemas(), _sections()
+    pages: dict[str, list[str]] = {}
+    rows = []
+    for name, subjects in notes("pages").items():
+        page = schemas.page = f"routes-{name.lower()}.md"
+        pages[page] = [f"# {name} routes", notes("introductions")["subject"]]
+        rows.append((f"[{name} routes]({page})", ", ".join(map(heading_link, subjects))))
+        for subject in subjects:
+            pages[page] += [f"## {subject}", notes("sections").get(subject, "")]
+            for route in sections.pop(subject):
+                pages[page] += _route(*route, schemas)
+    if sections:
+        raise LookupError(f"Give these subjects a page in notes.toml: {sorted(sections)}")
+    for page, blocks in schemas.objects().items():
+        pages[page] += blocks
+    contents = [notes("introductions")["routes"], table(("Page", "Subjects"), sorted(rows))]
+    return link_pages({"routes.md": [*contents, "## Other routes", _other_routes()], **pages})
+
+
+def _sections() -> dict[str, list[tuple[str, Schema, list[str]]]]:
+    """Return each route with its operation and roles, by subject."""
+    paths, sections = json.loads(openapi_document())["paths"], defaultdict(list)
     for pattern in urls.urlpatterns:
         view: Any = getattr(pattern.callback, "view_class", None)
         if view is None:
@@ -98,13 +124,8 @@ def render() -> Iterator[str]:
             tag = operation["tags"][0]
             roles = sorted(getattr(view, "roles", {}).get(method.upper(), ()))
             title = TITLES.get(tag, tag.replace("-", " ").capitalize())
-            sections[title] += _route(f"{method.upper()} {path}", operation, roles, schemas)
-    sections = dict(sorted(sections.items()))
-    sections |= {"Other routes": [_other_routes()], "Objects": [*schemas.objects()]}
-    yield notes("introductions")["routes"]
-    yield f"Contents: {', '.join(map(heading_link, sections))}."
-    for title, blocks in sections.items():
-        yield from (f"## {title}", notes("sections").get(title, ""), *blocks)
+            sections[title].append((f"{method.upper()} {path}", operation, roles))
+    return dict(sections)
 
 
 def _route(route: str, operation: Schema, roles: list[str], schemas: Schemas) -> Iterator[str]:
