@@ -1,1 +1,1 @@
-"""A third-party handler for each release. Each module must keep running on its own release."""
+"""Third-party handlers, written from docs/providers/writing-a-handler.md."""

@@ -6,16 +6,24 @@ from email.utils import parsedate_to_datetime
 from hashlib import sha256
 from urllib.parse import urlencode
 
+import certifi
 import urllib3
 from django.conf import settings
 
 from orders.handlers.base import ForgedEvent, Outcome, ProviderUnreadable, Result, Reversal
+from orders.handlers.connections import deadline_pools
 
 STATUSES = {"requires_capture": "authorized", "succeeded": "captured", "canceled": "voided"}
 
 
 class RateLimited(ProviderUnreadable):
     pass
+
+
+def transport(method, url, headers, body):
+    with deadline_pools(url, ca_bundle=certifi.where()) as pools:
+        response = pools.request(method, url, headers=headers, body=body, retries=False, timeout=20)
+    return response.status, response.headers, response.data
 
 
 def operation_of(document):

@@ -18,7 +18,7 @@ from orders.payments.outcomes import untimed
 from orders.payments.settle import settle
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import unknown_reason
-from tests.orders.handlers.test_released_handlers import prepare
+from tests.orders.handlers.test_third_party_handlers import prepare
 
 HOUR, DAY = 3600, 86_400
 
@@ -184,7 +184,7 @@ def test_a_key_change_long_before_the_charge_does_not_matter(lose, acme):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "handlers", [{}, {"stripe": "tests.orders.handlers.examplepay.v0_1.ExamplePay"}]
+    "handlers", [{}, {"stripe": "tests.orders.handlers.examplepay.minimal.ExamplePay"}]
 )
 def test_a_missing_or_clockless_handler_needs_staff(lose, settings, handlers):
     _, operation = lose("refund")

@@ -130,7 +130,7 @@ def test_a_former_account_is_left_to_staff(acme, held_at_stripe):
 
 def test_the_installations_credentials_are_left_to_staff(acme, held_at_stripe, settings):
     checkout, path = held_at_stripe
-    settings.PAYMENT_HANDLERS = {"stripe": "tests.orders.handlers.examplepay.v0_1.ExamplePay"}
+    settings.PAYMENT_HANDLERS = {"stripe": "tests.orders.handlers.examplepay.minimal.ExamplePay"}
 
     assert "belong to this Sarvex installation" in post(member_of(acme, "manager"), path).text
     assert Operation.objects.get(checkout=checkout).status == "indeterminate"

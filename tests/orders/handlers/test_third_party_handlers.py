@@ -1,4 +1,4 @@
-"""Handlers written for earlier releases work unchanged."""
+"""Third-party handlers work with and without the optional members."""
 
 import hmac
 import json
@@ -20,14 +20,14 @@ from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.reports.money_movements import known_until
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import unknown_reason
-from tests.orders.handlers.examplepay import v0_1
+from tests.orders.handlers.examplepay import minimal
 from tests.support.shops.shop import Shop, new_key
 from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 
-V0_1 = ["v0_1.ExamplePay", "v0_1.ExamplePaySubclass"]
-V0_2 = ["v0_2.ExamplePay", "v0_2.ExamplePaySubclass"]
+MINIMAL = ["minimal.ExamplePay", "minimal.ExamplePaySubclass"]
+COMPLETE = ["complete.ExamplePay", "complete.ExamplePaySubclass"]
 
 
 class ExampleShop(Shop):
@@ -48,7 +48,7 @@ class ExampleShop(Shop):
         return self.call("POST", f"/handlers/examplepay/{self.id}/events", raw=raw, headers=headers)
 
 
-@pytest.fixture(params=V0_1 + V0_2)
+@pytest.fixture(params=MINIMAL + COMPLETE)
 def shop(request, acme, settings):
     path = f"tests.orders.handlers.examplepay.{request.param}"
     settings.PAYMENT_HANDLERS = settings.PAYMENT_HANDLERS | {"examplepay": path}
@@ -65,7 +65,7 @@ def prepare(shop, action):
     return lambda: shop.order_action(order, action, key=key)
 
 
-class TestEveryRelease:
+class TestEveryHandler:
     def test_has_every_member_of_the_protocol(self, shop, settings):
         handler = handler_for("examplepay", shop.merchant)
         members = [name for name in (*vars(Handler), *Handler.__annotations__) if name[0] != "_"]
@@ -136,7 +136,7 @@ class TestEveryRelease:
         assert OrphanCharge.objects.get(reference=orphan).is_held
 
 
-@pytest.mark.parametrize("shop", V0_1, indirect=True)
+@pytest.mark.parametrize("shop", MINIMAL, indirect=True)
 class TestWithoutClockAccountAndBalance:
     def test_an_empty_look_up_is_left_for_staff(self, shop, stripe):
         send = prepare(shop, "charge")
@@ -152,7 +152,7 @@ class TestWithoutClockAccountAndBalance:
     @pytest.mark.fast
     def test_a_half_created_payment_is_held_for_the_key_window(self, shop, stripe, monkeypatch):
         declined = Outcome(result=Result.DECLINED, code=NOT_CONFIRMED, message="Not attempted.")
-        monkeypatch.setattr(v0_1.ExamplePay, "look_up_charge", lambda *_: declined)
+        monkeypatch.setattr(minimal.ExamplePay, "look_up_charge", lambda *_: declined)
         send = prepare(shop, "charge")
         stripe.fault("drop_before", account=shop.account, method="POST")
         send()
@@ -181,7 +181,7 @@ class TestWithoutClockAccountAndBalance:
         assert known_until([rival.id]) >= now
 
 
-@pytest.mark.parametrize("shop", V0_2, indirect=True)
+@pytest.mark.parametrize("shop", COMPLETE, indirect=True)
 class TestWithClockAccountAndBalance:
     def test_a_lost_request_can_be_retried(self, shop, stripe):
         send = prepare(shop, "charge")

@@ -1,10 +1,8 @@
-"""A handler for Sarvex 0.2.0. It uses only the names of that release."""
+"""A handler that also reports its provider's time, account and balance."""
 
 from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
 from hashlib import sha256
-
-import certifi
 
 from orders.clock import RemoteClock, Stopwatch
 from orders.handlers.balance import BalanceTransactionData
@@ -18,20 +16,19 @@ from orders.handlers.base import (
     ProviderUnreadable,
     Result,
 )
-from orders.handlers.connections import begun_within, punctual_pools
+from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 
-from .api import Api
+from .api import Api, transport
 
 CLOCK = RemoteClock()
 
 
-def transport(method, url, headers, body):
-    asked_at = Stopwatch.now()
-    with punctual_pools(url, ca_bundle=certifi.where()) as pools:
-        response = pools.request(method, url, headers=headers, body=body, retries=False, timeout=20)
-    CLOCK.hear(parsedate_to_datetime(response.headers["Date"]), asked_at=asked_at)
-    return response.status, response.headers, response.data
+def timed_transport(*request):
+    sent_at = Stopwatch.now()
+    status, headers, body = transport(*request)
+    CLOCK.observe(parsedate_to_datetime(headers["Date"]), sent_at=sent_at)
+    return status, headers, body
 
 
 class ExamplePay:
@@ -44,7 +41,7 @@ class ExamplePay:
     clock = CLOCK
 
     def __init__(self, merchant):
-        self.api = Api(merchant, transport)
+        self.api = Api(merchant, timed_transport)
 
     @property
     def credentials(self):
@@ -64,7 +61,7 @@ class ExamplePay:
             CLOCK.miss(is_reachable=True)
 
     def _send(self, action, request):
-        with begun_within(request.begin_within):
+        with send_deadline(request.begin_within):
             return self.api.send(action, request)
 
     def charge(self, request: ChargeRequest):
