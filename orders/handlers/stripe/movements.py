@@ -15,7 +15,6 @@ import stripe
 
 from orders.handlers.base import ModificationRequest, Outcome, Result
 from orders.handlers.connections import send_deadline
-from orders.handlers.stripe.charges import charge  # noqa: F401 (a released import path)
 from orders.handlers.stripe.documents import (
     WRONG_PAYMENT,
     authorization_gone,
