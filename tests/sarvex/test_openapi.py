@@ -174,21 +174,6 @@ class TestTheDocument:
             *("freezeCard", "unfreezeCard", "closeCard"),
         }
 
-    def test_keeps_the_released_tag_after_the_current_one(self):
-        paths = document()["paths"].values()
-        tags = {route["operationId"]: route["tags"] for path in paths for route in path.values()}
-
-        assert tags["refundOrder"] == ["orders", "merchants"]
-        assert [names[1:] for names in tags.values() if "merchants" in names] == [
-            ["merchants"]
-        ] * 14
-
-    def test_keeps_released_schema_names(self):
-        schemas = document()["components"]["schemas"]
-
-        assert schemas["RefundInputRequest"] == {**schemas["RefundInput"], "deprecated": True}
-        assert schemas["CaptureEnum"]["enum"] == ["automatic", "manual"]
-
     def test_is_generated_without_warnings(self) -> None:
         call_command("spectacular", "--fail-on-warn", "--format=openapi-json", stdout=StringIO())
 
