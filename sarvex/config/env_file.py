@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from django.core.exceptions import ImproperlyConfigured
 
 KEY_VARIABLES = ("SECRET_KEY", "SECRET_KEY_FALLBACKS", "SARVEX_ENCRYPTION_KEYS")
-KEY_HELP = "docs/operators/configuration.md#keys-that-earlier-versions-misread"
+KEY_HELP = "CHANGELOG.md#misread-keys"
 
 _ASSIGNMENT = re.compile(r"(?:export\s+)?([A-Za-z_0-9]+)\s*=(.*)")
 _SINGLE_QUOTED = re.compile(r"'([^']*)'(?:\s*#.*)?")

@@ -49,6 +49,5 @@ class Command(SarvexCommand):
         for variable in settings.MISREAD_KEY_VARIABLES:
             self.stdout.write(
                 f"{variable}: the key that earlier versions misread it as is no longer needed;"
-                " to retire it, see"
-                " docs/operators/configuration.md#keys-that-earlier-versions-misread"
+                " to retire it, see CHANGELOG.md#misread-keys"
             )
