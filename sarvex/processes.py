@@ -13,6 +13,7 @@ from django.core.exceptions import ImproperlyConfigured
 
 from sarvex.config.garbage_collection import raise_gc_threshold
 from sarvex.config.port import claim_port
+from sarvex.database.stored_format import check_format_at_start
 from sarvex.home import read_env
 from sarvex.installation import IMPORT_ROOT
 
@@ -117,11 +118,13 @@ def _parser(name: str, description: str, program: str) -> ArgumentParser:
 
 
 def load_settings(*server_urls: str) -> None:
-    """Exit with one line if a setting is invalid, or a server is neither named nor embedded."""
+    """Exit with one line if a setting is invalid, a server is not named or the data is too new."""
     raise_gc_threshold()
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
     try:
         django.setup()
+        if "DATABASE_URL" in server_urls:
+            check_format_at_start()
     except ImproperlyConfigured as error:
         sys.exit(f"settings: {error}")
     if settings.SETTINGS_MODULE != "sarvex.settings":

@@ -28,6 +28,7 @@ from sarvex.database.connection import Connection
 from sarvex.database.cursors import Cursor, RawCursor
 from sarvex.database.pool import Pool
 from sarvex.database.read_only import WriteProbe
+from sarvex.database.stored_format import check_format
 from sarvex.database.timestamps import UtcLoader
 
 # psycopg raises these as InternalError. Other availability errors are already OperationalError.
@@ -46,6 +47,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
 
     # Django connects through this when it has no pool, as in management commands.
     Database = SimpleNamespace(**vars(psycopg) | {"connect": Connection.connect})  # type: ignore[assignment]
+    checks_format = True
 
     @property
     def pool(self) -> Pool | None:
@@ -58,7 +60,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
             pool = Pool(
                 kwargs=self.get_connection_params() | {"autocommit": True},
                 open=False,
-                configure=self._configure_connection,  # type: ignore[attr-defined]
+                configure=self._configure_connection,
                 **options,
             )
             pools.setdefault(self.alias, pool)
@@ -80,6 +82,12 @@ class DatabaseWrapper(base.DatabaseWrapper):
             connection.pooler_can_write = probe.can_write
         IN_USE.inc()
         return connection
+
+    def _configure_connection(self, connection: Connection) -> bool:
+        """Django calls this once for each new connection, with or without a pool."""
+        if self.checks_format:
+            check_format(connection)
+        return super()._configure_connection(connection)  # type: ignore[misc]
 
     def raw_cursor(self) -> RawCursor:
         """Return a cursor that bypasses Django's. Use it inside `wrap_database_errors`."""

@@ -23,6 +23,7 @@ from orders.api import authentication
 from orders.management.commands import after_restore
 from orders.models import Merchant, Order
 from sarvex.database import privileges
+from sarvex.database.stored_format import LABEL
 from sarvex.management.backups import programs
 from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.rules import sql
@@ -51,6 +52,7 @@ def database_url(database, monkeypatch):
         monkeypatch.context() as patch,
     ):
         patch.delitem(connection.settings_dict["OPTIONS"], "pool")
+        patch.setattr(connection, "checks_format", True)  # both commands turn it off
         yield url
         connection.close()
 
@@ -228,6 +230,21 @@ class TestRestore:
         command("backup", file)
 
         assert "newer version" in command_error("restore", file)
+
+    def test_copies_and_replaces_data_that_is_too_new_to_serve(self, database_url, file):
+        command("backup", file)
+        sql(f"INSERT INTO django_migrations (app, name, applied) VALUES ('{LABEL}', '99', now())")
+
+        for arguments in (
+            ("backup", file.with_name("newer.dump")),
+            ("restore", file, "--replace"),
+            ("migrate", "--check"),
+        ):
+            connection.close()
+            connection.checks_format = True
+            command(*arguments)
+
+        assert file.with_name("newer.dump").exists()
 
     def test_blocks_purchases_if_interrupted(self, database_url, shop, file):
         sql("DELETE FROM django_migrations WHERE app = 'auth'")  # `migrate` will fail

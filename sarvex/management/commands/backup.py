@@ -41,6 +41,7 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         path: Path = options["file"]
         _check_is_new(path)
+        connection.checks_format = False  # type: ignore[attr-defined]  # a copy harms no data
         connect_as_owner()
         with connection.cursor() as cursor:
             cursor.execute(DATABASE)

@@ -22,6 +22,7 @@ from django_fsm import FSMFieldMixin
 from audit.retention import store_retention
 from orders.payments.outcomes import untimed
 from sarvex.database import privileges
+from sarvex.database.stored_format import record_format
 from sarvex.database.table_locks import is_lock_conflict
 from sarvex.management.migration_executor import own_executor
 from sarvex.management.owner import add_grant_option, check_app_role, connect_as_owner
@@ -96,10 +97,13 @@ class Command(migrate.Command):
             cursor.execute("SET statement_timeout = 0")
             # Django builds models between statements, which is slow on a busy machine.
             cursor.execute("SET idle_in_transaction_session_timeout = '5min'")
+        is_dry_run = options["plan"] or options["check_unapplied"] or options["fake"]
+        if not is_dry_run:
+            record_format()  # first, so that it also covers an interrupted run
         migrate_all = super().handle
         with own_executor(), connection.execute_wrapper(self._execute):
             self._retry(lambda: migrate_all(*args, **options))
-        if options["plan"] or options["check_unapplied"] or options["fake"]:
+        if is_dry_run:
             return
         if app_role:
             with connection.cursor() as cursor:

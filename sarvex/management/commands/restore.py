@@ -61,6 +61,7 @@ class Command(SarvexCommand):
         if not (os.access(path, os.R_OK) and path.is_file()):
             raise CommandError(f"{path} is not a file that this user can read.")
         logs = logs_at(options["log"])
+        connection.checks_format = False  # type: ignore[attr-defined]  # newer data is replaced
         default_role = connect_as_owner()
         app_role = options["grant_to"] or default_role
         database = parameters_of(connection.settings_dict)
