@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 from base64 import b64decode
@@ -40,8 +39,7 @@ class UnsupportedKey(InvalidKey):
 
 def decode_key_file(content: bytes) -> str:
     """Return a key file's text. Windows PowerShell redirects output as UTF-16."""
-    is_utf_16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    return content.decode("utf-16" if is_utf_16 else "utf-8-sig", errors="replace")
+    return content.decode(json.detect_encoding(content), errors="replace")
 
 
 def parse_public_key(text: str) -> tuple[PublicKey, str]:

@@ -1,13 +1,12 @@
 """Parse `.env`: one NAME=value per line. Errors name the line and never show its content.
 
 python-dotenv does not fit: it decodes backslashes in quoted passwords, lets an unclosed quote
-swallow the following lines, and rejects `"Name" <address>`. Earlier releases read all three
-correctly.
+swallow the following lines, and rejects `"Name" <address>`.
 """
 
 from __future__ import annotations
 
-import codecs
+import json
 import re
 from dataclasses import dataclass
 
@@ -41,7 +40,8 @@ def parse(content: bytes) -> dict[str, Assignment]:
         ImproperlyConfigured: a line is malformed or ambiguous.
     """
     assignments = {}
-    for number, text in enumerate(re.split(r"\r\n|\r|\n", _decode(content)), start=1):
+    decoded = content.decode(json.detect_encoding(content), "replace")  # harmless in a comment
+    for number, text in enumerate(re.split(r"\r\n|\r|\n", decoded), start=1):
         line = _OUTER_WHITESPACE.sub("", text)
         if not line or line.startswith("#"):
             continue
@@ -55,13 +55,6 @@ def parse(content: bytes) -> dict[str, Assignment]:
             raise _invalid(name, number, "must have its name in capitals")
         assignments[name] = _assignment(name, number, value)
     return assignments
-
-
-def _decode(content: bytes) -> str:
-    """Decode UTF-8, or the UTF-16 of Windows tools. Invalid bytes are harmless in comments."""
-    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return content.decode("utf-16", "replace")
-    return content.decode("utf-8", "replace")
 
 
 def _is_wrapped_key(name: str, value: str) -> bool:

@@ -1,20 +1,23 @@
-"""Split a file into rows, whichever encoding and delimiter a spreadsheet saved it with."""
+"""Split a file into rows, whichever delimiter a spreadsheet saved it with."""
 
 from __future__ import annotations
 
-import codecs
 import csv
+import io
+import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import islice
+from typing import TextIO
 
 MAX_FILE_SIZE = 50 * 1024 * 1024
 MAX_TITLE_ROWS = 100
 MAX_ROWS = 2**20  # as many as a spreadsheet has, since some save their blank rows
 MAX_ROW_LENGTH = 4_000_000
 MAX_ROW_DELIMITERS = 250_000  # including those inside quoted cells
-CHUNK_SIZE = 256 * 1024
 DELIMITERS = ",;\t|"
 SAVE_AS_CSV = 'In your spreadsheet, choose Save As and the type "CSV UTF-8".'
 SAVE_AS_WORKBOOK = 'In your spreadsheet, choose Save As and the type ".xlsx" or "CSV UTF-8".'
@@ -24,18 +27,9 @@ OTHER_FORMATS = {
     b"\xd0\xcf\x11\xe0": "an Excel 97–2003 workbook (.xls)",
     b"%PDF": "a PDF document",
 }
-# UTF-32's little-endian mark starts with UTF-16's, so it comes first.
-BYTE_ORDER_MARKS = {
-    codecs.BOM_UTF32_LE: "utf-32",
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-    codecs.BOM_UTF8: "utf-8",
-}
-# Replaces bytes that could not be decoded, so that the error can name their cell.
-UNDECODABLE = "\ufffd"
+UNDECODABLE = "\ufffd"  # what another program left of a character that it could not read
 
-_SEP_LINE = re.compile(r'"?sep=(?P<delimiter>[^\w"\r\n])"?[,;\t ]*(?:\r\n|\r|\n)', re.IGNORECASE)
+_SEP_LINE = re.compile(r'"?sep=(?P<delimiter>[^\w"\r\n])"?[,;\t ]*\n', re.IGNORECASE)
 _PADDING = " \t\r\n\xa0\u202f\u3000\u200b\u200e\u200f\u2060\ufeff"
 _END_PADDING = "\0\x1a"  # old programs pad files with NULs or end them with Ctrl-Z
 
@@ -83,7 +77,6 @@ class Table:
     delimiter: str
     notes: list[str]
     content: bytes = field(repr=False)
-    encoding: str
 
     def with_columns(self, columns: Mapping[str, int], currency: str) -> Table:
         """Return the table for reading these columns. Only a workbook's cells depend on them."""
@@ -91,7 +84,7 @@ class Table:
 
     def rows(self) -> Iterator[Row]:
         """Yield the rows below the header that are not blank. Raises `UnreadableFile`."""
-        rows = _rows(_lines(self.content, self.encoding), self.delimiter)
+        rows = _rows(_lines(self.content), self.delimiter)
         return (row for row in rows if row[0] > self.header[0])
 
 
@@ -112,26 +105,24 @@ def open_table(
     Raises:
         UnreadableFile
     """
-    encoding, notes = _text_format(content)
+    start = read_text(content, max_length=1_000_000)
     # The default of 128 KiB would fail on a long cell even in an unused column.
     csv.field_size_limit(max(csv.field_size_limit(), MAX_FILE_SIZE))
-    if declared := _SEP_LINE.match(content[:1000].decode(encoding, "replace").lstrip("\ufeff")):
+    if declared := _SEP_LINE.match(start):
         delimiters = declared["delimiter"]
     candidates = [
         (score(cells), -number, len(cells), delimiter)
         for delimiter in delimiters
         for number, cells in islice(
-            _rows(_lines(content[:1_000_000], encoding), delimiter, strict=False), MAX_TITLE_ROWS
+            _rows(_lines(start.encode()), delimiter, strict=False), MAX_TITLE_ROWS
         )
     ]
     if not candidates:
         raise UnreadableFile("The file is empty.")
     _, negated_number, _, delimiter = max(candidates)
-    rows = _rows(_lines(content, encoding), delimiter)
+    rows = _rows(_lines(content), delimiter)
     header = next(row for row in rows if row[0] >= -negated_number)
-    return Table(
-        header=header, delimiter=delimiter, notes=notes, content=content, encoding=encoding
-    )
+    return Table(header=header, delimiter=delimiter, notes=[], content=content)
 
 
 def column_letter(index: int) -> str:
@@ -141,20 +132,15 @@ def column_letter(index: int) -> str:
 
 def trimmed(cell: str) -> str:
     """Return a workbook's cell as it would be read from a CSV file."""
-    return _with_newlines(cell).strip(_PADDING)
+    return cell.replace("\r\n", "\n").replace("\r", "\n").strip(_PADDING)
 
 
 def too_much_text(max_size: int) -> UnreadableFile:
     return UnreadableFile(f"The workbook has more than {max_size >> 20} MB of text. Split it.")
 
 
-def decode(content: bytes) -> tuple[str, list[str]]:
-    """Return a file's text, and notes on its encoding. Raises `UnreadableFile`."""
-    encoding, notes = _text_format(content)
-    return content.decode(encoding, "replace").lstrip("\ufeff").rstrip(_END_PADDING), notes
-
-
-def _text_format(content: bytes) -> tuple[str, list[str]]:
+def read_text(content: bytes, *, max_length: int = MAX_FILE_SIZE) -> str:
+    """Return the start of a file's text. Raises `UnreadableFile`."""
     if len(content) > MAX_FILE_SIZE:
         raise UnreadableFile(f"The file is larger than {MAX_FILE_SIZE >> 20} MB. Split it.")
     for signature, name in OTHER_FORMATS.items():
@@ -162,60 +148,25 @@ def _text_format(content: bytes) -> tuple[str, list[str]]:
             if "EncryptedPackage".encode("utf-16-le") in content:
                 raise UnreadableFile("The workbook is encrypted. Save a copy without a password.")
             raise UnreadableFile(f"The file is {name}. {SAVE_AS_WORKBOOK}")
-    encoding = _encoding(content)
-    if encoding != "cp1252":
-        return encoding, []
-    return encoding, [f"The file was read as Windows-1252. If accents look wrong: {SAVE_AS_CSV}"]
+    with _opened(content) as file:
+        return file.read(max_length).lstrip("\ufeff").rstrip(_END_PADDING)
 
 
-def _encoding(content: bytes) -> str:
-    for mark, encoding in BYTE_ORDER_MARKS.items():
-        if content.startswith(mark):
-            return encoding
-    start = content[:16]
-    for encoding, high_bytes in (("utf-16-le", start[1::2]), ("utf-16-be", start[::2])):
-        if high_bytes.count(0) > len(high_bytes) / 2:
-            return encoding
-    # UTF-8 with a few damaged bytes stays UTF-8: as Windows-1252, every accent would be wrong.
-    damaged, intact = len(content), 0
-    for text in codecs.iterdecode(_chunks(content), "utf-8", "ignore"):
-        damaged -= len(text.encode())
-        intact += len(text) - len(text.encode("ascii", "ignore"))
-    return "utf-8" if damaged <= intact else "cp1252"
+@contextmanager
+def _opened(content: bytes) -> Iterator[TextIO]:
+    try:
+        yield io.TextIOWrapper(io.BytesIO(content), json.detect_encoding(content))
+    except UnicodeError as error:
+        raise UnreadableFile(f"The file is not UTF-8 or UTF-16 text. {SAVE_AS_CSV}") from error
 
 
-def _chunks(content: bytes) -> Iterator[bytes]:
-    return (content[start : start + CHUNK_SIZE] for start in range(0, len(content), CHUNK_SIZE))
-
-
-def _lines(content: bytes, encoding: str) -> Iterator[str]:
-    """Yield the lines after any byte order mark and `sep=` line."""
-    lines = _split_lines(content, encoding)
-    first = next(lines, "").lstrip("\ufeff")
-    if not _SEP_LINE.match(first):
-        yield first
-    yield from lines
-
-
-def _split_lines(content: bytes, encoding: str) -> Iterator[str]:
-    decoder, tail = codecs.getincrementaldecoder(encoding)("replace"), ""
-    for chunk in _chunks(content):
-        text = tail + decoder.decode(chunk)
-        # The next chunk may complete a line end of up to three characters.
-        end = max(len(text.rstrip("\r")), len(text) - 2)
-        *lines, tail = _with_newlines(text[:end]).split("\n")
-        yield from (f"{line}\n" for line in lines)
-        if len(tail) > MAX_ROW_LENGTH:
-            break  # `_rows` refuses it
-        tail += text[end:]
-    else:
-        tail = (tail + decoder.decode(b"", final=True)).rstrip(_END_PADDING)
-    if tail:
-        yield tail.rstrip("\r")
-
-
-def _with_newlines(text: str) -> str:
-    return text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace("\r", "\n")
+def _lines(content: bytes) -> Iterator[str]:
+    """Yield the lines after any `sep=` line. One that is too long for `_rows` is cut short."""
+    with _opened(content) as file:
+        for index, line in enumerate(iter(partial(file.readline, MAX_ROW_LENGTH + 1), "")):
+            text = line.lstrip("\ufeff").rstrip(_END_PADDING)
+            if index or not _SEP_LINE.match(text):
+                yield text
 
 
 def _rows(lines: Iterable[str], delimiter: str, *, strict: bool = True) -> Iterator[Row]:

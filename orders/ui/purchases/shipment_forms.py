@@ -12,7 +12,7 @@ from orders.base.spreadsheets.spreadsheet import (
     ACCEPTED_FILES,
     UnreadableFile,
     column_letter,
-    decode,
+    read_text,
 )
 from orders.base.spreadsheets.workbook import is_workbook
 from orders.ui.purchases.shipment_columns import HEADINGS, Columns, columns_named
@@ -66,7 +66,7 @@ class FileForm(forms.Form):
             if is_workbook(content := file.read()):
                 text, self.hidden_count = workbook_text(content, max_size=MAX_SIZE)
             else:
-                text = decode(content)[0]
+                text = read_text(content)
             read_table(text)
         except UnreadableFile as error:
             raise forms.ValidationError(f"{error.problem} {self.note}".strip()) from error

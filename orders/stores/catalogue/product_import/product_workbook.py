@@ -111,7 +111,6 @@ def open_workbook(
         rounded=rounded,
         delimiter="",
         content=b"",
-        encoding="",
     )
 
 

@@ -30,7 +30,6 @@ SAME_PRODUCTS = {
     "bom": PLAIN.encode("utf-8-sig"),
     "utf-16": PLAIN.replace(",", "\t").encode("utf-16"),
     "utf-16 without bom": PLAIN.encode("utf-16-be"),
-    "windows-1252": PLAIN.encode("cp1252"),
     "cr": PLAIN.replace("\n", "\r"),
     "crlf and padding": PLAIN.replace("\n", "\r\n") + "\0\0\x1a",
     "sep line": "sep=;\n" + PLAIN.replace(",", ";"),
@@ -115,14 +114,14 @@ ERRORS = [
     (HEADER + "A,B,12,50,3", "Row 2, column E: '3' has no heading."),
     (PLAIN + "A,B,12,50,", "Row 4, column C (price): The row has an extra cell"),
     (HEADER + 'A,"B,1,1\nC,D,1,1', "Row 2: A cell starts with a quotation mark"),
-    (PLAIN.encode() + b"A,Th\xe9,1,1", "Row 4, column B (name): 'Th\ufffd' has a damaged"),
+    (PLAIN.encode() + b"A,Th\xef\xbf\xbd,1,1", "Row 4, column B (name): 'Th\ufffd' has a damaged"),
     ("sku,price,taxable\nA,1,19%", "Row 2, column C (taxable): '19%' is not valid. Must be yes"),
     ("sku,price,sale price\nA,9,half", "Row 2, column C (sale price): 'half' is not valid."),
     (
         "sku,price,sale price,sale ends\nA,9,8,31/02/2027",
         "Row 2, column D (sale ends): '31/02/2027' is not valid. Write the date",
     ),
-    (codecs.BOM_UTF16_LE + b"s", "Row 1: The header needs a sku column"),
+    (codecs.BOM_UTF16_LE + b"s", "The file is not UTF-8 or UTF-16 text"),
 ]
 
 
@@ -186,11 +185,22 @@ def test_counts_products_but_not_image_rows_towards_the_limit(monkeypatch):
     assert "more than 2 products" in read(header + "".join(rows))[1][0]
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
-@pytest.mark.parametrize("line_end", ["\r", "\r\n", "\r\r\n"])
-def test_reads_characters_and_line_ends_that_span_chunks(monkeypatch, encoding, line_end):
-    monkeypatch.setattr("orders.base.spreadsheets.spreadsheet.CHUNK_SIZE", 1)
+@pytest.mark.parametrize("encoding", ["cp1252", "cp1250", "mac-roman"])
+@pytest.mark.parametrize("rows_before", [0, 100_000])
+def test_refuses_an_encoding_that_it_would_have_to_guess(encoding, rows_before):
+    rows = "".join(f"S{number},Mug,9,\n" for number in range(rows_before))
 
+    products, [error] = read(PLAIN.replace(HEADER, HEADER + rows).encode(encoding))
+
+    assert products == []
+    assert error.startswith("The file is not UTF-8")
+    assert '"CSV UTF-8"' in error
+
+
+# A spreadsheet shows a blank row after each doubled line end.
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+@pytest.mark.parametrize(("line_end", "row"), [("\r", 4), ("\r\n", 4), ("\r\r\n", 7)])
+def test_numbers_rows_as_a_spreadsheet_does(encoding, line_end, row):
     products, errors = read((PLAIN + "X,Y,free,").replace("\n", line_end).encode(encoding))
 
-    assert (products, [error[:6] for error in errors]) == (PRODUCTS, ["Row 4,"])
+    assert (products, [error[:6] for error in errors]) == (PRODUCTS, [f"Row {row},"])
