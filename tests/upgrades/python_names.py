@@ -17,7 +17,7 @@ def documented_names(tree):
     A class maps to its own names, a function to the calls that it accepts, and the rest to None.
     """
     pages = {
-        path.relative_to(tree / "docs").as_posix(): _code_in(path)
+        path.relative_to(tree / "docs").as_posix(): code_in(path)
         for path in (tree / "docs").rglob("*.md")
         if not CONTRIBUTOR_FOLDERS & set(path.relative_to(tree).parts)
     }
@@ -51,7 +51,7 @@ def breaks(modules):
             yield from _breaks(definitions, module, f"{name}:")
 
 
-def _code_in(page):
+def code_in(page):
     return " ".join(re.findall(r"(?s)```.*?```|`[^`]+`", page.read_text("utf-8")))
 
 
