@@ -21,9 +21,9 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 23
 
-run: ## Start a local stack and run the fifty-request demo (PORT, SARVEX_HOME, DEMO=0, VERBOSE=1)
+run: ## Start a local stack and run the fifty-request demo (PORT, SARVEX_HOME, DEMO=0)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" run
-	@DEMO=$(DEMO) $(BIN)/python -m sarvex.dev.run $(if $(filter-out 0,$(VERBOSE)),--verbose)
+	@DEMO=$(DEMO) $(BIN)/python -m sarvex.dev.run
 
 test: ## Run the fast tests, before each commit (ARGS="-k name", JOBS=2)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test

@@ -9,15 +9,13 @@ import sys
 import threading
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass, replace
-from functools import partial
-from pathlib import Path
+from dataclasses import dataclass
 from typing import Any, NoReturn
 from urllib.parse import urlencode
 
 from sarvex.dev import demo
 from sarvex.dev.client import Api, ApiResponse, DemoError, is_retryable, keyed_headers
-from sarvex.dev.console import print_status, show
+from sarvex.dev.console import print_status
 from sarvex.dev.demos.demo_buyers import NAMES, contact_of
 
 REQUESTS = 50
@@ -31,8 +29,6 @@ SESSION = {
 }
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 MANDATE_REQUIRED = "mandate_required"
-UNAVAILABLE = "service_unavailable"
-BUSY = {"idempotency_request_in_progress", UNAVAILABLE}  # error codes of a slow machine
 BROKEN = 3  # the exit status of a demo that found a broken guarantee
 
 
@@ -62,11 +58,6 @@ class Row:
         if self.answers and not self.orders:
             return "a response reported an order that does not exist"
         return "the responses contradict the purchase's result" if self.contradictions else ""
-
-
-def new_session() -> dict[str, Any]:
-    """Return the demo's basket with a new buyer, so that it is not flagged as a duplicate."""
-    return SESSION | contact_of(secrets.choice(NAMES))
 
 
 def send_concurrently(send: Callable[[int], ApiResponse]) -> list[ApiResponse]:
@@ -110,28 +101,9 @@ def naive(provider: Api) -> Row:
 
 def sarvex(merchant: Api, agent: Api, provider: Api) -> Row:
     """Buy once with fifty requests that share one idempotency key."""
-    return _purchase(merchant, agent, PAYMENT, partial(count_charges, provider, "sarvex_checkout"))
-
-
-def buy_through(handler: str, merchant: Api, agent: Api, sandbox: Api) -> Row:
-    """Buy once through a handler, and count the new charges at its simulator."""
-    request = {"handler": handler, "amount": AMOUNT, "currency": "usd", "behaviour": "succeed"}
-    token = sandbox.create("/_sandbox/tokens", request)["token"]
-    count_path = f"/_sandbox/charge-count?handler={handler}&account={demo.MERCHANT}"
-    before = sandbox.read("GET", count_path)["count"]
-    payment = {"payment": {"handler": handler, "token": token}}
-    row = _purchase(
-        merchant, agent, payment, lambda _: sandbox.read("GET", count_path)["count"] - before
-    )
-    return replace(row, name=handler)
-
-
-def _purchase(
-    merchant: Api, agent: Api, payment: dict[str, Any], charges_of: Callable[[str], int]
-) -> Row:
-    """Complete a new checkout fifty times under one key."""
-    checkout = merchant.create("/checkout", new_session())["id"]
-    path, body = f"/checkout/{checkout}/complete", json.dumps(payment).encode()
+    # A new buyer, so that the purchase is not flagged as a duplicate.
+    checkout = merchant.create("/checkout", SESSION | contact_of(secrets.choice(NAMES)))["id"]
+    path, body = f"/checkout/{checkout}/complete", json.dumps(PAYMENT).encode()
     headers = keyed_headers()
     responses = send_concurrently(lambda _: agent.post_with_retries(path, body, headers))
     if responses[0].code == MANDATE_REQUIRED:
@@ -141,7 +113,8 @@ def _purchase(
         print_status(f"{len(matching)} requests ended with {matching[0]}")
     # Orders first: a payment that ends between the two counts must not look like a free order.
     orders = len(orders_of(merchant, checkout))
-    return tally(responses, orders=orders, charges=charges_of(checkout))
+    charges = count_charges(provider, "sarvex_checkout", checkout)
+    return tally(responses, orders=orders, charges=charges)
 
 
 def tally(responses: list[ApiResponse], *, orders: int, charges: int) -> Row:
@@ -185,20 +158,6 @@ def clients_of(known: demo.Demo) -> tuple[Api, Api, Api]:
     )
 
 
-def main() -> None:
-    """Print and check a row for each provider."""
-    demo_state = demo.read(Path(os.environ["SARVEX_HOME"]))
-    assert demo_state is not None, "the demo merchant has been seeded"
-    rows = []
-    for handler in demo_state.handlers:
-        try:
-            rows.append(buy_through(handler, *clients_of(demo_state)))
-        except DemoError as failure:
-            print_status(f"skipping the demo for {handler}: {failure}")
-    show("\n".join(["", *table(rows), ""]))
-    check(rows)
-
-
 def check(rows: list[Row]) -> None:
     """Exit if a row through Sarvex breaks a guarantee."""
     for row in rows:
@@ -209,7 +168,3 @@ def check(rows: list[Row]) -> None:
 def exit_broken(reason: str) -> NoReturn:
     print_status(f"broken guarantee: {reason}")
     sys.exit(BROKEN)
-
-
-if __name__ == "__main__":
-    main()

@@ -10,7 +10,7 @@ from typing import Any
 
 from orders.currencies import decimal_text, format_amount
 from sarvex.dev import demo
-from sarvex.dev.burst import BUSY, PAYMENT, Row, count_charges, orders_of, send_concurrently
+from sarvex.dev.burst import PAYMENT, Row, count_charges, orders_of, send_concurrently
 from sarvex.dev.client import Api, ApiResponse, is_retryable, keyed_headers
 from sarvex.dev.demos.demo_buyers import NAMES, contact_of
 
@@ -18,13 +18,15 @@ LIMIT = 10_000  # the mandate's, in cents
 ITEMS = [{"sku": "TEE-M", "quantity": 2}]
 PAID, ALREADY_COMPLETED, NO_RESPONSE = "the order", "checkout_already_completed", "no response"
 # The error codes and statuses with which the four protocols ask for a retry.
-RETRYABLE = BUSY | {
+RETRYABLE = {
     "checkout_in_progress",
     "complete_in_progress",
     "idempotency_in_flight",
+    "idempotency_request_in_progress",
     "indeterminate",
     "pending",
     "request_in_progress",
+    "service_unavailable",
 }
 # UCP and ACP report a decline as a message in the checkout, with the status 200.
 DECLINES = {"payment_failed", "payment_declined"}

@@ -26,7 +26,6 @@ ATTEMPTS = 3  # of a step that is safe to repeat, and can time out on a busy mac
 OPTIONAL_MANDATE = {"agent": "default", "currency": "usd", "enforce": False}
 BUY_PATH = "/buy"  # at the demo shop
 DISCOUNT_CODE = "WELCOME10"
-PAYPAL_RECIPIENT = "supplier@example.com"
 ROLES = ("merchant", "agent", "operator")
 # Members sign in to the order pages, and staff to the back office.
 MEMBERS = {"demo-viewer": "viewer", "demo-manager": "manager"}
@@ -81,12 +80,9 @@ class Demo:
     api_keys: dict[str, str] = field(default_factory=dict)
     complete: bool = False
     handlers: list[str] = field(default_factory=list)  # connected to their simulators
-    cardholder: str = ""  # at Stripe's simulator
-    connected_account: str = ""
     has_catalogue: bool = False
     has_remote_store: bool = False
     cart_order: str = ""  # the id of the latest cart demo's order
-    samples: list[int] = field(default_factory=list)  # written by 0.4.0 and earlier
     has_samples: bool = False
     woo: WooDemo = field(default_factory=WooDemo)
     gallery: Gallery = field(default_factory=Gallery)
@@ -166,33 +162,32 @@ def first_step(demo: Demo, url: str, buy_url: str = "") -> str:
     return f"Try first: sign in as demo-manager at {url}/orders/{demo.cart_order}"
 
 
-def show_mcp(demo: Demo, url: str) -> None:
-    """Print a configuration in the format that most MCP clients read."""
+def details_text(demo: Demo, url: str, *, has_shop: bool) -> str:
+    """Return an MCP client's configuration, and the second merchant's and its shop's keys."""
     headers = {"Authorization": f"Bearer {demo.api_keys['agent']}"}
     server = {"type": "http", "url": f"{url}/mcp", "headers": headers}
-    show("  MCP            paste this into your MCP client's configuration:")
-    show(f"    {json.dumps({'mcpServers': {'sarvex': server}})}")
-    if "stripe" in demo.handlers:
-        show('    then ask:    "Put a TEE-M in a cart, and give me the link to pay."')
-    show("")
-
-
-def show_woo(woo: WooDemo) -> None:
-    """Print the second merchant's sign-in and keys, and its shop's address and credentials."""
-    show(f"  WooCommerce    merchant {WOO_MERCHANT} sells MUG-1 and more from a simulated shop")
-    show(f"    member       {WOO_MEMBER:15} {woo.password}   (manager of {WOO_MERCHANT})")
-    for role in ROLES:
-        show(f"    Sarvex key   {role:15} {woo.api_keys[role]}")
-    for name, value in woo.credentials.items():
-        show(f"    shop         {name:15} {value}")
-    show(f"    see and complete its orders at {woo.credentials['url']}/wp-admin/")
-    show("")
+    lines = [
+        "  MCP            paste this into your MCP client's configuration:",
+        f"    {json.dumps({'mcpServers': {'sarvex': server}})}",
+    ]
+    woo = demo.woo
+    if has_shop and woo.credentials:
+        lines += [
+            f"  WooCommerce    merchant {WOO_MERCHANT} sells MUG-1 and more from a simulated shop",
+            f"    member       {WOO_MEMBER:15} {woo.password}   (manager of {WOO_MERCHANT})",
+            *(f"    Sarvex key   {role:15} {woo.api_keys[role]}" for role in ROLES),
+            *(f"    shop         {name:15} {value}" for name, value in woo.credentials.items()),
+            f"    see and complete its orders at {woo.credentials['url']}/wp-admin/",
+        ]
+    return "\n".join([*lines, ""])
 
 
 def read(home: Path) -> Demo | None:
     """Return the demo that is saved in this home, if any."""
     try:
         fields = json.loads(path_in(home).read_text("utf-8"))
+        for unused in ("cardholder", "connected_account", "samples"):  # stored up to 0.6.0
+            fields.pop(unused, None)
         woo, gallery = WooDemo(**fields.get("woo", {})), Gallery(**fields.get("gallery", {}))
         errand = ErrandShop(**fields.get("errand", {}))
         return Demo(**fields | {"woo": woo, "gallery": gallery, "errand": errand})

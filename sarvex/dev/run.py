@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, redirect_stdout
+from contextlib import contextmanager
 from pathlib import Path
 
 from django.core.exceptions import ImproperlyConfigured
@@ -48,12 +48,6 @@ def run_parser(prog: str) -> argparse.ArgumentParser:
         " DATABASE_URL and REDIS_URL (use your own servers).",
     )
     parser.add_argument("--procfile", type=Path, help="start these processes instead")
-    parser.add_argument(
-        "--verbose",
-        action="store_true",
-        help="also run the provider and spending demos, and print an MCP client configuration,"
-        " the WooCommerce shop's keys and incoming webhooks",
-    )
     return parser
 
 
@@ -68,9 +62,7 @@ def run_stack(argv: list[str], *, prog: str) -> None:
         variables.load_file()
         home = servers.default_home()
         with _lock_home(home):
-            Stack(
-                home, _port(), arguments.procfile, ending, force_stop, verbose=arguments.verbose
-            ).run()
+            Stack(home, _port(), arguments.procfile, ending, force_stop).run()
     except (DevError, ImproperlyConfigured) as error:
         sys.exit(f"sarvex: {error}")
 
@@ -85,10 +77,7 @@ class Stack:
         procfile: Path | None,
         ending: threading.Event,
         force_stop: threading.Event,
-        *,
-        verbose: bool = False,
     ) -> None:
-        self.verbose, self.details_file = verbose, home / "details.txt"
         self.home, self.port, self.procfile = home, port, procfile
         self.ending, self.force_stop = ending, force_stop
         self.reservation: socket.socket | None = None
@@ -111,7 +100,6 @@ class Stack:
 
     def run(self) -> None:
         """Bring the stack up, serve, and end everything that was started."""
-        write_private(self.details_file, "")
         try:
             for step in (
                 self._choose_providers,
@@ -159,23 +147,10 @@ class Stack:
             own_values["DEFAULT_FROM_EMAIL"] = "Sarvex <sarvex@localhost>"
         return inherited | own_values
 
-    @contextmanager
-    def _details(self) -> Iterator[None]:
-        """Send the block's output to the details file, unless the run is verbose."""
-        if self.verbose:
-            yield
-        else:
-            with self.details_file.open("a", encoding="utf-8") as file, redirect_stdout(file):
-                yield
-
-    def _print_detail(self, line: str) -> None:
-        with self._details():
-            print_status(line)
-
     def _choose_providers(self) -> None:
         """Point every handler at the sandbox, unless its API base is given."""
         command = [sys.executable, "-m", "sarvex.dev.api_bases"]
-        with progress("checking the settings", announce=self.verbose):
+        with progress("checking the settings", announce=False):
             printed = self.supervisor.check_output(command, purpose="reading the settings")
         if self.ending.is_set():
             return
@@ -204,8 +179,6 @@ class Stack:
         print_status(
             f"starting {names}{f' in {paths.root}' if paths.is_external else ''}, then Sarvex"
         )
-        if line := servers.data_location_notice(paths):
-            self._print_detail(line)
         with progress(f"starting {names}", announce=False):
             services = servers.start(
                 self.home, kept=False, database=self.wants_database, redis=self.wants_redis
@@ -226,7 +199,6 @@ class Stack:
             commands["sandbox"] += ["--webhook-url", events]
             commands["sandbox"] += ["--webhook-secret", demo_state.stripe_webhook_secret]
             commands["sandbox"] += ["--demo-key", demo_state.stripe_secret_key]
-        self._print_detail(f"starting {', '.join(commands)}")
         self.supervisor.start(
             {name: commands.pop(name) for name in ("sandbox", "web") if name in commands}
         )
@@ -265,7 +237,7 @@ class Stack:
             self._start_shop()
 
     def _demonstrate(self) -> None:
-        """Run the bursts. They come before `ready` because they change charge counts and stock."""
+        """Print the table. It comes before `ready` because it changes charge counts and stock."""
         if not self.wants_demo:
             return
         handlers = self._demo().handlers
@@ -276,40 +248,21 @@ class Stack:
                 print_status(
                     f"the demo merchant has other credentials: skipping the demo for {handler}"
                 )
-        sending = f"sending one purchase {burst.REQUESTS} times at once"
-        if self.verbose and handlers:
-            self._run_demo("burst", f"{sending}, for each provider")
-        if "stripe" in handlers:
-            if self.verbose:
-                self._run_demo("spending_burst", "spending at once under one mandate")
-            self._run_demo("purchase_demo", sending)
-            if order_id := self._demo().cart_order:
-                self._print_detail(f"the cart's order is at {self.address}/orders/{order_id}")
-
-    def _show_details(self, demo_state: demo.Demo) -> None:
-        show(f"\n  catalogue      TEE-M and more, discount code {demo.DISCOUNT_CODE}")
-        show(f"  simulators     {', '.join(self.simulated) or 'none'}")
-        show(f"  test cards     {self.address}/admin/docs/start/sandbox.md\n")
-        demo.show_mcp(demo_state, self.address)
-        if "stripe" in self.simulated and demo_state.woo.credentials:
-            demo.show_woo(demo_state.woo)
-
-    def _run_demo(self, module: str, activity: str) -> None:
-        if self.ending.is_set():
+        if "stripe" not in handlers:
             return
-        with progress(activity):
-            command = [sys.executable, "-m", f"sarvex.dev.{module}"]
+        with progress(f"sending one purchase {burst.REQUESTS} times at once"):
+            command = [sys.executable, "-m", "sarvex.dev.purchase_demo"]
             code = self.supervisor.run(command, on_poll=self._supervise)
         if code == burst.BROKEN:
             raise DevError("the demonstration failed: see the lines above")
         if code != 0 and not self.ending.is_set():
-            print_status("this demo did not finish; starting without it")
+            print_status("the demo did not finish; starting without it")
 
     def _start_shop(self) -> None:
         """Receive the demo merchant's webhooks, and hand out buyer links."""
         port = ports.port_for(self.home, "shop")
         shop = [sys.executable, "-m", "sarvex.dev.shop", str(port)]
-        self.supervisor.start({"shop": shop}, prints=self.verbose)
+        self.supervisor.start({"shop": shop})
         self._await("the demo merchant's shop", port, "/")
         self.buy_url = f"http://127.0.0.1:{port}{demo.BUY_PATH}"
 
@@ -318,11 +271,10 @@ class Stack:
 
     def _announce(self) -> None:
         if self.has_demo:
-            with self._details():
-                self._show_details(self._demo())
-            if not self.verbose:
-                option = "VERBOSE=1" if run_command() == "make run" else "--verbose"
-                print_status(f"`{run_command()} {option}` runs more demos, and shows the MCP setup")
+            details = self.home / "details.txt"
+            has_shop = "stripe" in self.simulated
+            write_private(details, demo.details_text(self._demo(), self.address, has_shop=has_shop))
+            print_status(f"MCP setup and WooCommerce keys: {details}")
             demo.show_details(self._demo(), self.address)
         if self.simulated:
             show(f"  sandbox Stripe controlled at {self.sandbox_url}/_sandbox/")

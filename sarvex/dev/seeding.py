@@ -99,40 +99,34 @@ def _service_url() -> str:
 def _connect(demo_state: Demo, handlers: list[str]) -> None:
     # Both import models.
     from sarvex.dev.demos.demo_agents import free_demo_agent, seed_agent_settings, seed_public_keys
-    from sarvex.dev.demos.demo_providers import connect, prepare_spending
+    from sarvex.dev.demos.demo_providers import connect, connect_issuing
 
     sandbox, service_url = _sandbox(), _service_url()
     demo_state.handlers = [
         handler for handler in handlers if connect(sandbox, handler, service_url=service_url)
     ]
     if "stripe" in demo_state.handlers:
-        prepare_spending(sandbox, demo_state, service_url=service_url)
+        connect_issuing(sandbox, demo_state, service_url=service_url)
     seed_agent_settings(simulates_stripe="stripe" in demo_state.handlers)
     seed_public_keys(sandbox, demo_state.handlers)
     free_demo_agent()
 
 
 def _seed_stores(home: Path, demo_state: Demo, *, with_shop: bool) -> None:
-    """Each part is created once, also in a home from before stores existed."""
+    """Create each part once, so that a developer's changes survive a restart."""
     # Both import models.
     from orders.models import Merchant
-    from sarvex.dev.demos.demo_stores import (
-        connect_shop,
-        seed_catalogue,
-        seed_details,
-        seed_pictures,
-    )
+    from sarvex.dev.demos.demo_stores import connect_shop, seed_catalogue, seed_pictures
 
     merchant = Merchant.objects.get(id=MERCHANT)
     demo_state.has_remote_store = merchant.store is not None
-    # The samples need today's products, also where an earlier release began the demo.
+    # The samples need every product.
     begins_samples = not demo_state.has_samples and not demo_state.gallery.api_keys
     if not demo_state.has_catalogue or (begins_samples and "stripe" in demo_state.handlers):
         if not merchant.is_live and not any(getattr(merchant, name) for name in CONTACT_DETAILS):
             call_command("set_merchant", MERCHANT, **CONTACT_DETAILS, stdout=StringIO())
         seed_catalogue()
         demo_state.has_catalogue = True
-    seed_details()
     seed_pictures(os.environ.get("SARVEX_URL") or _service_url())
     if not with_shop:
         return
@@ -145,7 +139,7 @@ def _seed_stores(home: Path, demo_state: Demo, *, with_shop: bool) -> None:
 
 
 def _prepare_samples(home: Path, demo_state: Demo) -> None:
-    """Create the gallery's merchant, unless an earlier release has added its own samples."""
+    """Create the gallery's merchant. A home can have samples without one."""
     # All import models.
     from orders.models import Merchant
     from orders.reconciliation.read_balances import read_balance

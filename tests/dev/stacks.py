@@ -50,7 +50,6 @@ class RunningStack:
         procfile: Path | None = None,
         under: Sequence[str] = (),  # a wrapper command that starts the stack
         installed: Path | None = None,  # a `sarvex` command, run beside `home` with only PORT set
-        verbose: bool = False,
         **environment: str,
     ) -> None:
         self.home = home
@@ -60,8 +59,6 @@ class RunningStack:
         command: list[str | Path] = [*under, sys.executable, "-m", "sarvex.dev.run"]
         if installed:
             command, outer = [installed, "run"], {"PATH": os.defpath}
-        if verbose:
-            command.append("--verbose")
         self.url = f"http://127.0.0.1:{self.port}"
         self.process = subprocess.Popen(
             [*command, "--procfile", procfile] if procfile else command,
@@ -88,7 +85,7 @@ class RunningStack:
 
     @property
     def details(self) -> str:
-        """The output, including the part that only `--verbose` prints."""
+        """The output, the details file and the demo shop's log."""
         files = (self.home / "details.txt", self.home / "logs/shop.log")
         return f"{self.printed}\n" + "".join(file.read_text() for file in files)
 

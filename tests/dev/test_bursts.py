@@ -3,24 +3,17 @@
 from __future__ import annotations
 
 import pytest
-from django.db import transaction
 
-from orders.models import Mandate
-from sarvex.dev import burst, client, demo, spending_burst
-from sarvex.dev.burst import Api, Row, send_concurrently
+from sarvex.dev import burst, client, demo
+from sarvex.dev.burst import Api, Row
 from sarvex.dev.cart_burst import ALREADY_COMPLETED, PAID, buy_cart
 from sarvex.dev.demos.assistant import Assistant
 from sarvex.dev.demos.assistant_seeding import connect_new_buyer, open_to_buyers
 from sarvex.dev.errand_burst import SKUS, run_errand
-from sarvex.dev.spending_burst import Spender
 from tests.protocols.ucp import Ucp
 from tests.support.buyers.buyer import add_public_keys
 from tests.support.deployment.processes import web_process
 from tests.support.shops.stores import add_product
-from tests.support.spending.cards import issuing_of
-from tests.support.spending.payouts import new_beneficiary
-
-ONLY_CARDS_WIN = {"spent": 3, "mandate_limit_exceeded": 13}
 
 
 @pytest.fixture(scope="module")
@@ -37,22 +30,7 @@ def shop(acme, short_wait_web, monkeypatch):
     """The merchant that the demos use."""
     monkeypatch.setattr(client, "backoff", lambda _: 1)
     monkeypatch.setattr(demo, "MERCHANT", acme.id)
-    monkeypatch.setattr(spending_burst, "BASE", f"/merchants/{acme.id}")
     return acme.at(short_wait_web)
-
-
-def spend_with_cards_only(shop, sandbox, **settings):
-    """Return the card payments' outcomes and all movements. The agent's requests get a 401."""
-    issuing = issuing_of(shop)
-    url = f"{shop.url}/handlers/stripe/{shop.id}/authorizations"
-    issuing.configure_authorizations(url=url, secret="whsec_test", **settings)
-    merchant = Api(shop.url, shop.keys["merchant"])
-    spender = Spender(merchant, Api(shop.url, "wrong"), sandbox, shop.account)
-
-    outcomes, movements = spender.burst(new_beneficiary(shop), issuing.create_cardholder())
-
-    assert outcomes[:2] == [{"unauthenticated": 17}] * 2
-    return outcomes[2], movements
 
 
 @pytest.mark.sample("rate_limited")
@@ -103,20 +81,3 @@ def test_a_cart_above_the_mandate_is_reported_as_unpaid(shop, stripe):
     assert cart.row == Row("cart", requests=50, answers=0, orders=0, charges=0, replays=0)
     assert "spent 0.00 of" in cart.notes()[0]
     assert "got mandate_limit_exceeded" in cart.notes()[1]
-
-
-def test_the_card_deadline_is_extended_only_for_the_burst(shop, stripe):
-    assert spend_with_cards_only(shop, stripe, timeout_ms=1) == (ONLY_CARDS_WIN, [0, 0, 3])
-    assert issuing_of(shop).configure_authorizations()["timeout_ms"] == 1
-
-
-def test_a_card_payment_that_could_not_be_checked_is_repeated(shop, stripe, monkeypatch, capsys):
-    def with_the_mandate_locked(send):
-        with transaction.atomic():
-            Mandate.objects.select_for_update(no_key=True).get(merchant=shop.id)
-            return send_concurrently(send)
-
-    monkeypatch.setattr(spending_burst, "send_concurrently", with_the_mandate_locked)
-
-    assert spend_with_cards_only(shop, stripe) == (ONLY_CARDS_WIN, [0, 0, 3])
-    assert "cards: repeating 16 declined with service_unavailable" in capsys.readouterr().out

@@ -164,6 +164,14 @@ def test_only_the_demos_own_mail_is_hidden(recipient, subject, is_hidden):
     assert is_background_mail([recipient], f"mail to {recipient}: {subject}") == is_hidden
 
 
+def test_reads_a_demo_that_was_stored_with_further_fields(tmp_path):
+    saved, path = demo.prepared(tmp_path, "embedded"), demo.path_in(tmp_path)
+    further = {"cardholder": "ich_1", "connected_account": "acct_1", "samples": [1]}
+    path.write_text(json.dumps(json.loads(path.read_text()) | further))
+
+    assert demo.read(tmp_path) == saved
+
+
 def test_every_product_has_a_picture():
     pictures = {path.stem.upper() for path in (RESOURCES / "static/sarvex/demo").iterdir()}
 

@@ -39,7 +39,7 @@ def table(stack: RunningStack) -> dict[str, list[int]]:
 
 
 HANDLERS = list(settings.API_BASE_SETTINGS)
-_ROWS = {"naive", "sarvex", "cart", "errand", *HANDLERS}
+_ROWS = {"naive", "sarvex", "cart", "errand"}
 ADDRESS = {
     "name": "Ada Lovelace",
     "line1": "1 Market Street",
@@ -50,7 +50,6 @@ ADDRESS = {
 }
 ONE_CHARGE = [50, 50, 1, 1]
 TABLE = {"naive": [50, 50, 50, 50], "sarvex": ONE_CHARGE, "cart": ONE_CHARGE, "errand": ONE_CHARGE}
-FULL_TABLE = TABLE | dict.fromkeys(HANDLERS, ONE_CHARGE)
 
 SAMPLE_STATES = {
     *("to_ship", "shipped", "authorized", "cancelled", "authorization_lapsed"),
@@ -64,17 +63,6 @@ SAMPLE_STATES = {
 def api_keys(stack: RunningStack) -> dict[str, str]:
     """The keys that were printed, by role."""
     return dict(re.findall(r"API key +(\w+) +(\S+)", stack.printed))
-
-
-def spending_totals(stack):
-    """Requests, movements and limit errors of the fifty spends."""
-    [totals] = re.findall(r"^  total +(\d+) +(\d+) +(\d+)$", stack.details, re.MULTILINE)
-    return [int(number) for number in totals]
-
-
-def spending_ids(stack):
-    """The cardholder's id, then the beneficiaries' ids."""
-    return re.findall(r"^    (?:cardholder|beneficiary) +(\w+)", stack.details, re.MULTILINE)
 
 
 def woo_values(stack):
@@ -103,11 +91,10 @@ def submit_form(url, **fields):
 class TestDemonstration:
     def test_shows_one_charge_and_completes_an_interrupted_start(self, home, migrated):
         copy_home(migrated, home)  # tests/wheel starts in an empty home
-        first = RunningStack(home, verbose=True).await_ready()
+        first = RunningStack(home).await_ready()
         try:
-            assert table(first) == FULL_TABLE
-            assert spending_totals(first) == [50, 3, 47]
-            self.shows_the_cart_and_links_to_its_order(first)
+            assert table(first) == TABLE
+            self.shows_the_cart_and_its_order(first)
         finally:
             assert first.end() == 0, first.printed
         # As if it had stopped before it saved the API keys.
@@ -148,19 +135,16 @@ class TestDemonstration:
         overrides: dict[str, Any] = {
             settings.API_BASE_SETTINGS[skipped]: f"http://127.0.0.1:{free_port()}"
         }
-        first = RunningStack(home, verbose=True, **overrides).await_ready()
+        first = RunningStack(home, **overrides).await_ready()
         assert first.end() == 0, first.printed
-        first_table, first_ids = table(first), spending_ids(first)
-        second = RunningStack(home, verbose=True).await_ready()
+        first_handlers = demo.read(home).handlers
+        second = RunningStack(home).await_ready()
         assert second.end() == 0, second.printed
 
         assert f"skipping the demo for {skipped}" in first.printed
-        assert first_table == {name: row for name, row in FULL_TABLE.items() if name != skipped}
-        assert table(second) == FULL_TABLE
+        assert (first_handlers, demo.read(home).handlers) == (HANDLERS[:-1], HANDLERS)
+        assert table(first) == table(second) == TABLE
         assert api_keys(first) == api_keys(second)
-        assert spending_totals(second) == [50, 3, 47]
-        assert len(first_ids) == 3
-        assert first_ids == spending_ids(second)
 
     @pytest.mark.full_proof
     def test_starts_after_the_spending_controls_were_turned_on(self, home):
@@ -172,11 +156,10 @@ class TestDemonstration:
         assert first.end() == 0, first.printed
         assert [change.returncode for change in changes] == [0, 0]
 
-        second = RunningStack(home, verbose=True).await_ready()
+        second = RunningStack(home).await_ready()
 
         assert second.end() == 0, second.printed
         assert "skipping the purchase demo" in second.printed
-        assert "skipping the mandate demo" in second.printed
         assert "skipping the cart demo: confirmation_required" in second.printed
 
     @pytest.mark.full_proof
@@ -226,8 +209,8 @@ class TestDemonstration:
             assert second.end() == 0, second.printed
         assert demo.read(home).has_samples
 
-    def shows_the_cart_and_links_to_its_order(self, stack):
-        [url] = re.findall(r"the cart's order is at (\S+)", stack.details)
+    def shows_the_cart_and_its_order(self, stack):
+        url = f"{stack.url}/orders/{demo.read(stack.home).cart_order}"
         assert re.search(r"^  cart +50 +50 +1 +1 +\d+$", stack.printed, re.MULTILINE), stack.printed
         assert "mandate spent 30.00 of 100.00 USD" in stack.printed
         assert sum(map(int, re.findall(r"(\d+) got ", stack.printed))) == 50

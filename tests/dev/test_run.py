@@ -76,7 +76,7 @@ class TestRun:
 
     @pytest.mark.extended
     def test_serves_until_stopped_and_leaves_other_stacks_running(self, serving, start):
-        stack = start(verbose=True).await_ready()
+        stack = start().await_ready()
         others = serving.processes()
         recorded = endpoints.read(stack.home)
         assert recorded is not None
@@ -92,7 +92,6 @@ class TestRun:
         assert endpoints.read(stack.home) is None
         assert serving.processes() == others
         assert (query(serving.home, "select 1"), ping(serving.home)) == (1, True)
-        assert "sarvex: checking the settings" in set(stack.lines) - set(serving.lines)
 
     @pytest.mark.extended
     def test_exits_with_0_on_ctrl_c_even_during_startup(self, start: Start) -> None:

@@ -55,16 +55,11 @@ def remove_endpoints(sandbox: SandboxControl, path: str) -> None:
             sandbox.remove_webhooks(endpoint["id"])
 
 
-def prepare_spending(sandbox: SandboxControl, demo: Demo, *, service_url: str) -> None:
-    """Set the card authorization endpoint, and create the cardholder and account if missing."""
-    issuing, accounts = sandbox.issuing(MERCHANT), sandbox.connect(MERCHANT)
-    issuing.configure_authorizations(
+def connect_issuing(sandbox: SandboxControl, demo: Demo, *, service_url: str) -> None:
+    """Send card authorizations to the demo merchant."""
+    sandbox.issuing(MERCHANT).configure_authorizations(
         url=f"{service_url}/handlers/stripe/{MERCHANT}/authorizations",
         secret=demo.stripe_webhook_secret,
         delivery="normal",
-        timeout_ms=2000,  # Stripe's; an interrupted spending demo leaves a longer one
+        timeout_ms=2000,  # Stripe's
     )
-    if all(known["id"] != demo.cardholder for known in issuing.list_all("issuing/cardholders")):
-        demo.cardholder = issuing.create_cardholder()
-    if all(known["id"] != demo.connected_account for known in accounts.accounts()):
-        demo.connected_account = accounts.create_account()

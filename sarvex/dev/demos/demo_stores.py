@@ -28,20 +28,10 @@ def seed_catalogue() -> None:
     for sku, name, unit_amount, stock in CATALOGUE:
         if not merchant.products.filter(sku=sku).exists():
             values = {"sku": sku, "name": name, "unit_amount": unit_amount, "stock": stock}
+            values |= DETAILS[sku] | {"brand": "Demo Goods", "url": PAGES + sku.lower()}
             create_entry(Product, values=values, **common)
     if not merchant.discount_codes.filter(code=DISCOUNT_CODE).exists():
         create_entry(DiscountCode, values={"code": DISCOUNT_CODE, "percent_off": "10"}, **common)
-
-
-def seed_details() -> None:
-    """Describe the demo's products, unless a developer has renamed or described them."""
-    names = {sku: name for sku, name, _, _ in CATALOGUE}
-    blank = dict.fromkeys(("description", "category", "group", "brand", "url", "gtin"), "")
-    for product in Product.objects.filter(merchant=MERCHANT, sku__in=names, options={}, **blank):
-        if product.name == names[product.sku]:
-            url = PAGES + product.sku.lower()
-            changes = DETAILS[product.sku] | {"brand": "Demo Goods", "url": url}
-            update_entry(product, changes=changes, actor=ACTOR, now=timezone.now())
 
 
 def seed_pictures(service_url: str) -> None:
