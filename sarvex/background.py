@@ -19,7 +19,7 @@ from django.core.management.base import BaseCommand, SystemCheckError
 
 from sarvex import processes
 from sarvex.management.execute import execute
-from sarvex.supervisor import Supervisor
+from sarvex.supervisor import run_forked
 
 log = structlog.get_logger(__name__)
 
@@ -66,7 +66,7 @@ def background(arguments: list[str]) -> None:
         "webhooks": partial(execute, ["sarvex", "deliver_webhooks", "--skip-checks"]),
     }
     timeout = settings.SARVEX_PROVIDER_TIMEOUT.total_seconds() + SHUTDOWN_MARGIN
-    sys.exit(Supervisor(children, stop_timeout=timeout).run())
+    sys.exit(run_forked(children, stop_timeout=timeout))
 
 
 def _load_application() -> None:

@@ -1,4 +1,4 @@
-"""Run functions in forked processes that share the loaded code, and that end with their parent."""
+"""Keep the processes of `sarvex background` and `sarvex run` running, and stop them together."""
 
 from __future__ import annotations
 
@@ -7,11 +7,9 @@ import multiprocessing
 import os
 import signal
 import time
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
-from multiprocessing.connection import wait
-from multiprocessing.process import BaseProcess
-from threading import Thread
+from threading import Event, Thread
 
 import structlog
 
@@ -24,90 +22,142 @@ STABLE_AFTER = 30.0  # seconds of running, after which earlier exits no longer c
 MAX_EXITS = 5  # in a row
 
 
-@dataclass
-class _Child:
-    name: str
-    target: Callable[[], object]
-    process: BaseProcess | None = None
-    starts_at: float = 0.0  # when it last started, or will start again
-    exits: int = 0
+class Part(ABC):
+    """A child process that can be started again."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.pid = 0  # 0 unless it has been started, and its exit is yet to be noticed
+        self.starts_at = 0.0  # when it last started, or will start again
+        self.exits = 0  # in a row
+
+    @abstractmethod
+    def start(self) -> int:
+        """Start the process, and return its id."""
+
+    @abstractmethod
+    def exit_code(self) -> int | None:
+        """Return None while the process runs."""
+
+    @abstractmethod
+    def kill(self) -> None:
+        """Kill whatever is left of the process, and reap it."""
+
+    @abstractmethod
+    def report_exit(self, code: int) -> None: ...
 
 
 class Supervisor:
-    """Restarts a child that exits, and stops all children on a signal or if one keeps exiting."""
+    """Restarts a part that exits, until one keeps exiting."""
 
-    def __init__(self, parts: Mapping[str, Callable[[], object]], *, stop_timeout: float) -> None:
-        self._children = [_Child(name, target) for name, target in parts.items()]
+    def __init__(self, *, stop_timeout: float) -> None:
+        self.parts: list[Part] = []
+        self.is_stopping = False  # from then on, an exit is no crash
         self._stop_timeout = stop_timeout
-        self._is_stopping = False
 
-    def run(self) -> int:
-        """Return the exit code: 0 only if a signal stopped all children within the timeout."""
-        # Only this process keeps the write end open, so the children read EOF however it ends.
-        self._lifeline = os.pipe()
-        for number in STOP_SIGNALS:
-            signal.signal(number, self._request_stop)
-        gc.freeze()  # or a collection in a child would copy every shared page
-        while not self._is_stopping and all(map(self._keep_running, self._children)):
-            wait([process.sentinel for process in self._processes()], POLL_INTERVAL)
-        is_requested = self._is_stopping
-        return 0 if self._stop() and is_requested else 1
+    def start(self, part: Part) -> None:
+        self.parts.append(part)
+        self._keep_running(part)
 
-    def _request_stop(self, *_: object) -> None:
-        self._is_stopping = True
+    def restart_exited(self) -> bool:
+        """Call this periodically. Returns False if a part has exited too often."""
+        return all(map(self._keep_running, self.parts))
 
-    def _processes(self) -> list[BaseProcess]:
-        return [child.process for child in self._children if child.process]
-
-    def _keep_running(self, child: _Child) -> bool:
-        """Start the child if it is due. Return False if it has exited too often."""
+    def _keep_running(self, part: Part) -> bool:
         now = time.monotonic()
-        if child.process is None:
-            if now >= child.starts_at:
-                self._start(child)
-        elif not child.process.is_alive() and not self._is_stopping:
-            child.exits = 1 if now - child.starts_at > STABLE_AFTER else child.exits + 1
-            log.error(
-                "part_exited", part=child.name, code=child.process.exitcode, exits=child.exits
-            )
-            child.process.close()
-            child.process, child.starts_at = None, now + RESTART_DELAY
-        return child.exits < MAX_EXITS
+        if not part.pid:
+            if now >= part.starts_at:
+                part.pid, part.starts_at = part.start(), now
+        elif (code := part.exit_code()) is not None and not self.is_stopping:
+            part.kill()
+            part.exits = 1 if now - part.starts_at > STABLE_AFTER else part.exits + 1
+            part.pid, part.starts_at = 0, now + RESTART_DELAY
+            part.report_exit(code)
+        return part.exits < MAX_EXITS
 
-    def _start(self, child: _Child) -> None:
-        process = multiprocessing.get_context("fork").Process(target=self._run_child, args=[child])
+    def stop(self, force: Event | None = None) -> list[Part]:
+        """Send SIGTERM. Kill and return the parts that outlast the timeout or `force`."""
+        started = [part for part in self.parts if part.pid]
+
+        def running() -> list[Part]:
+            return [part for part in started if part.exit_code() is None]
+
+        for part in running():
+            os.kill(part.pid, signal.SIGTERM)
+        deadline = time.monotonic() + self._stop_timeout
+        while running() and time.monotonic() < deadline and not (force and force.is_set()):
+            time.sleep(0.02)
+        late = running()
+        for part in started:
+            part.kill()
+        self.parts.clear()
+        return late
+
+
+def run_forked(targets: Mapping[str, Callable[[], object]], *, stop_timeout: float) -> int:
+    """Run each function in a forked process, until a signal comes or one keeps exiting.
+
+    Returns the exit code: 0 only if a signal stopped them all within the timeout.
+    """
+    supervisor = Supervisor(stop_timeout=stop_timeout)
+
+    def request_stop(*_: object) -> None:
+        supervisor.is_stopping = True
+
+    # Only this process keeps the write end open, so the children read EOF however it ends.
+    lifeline = os.pipe()
+    for number in STOP_SIGNALS:
+        signal.signal(number, request_stop)
+    gc.freeze()  # or a collection in a child would copy every shared page
+    for name, target in targets.items():
+        supervisor.start(_Fork(name, target, lifeline))
+    while not supervisor.is_stopping and supervisor.restart_exited():
+        time.sleep(POLL_INTERVAL)
+    is_requested = supervisor.is_stopping
+    late = supervisor.stop()
+    for part in late:
+        log.error("part_killed", part=part.name, timeout=stop_timeout)
+    return 0 if is_requested and not late else 1
+
+
+class _Fork(Part):
+    """A function in a process that shares the loaded code, and that ends with its parent."""
+
+    def __init__(self, name: str, target: Callable[[], object], lifeline: tuple[int, int]) -> None:
+        super().__init__(name)
+        self._target, self._lifeline = target, lifeline
+
+    def start(self) -> int:
+        self._process = multiprocessing.get_context("fork").Process(target=self._run)
         # Until the child has dropped our handlers, they would swallow its signals.
         signal.pthread_sigmask(signal.SIG_BLOCK, STOP_SIGNALS)
         try:
-            process.start()
+            self._process.start()
         finally:
             signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
-        child.process, child.starts_at = process, time.monotonic()
-        log.info("part_started", part=child.name, part_pid=process.pid)
+        log.info("part_started", part=self.name, part_pid=self._process.pid)
+        assert self._process.pid is not None, "it has been started"
+        return self._process.pid
 
-    def _run_child(self, child: _Child) -> None:
+    def _run(self) -> None:
         reader, writer = self._lifeline
         os.close(writer)
         Thread(target=_exit_at_eof, args=[reader], name="lifeline", daemon=True).start()
         for number in STOP_SIGNALS:
             signal.signal(number, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, STOP_SIGNALS)
-        child.target()
+        self._target()
 
-    def _stop(self) -> bool:
-        """Stop the children, and kill those that exceed the timeout. Return whether none did."""
-        deadline, is_graceful = time.monotonic() + self._stop_timeout, True
-        for process in self._processes():
-            process.terminate()
-        for child in self._children:
-            if child.process:
-                child.process.join(max(deadline - time.monotonic(), 0))
-                if child.process.is_alive():
-                    log.error("part_killed", part=child.name, timeout=self._stop_timeout)
-                    child.process.kill()
-                    child.process.join()
-                    is_graceful = False
-        return is_graceful
+    def exit_code(self) -> int | None:
+        return self._process.exitcode
+
+    def kill(self) -> None:
+        self._process.kill()
+        self._process.join()
+        self._process.close()
+
+    def report_exit(self, code: int) -> None:
+        log.error("part_exited", part=self.name, code=code, exits=self.exits)
 
 
 def _exit_at_eof(descriptor: int) -> None:

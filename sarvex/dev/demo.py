@@ -13,8 +13,8 @@ from pathlib import Path
 from orders.sandbox.faults import SAMPLE_ACCOUNT
 from sarvex.dev.console import show
 from sarvex.dev.demos.demo_buyers import BUDGET_BUYER, email_of
+from sarvex.dev.launcher import Launcher
 from sarvex.dev.private import write_private
-from sarvex.dev.supervisor import Supervisor
 
 MERCHANT = "demo"
 WOO_MERCHANT, WOO_MEMBER = "demo-woo", "woo-manager"
@@ -121,7 +121,7 @@ def prepared(home: Path, database_url: str) -> Demo:
     return demo
 
 
-def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> Demo | None:
+def seed(home: Path, launcher: Launcher, handlers: Sequence[str] = ()) -> Demo | None:
     """Migrate, create the missing demo merchants and users, and return the demo.
 
     The merchant is connected to the simulators of `handlers` at every start. Returns None, and
@@ -131,7 +131,7 @@ def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> De
         DevError: a command failed.
     """
     command = [sys.executable, "-m", "sarvex.dev.seeding", *handlers]
-    supervisor.check_output(command, purpose="setting up the database")
+    launcher.check_output(command, purpose="setting up the database")
     return read(home)
 
 

@@ -23,15 +23,14 @@ from sarvex.config.variables import variables
 from sarvex.dev import burst, demo, endpoints, liveness, logs, ports, servers
 from sarvex.dev.console import print_status, progress, show
 from sarvex.dev.errors import DevError
+from sarvex.dev.launcher import MARK, Launcher, terminate_marked
 from sarvex.dev.private import write_private
 from sarvex.dev.procfile import DEVELOPMENT, commands_of
 from sarvex.dev.server_paths import server_paths
-from sarvex.dev.supervisor import MARK, Supervisor, terminate_marked
 from sarvex.dev.tether import set_parent_death_signal
 from sarvex.installation import IMPORT_ROOT, run_command, working_folder
 
 READY_TIMEOUT = 300.0  # seconds of waiting for a process, before its logs are pointed out
-MAX_STARTUP_CRASHES = 4  # crashes in a row before the stack was ever ready
 
 
 def main() -> None:
@@ -96,7 +95,7 @@ class Stack:
         self.commands: dict[str, list[str]] = {}  # of the processes that are yet to start
         self.environment = self._environment()
         self.sandbox_url = f"http://127.0.0.1:{self.environment['SANDBOX_PORT']}"
-        self.supervisor = Supervisor(self.environment, working_folder(), home / "logs", ending)
+        self.launcher = Launcher(self.environment, working_folder(), home / "logs", ending)
 
     def run(self) -> None:
         """Bring the stack up, serve, and end everything that was started."""
@@ -116,7 +115,7 @@ class Stack:
                 if not self.ending.is_set():
                     step()
         finally:
-            with progress("stopping", announce=bool(self.supervisor.processes)):
+            with progress("stopping", announce=bool(self.launcher.supervisor.parts)):
                 self._end()
 
     def _environment(self) -> dict[str, str]:
@@ -151,7 +150,7 @@ class Stack:
         """Point every handler at the sandbox, unless its API base is given."""
         command = [sys.executable, "-m", "sarvex.dev.api_bases"]
         with progress("checking the settings", announce=False):
-            printed = self.supervisor.check_output(command, purpose="reading the settings")
+            printed = self.launcher.check_output(command, purpose="reading the settings")
         if self.ending.is_set():
             return
         self.api_base_settings = json.loads(printed)
@@ -199,12 +198,13 @@ class Stack:
             commands["sandbox"] += ["--webhook-url", events]
             commands["sandbox"] += ["--webhook-secret", demo_state.stripe_webhook_secret]
             commands["sandbox"] += ["--demo-key", demo_state.stripe_secret_key]
-        self.supervisor.start(
-            {name: commands.pop(name) for name in ("sandbox", "web") if name in commands}
-        )
+        has_sandbox = "sandbox" in commands
+        for name in ("sandbox", "web"):
+            if name in commands:
+                self.launcher.start(name, commands.pop(name))
         if (mailbox := commands.pop("mailbox", None)) and self.wants_mailbox:
-            self.supervisor.start({"mailbox": mailbox}, prints=True)
-        if any(process.name == "sandbox" for process in self.supervisor.processes):
+            self.launcher.start("mailbox", mailbox, prints=True)
+        if has_sandbox:
             self._await("the sandbox", int(self.environment["SANDBOX_PORT"]), "/healthz")
             self._save_sandbox_urls()
 
@@ -219,19 +219,20 @@ class Stack:
         if self.has_demo:
             self._demo()  # the seeding reads its secrets from the home
             with progress("applying migrations and setting up the demo"):
-                if demo.seed(self.home, self.supervisor, self.simulated) is None:
+                if demo.seed(self.home, self.launcher, self.simulated) is None:
                     self.has_demo = self.wants_demo = False
                     print_status(
                         f"the demo merchant is gone; the next `{run_command()}` creates a new one"
                     )
         else:
             with progress("applying migrations"):
-                self.supervisor.check_output(
+                self.launcher.check_output(
                     [sys.executable, "-m", *demo.MIGRATE], purpose="migrating"
                 )
 
     def _start_service(self) -> None:
-        self.supervisor.start(self.commands)
+        for name, command in self.commands.items():
+            self.launcher.start(name, command)
         self._await("the service", self.port, "/readyz")
         if self.has_demo and not self.ending.is_set():
             self._start_shop()
@@ -252,7 +253,7 @@ class Stack:
             return
         with progress(f"sending one purchase {burst.REQUESTS} times at once"):
             command = [sys.executable, "-m", "sarvex.dev.purchase_demo"]
-            code = self.supervisor.run(command, on_poll=self._supervise)
+            code = self.launcher.run(command, on_poll=self._supervise)
         if code == burst.BROKEN:
             raise DevError("the demonstration failed: see the lines above")
         if code != 0 and not self.ending.is_set():
@@ -262,7 +263,7 @@ class Stack:
         """Receive the demo merchant's webhooks, and hand out buyer links."""
         port = ports.port_for(self.home, "shop")
         shop = [sys.executable, "-m", "sarvex.dev.shop", str(port)]
-        self.supervisor.start({"shop": shop})
+        self.launcher.start("shop", shop)
         self._await("the demo merchant's shop", port, "/")
         self.buy_url = f"http://127.0.0.1:{port}{demo.BUY_PATH}"
 
@@ -292,7 +293,7 @@ class Stack:
         command, log = [sys.executable, "-m", "sarvex.dev.samples"], self.home / "logs/samples.log"
         with os.fdopen(logs.open_log(log), "ab") as errors:
             for _ in range(demo.ATTEMPTS):
-                code = self.supervisor.run(command, errors=errors.fileno(), on_poll=self._supervise)
+                code = self.launcher.run(command, errors=errors.fileno(), on_poll=self._supervise)
                 if code == 0 or self.ending.is_set():
                     return
         print_status(f"some samples are missing until the next start: see {log}")
@@ -302,7 +303,8 @@ class Stack:
             self._supervise()
 
     def _supervise(self) -> None:
-        self.supervisor.restart_exited()
+        if not self.launcher.supervisor.restart_exited():
+            raise DevError("a process keeps exiting: see the lines above")
         self._restart_servers()
 
     def _restart_servers(self) -> None:
@@ -323,8 +325,6 @@ class Stack:
         with progress(f"waiting for {name}", announce=False):
             while not self.ending.wait(0.05) and not ports.is_ready(port, path):
                 self._supervise()
-                if self.supervisor.crashes() >= MAX_STARTUP_CRASHES:
-                    raise DevError("a process keeps exiting: see the lines above")
                 if time.monotonic() > hint_at:
                     print_status(f"{name} is not ready yet: see {self.home}/logs")
                     hint_at += READY_TIMEOUT
@@ -332,7 +332,7 @@ class Stack:
     def _end(self) -> None:
         """Stop the processes, then the servers, unless those were started to keep running."""
         endpoints.clear_sandbox(self.home)
-        self.supervisor.stop(self.force_stop)
+        self.launcher.stop(self.force_stop)
         services = endpoints.read(self.home)
         if services and not services.kept and (self.wants_database or self.wants_redis):
             servers.stop(self.home)

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from sarvex.dev import liveness, ports, servers
-from sarvex.dev.supervisor import MARK
+from sarvex.dev.launcher import MARK
 from tests.support.runner.timeouts import TEST_TIMEOUT
 
 # A stub that is ready on PORT immediately. The real web process is tested elsewhere.

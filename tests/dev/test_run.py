@@ -113,7 +113,7 @@ class TestRun:
         os.kill(before, signal.SIGKILL)
 
         line = stack.await_line("worker ended")
-        assert line == "sarvex: worker ended (killed by SIGKILL); it starts again in 0.5 s"
+        assert line == "sarvex: worker ended (killed by SIGKILL); it starts again"
         assert stack.await_line("    worker: working")
         eventually(lambda: before not in stack.processes(), "the worker has exited")
         eventually(lambda: len(stack.processes()) >= 3, "the worker has restarted")

@@ -28,7 +28,7 @@ BACKGROUND = ("-m", "sarvex", "background")
 SUPERVISOR = """
 import os, signal, sys, time
 from sarvex import supervisor
-supervisor.RESTART_DELAY = 0
+supervisor.RESTART_DELAY, supervisor.POLL_INTERVAL = 0, 0.01
 
 def steady():
     time.sleep(3600)
@@ -43,7 +43,7 @@ def broken():
     sys.exit(1)
 
 parts = {name: globals()[name] for name in sys.argv[1:]}
-sys.exit(supervisor.Supervisor(parts, stop_timeout=0.2).run())
+sys.exit(supervisor.run_forked(parts, stop_timeout=0.2))
 """
 TRACED_PART = """
 import django, multiprocessing

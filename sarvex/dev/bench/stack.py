@@ -19,9 +19,9 @@ import psycopg
 
 from sarvex.dev import ports, servers
 from sarvex.dev.errors import DevError
+from sarvex.dev.launcher import MARK, Launcher
 from sarvex.dev.procfile import development_commands
 from sarvex.dev.server_paths import server_paths
-from sarvex.dev.supervisor import MARK, Supervisor
 
 DATABASE = "sarvex_bench"
 EMPTY = f"{DATABASE}_empty"  # migrated, to be copied
@@ -59,8 +59,8 @@ class Stack:
 
     def python(self, *arguments: str) -> str:
         """Run Python with the stack's settings and return what it printed."""
-        supervisor = self._supervisor("setup", self.environment)
-        return supervisor.check_output([sys.executable, *arguments], purpose=arguments[1])
+        launcher = self._launcher("setup", self.environment)
+        return launcher.check_output([sys.executable, *arguments], purpose=arguments[1])
 
     @contextmanager
     def running(
@@ -73,15 +73,11 @@ class Stack:
         command = development_commands(environment)[line]
         for option, value in (replaced or {}).items():
             command += [option, value]  # the last value wins
-        supervisor = self._supervisor(name, environment)
+        launcher = self._launcher(name, environment)
         try:
-            supervisor.start({name: command})
-            child = supervisor.processes[0].child
-            if child is None:
-                raise DevError(f"{name} did not start")
-            yield Server(child.pid, port)
+            yield Server(launcher.start(name, command).pid, port)
         finally:
-            supervisor.stop(threading.Event())
+            launcher.stop()
 
     def kept(self, suffix: str) -> Stack:
         """Return this stack with a migrated database that outlives the run."""
@@ -125,11 +121,11 @@ class Stack:
         url = _url_of(self.server_url, name)
         return replace(self, environment=self.environment | {"DATABASE_URL": url}, database_url=url)
 
-    def _supervisor(self, name: str, environment: dict[str, str]) -> Supervisor:
+    def _launcher(self, name: str, environment: dict[str, str]) -> Launcher:
         # The virtual environment has the checkout on its import path. The tree must come first.
         path = os.pathsep.join(filter(None, [str(self.tree), environment.get("PYTHONPATH")]))
         marked = {**environment, "PYTHONPATH": path, MARK: f"{self.home}#{name}"}
-        return Supervisor(marked, self.tree, self.logs, threading.Event())
+        return Launcher(marked, self.tree, self.logs, threading.Event())
 
 
 @dataclass(frozen=True)
