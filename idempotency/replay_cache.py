@@ -12,14 +12,13 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from functools import lru_cache
 from hashlib import sha256
-from typing import Any
 
 import orjson
 import redis
 import structlog
 from django.conf import settings
 
-from idempotency import redis_backoff, redis_commands
+from idempotency import redis_backoff
 from idempotency.redis_client import redis_client
 from idempotency.responses import ActionResponse
 from idempotency.timeline import cached_timeline, timeline
@@ -59,11 +58,6 @@ def _is_authentic(mac: bytes, name: bytes, content: bytes) -> bool:
     )
 
 
-def _try_command(*command: bytes | int) -> Any:
-    """Run a command once. Return None if Redis is down, hung or in backoff."""
-    return redis_backoff.attempt(lambda: redis_commands.execute(*command))
-
-
 def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> ActionResponse | None:
     """Return the cached response for a retry within the replay window, or None.
 
@@ -73,8 +67,8 @@ def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> ActionR
     if not timeline_id:
         return None
     name = _cache_key(merchant, key, timeline_id=timeline_id)
-    entry = _try_command(b"GET", name)
-    if entry is None or len(entry) <= _MAC_BYTES:
+    entry = redis_backoff.attempt(lambda: redis_client().get(name))
+    if not isinstance(entry, bytes) or len(entry) <= _MAC_BYTES:
         return None
     mac, content = entry[:_MAC_BYTES], entry[_MAC_BYTES:]
     if not _is_authentic(mac, name, content):
@@ -102,7 +96,7 @@ def reset_backoff() -> None:
 
 def is_up() -> bool:
     """Whether Redis responds to a ping. False during a backoff."""
-    return bool(_try_command(b"PING") == b"PONG")
+    return bool(redis_backoff.attempt(lambda: redis_client().ping()))
 
 
 def evict(*, merchant: str, keys: Iterable[str]) -> bool:
@@ -162,4 +156,5 @@ def put(
     )
     name, content = _cache_key(merchant, key, timeline_id=timeline_id), head + b"\n" + result.body
     milliseconds = int(remaining.total_seconds() * 1000) or 1
-    _try_command(b"SET", name, _mac(name, content) + content, b"PX", milliseconds, b"NX")
+    entry = _mac(name, content) + content
+    redis_backoff.attempt(lambda: redis_client().set(name, entry, px=milliseconds, nx=True))

@@ -29,7 +29,6 @@ from sarvex.database.cursors import Cursor, RawCursor
 from sarvex.database.pool import Pool
 from sarvex.database.read_only import WriteProbe
 from sarvex.database.stored_format import check_format
-from sarvex.database.timestamps import UtcLoader
 
 # psycopg raises these as InternalError. Other availability errors are already OperationalError.
 AVAILABILITY_ERRORS = (ReadOnlySqlTransaction, IdleInTransactionSessionTimeout, TransactionTimeout)
@@ -71,9 +70,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
         return _Errors(self)
 
     def get_connection_params(self) -> dict[str, Any]:
-        parameters = super().get_connection_params()
-        parameters["context"].register_loader("timestamptz", UtcLoader)
-        return parameters | {"cursor_factory": Cursor}
+        return super().get_connection_params() | {"cursor_factory": Cursor}
 
     def get_new_connection(self, conn_params: dict[str, Any]) -> Connection:
         connection: Connection = super().get_new_connection(conn_params)

@@ -13,7 +13,7 @@ import pytest
 import redis
 from django.conf import settings
 
-from idempotency import redis_commands, replay_cache
+from idempotency import replay_cache
 from idempotency.redis_client import redis_client
 from tests.idempotency.cache_entries import RESPONSE, find, store
 from tests.idempotency.rows import a_claim
@@ -125,7 +125,7 @@ class TestStoppedRedis:
     def test_closed_connection_is_reopened(self, server: redis.Redis) -> None:
         claim = a_claim()
         store(claim)
-        server.client_kill_filter(_id=str(redis_commands.execute(b"CLIENT", b"ID")))
+        server.client_kill_filter(_id=str(redis_client().client_id()))
 
         assert find(claim) == replace(RESPONSE, replayed=True)
 
@@ -135,10 +135,10 @@ class TestStoppedRedis:
         redis_at(settings.REDIS_URL)
         redis_client().connection_pool.connection_kwargs["socket_timeout"] = 0.01
         with pytest.raises(redis.TimeoutError):
-            redis_commands.execute(b"BLPOP", a_claim().key.encode(), 0)
+            redis_client().execute_command("BLPOP", a_claim().key, 0)
         redis_client().connection_pool.connection_kwargs["socket_timeout"] = TEST_TIMEOUT
 
-        assert redis_commands.execute(b"ECHO", b"next") == b"next"
+        assert redis_client().echo(b"next") == b"next"
 
 
 class TestInvalidReply:
