@@ -136,7 +136,7 @@ def _init(arguments: list[str]) -> None:
 
 def _run(arguments: list[str]) -> None:
     # The database servers are checked later: DATABASE_URL and REDIS_URL can replace them.
-    if not all(map(find_spec, ("psutil", "aiosmtpd"))):
+    if not all(map(find_spec, ("aiohttp", "aiosmtpd", "graphql", "psutil"))):
         sys.exit(f"sarvex: to use `sarvex run`, {installation.extra_hint('embedded')}")
     from sarvex.dev.run import run_stack
 

@@ -6,7 +6,6 @@ import os
 import re
 import subprocess
 import sys
-import tomllib
 
 import pytest
 from django.core.management import get_commands
@@ -15,8 +14,7 @@ from packaging.requirements import Requirement
 from sarvex.cli import APPS
 from sarvex.dev.servers import CHECKOUT
 from tests.support.runner.timeouts import TEST_TIMEOUT
-
-PROJECT = tomllib.loads((CHECKOUT / "pyproject.toml").read_text("utf-8"))["project"]
+from tests.wheel.dependencies import PROJECT, declared
 
 
 def sarvex(folder, *arguments, program=("-m", "sarvex"), **environment):
@@ -109,9 +107,6 @@ class TestEachLock:
     def test_satisfies_the_declared_dependencies(self, name, extras):
         lock = (CHECKOUT / "requirements" / f"{name}.txt").read_text()
         versions = dict(re.findall(r"^([\w-]+)==(\S+)", lock, re.MULTILINE))
-        optional = [
-            line for key in extras.split() for line in PROJECT["optional-dependencies"][key]
-        ]
 
-        for requirement in map(Requirement, PROJECT["dependencies"] + optional):
+        for requirement in map(Requirement, declared(extras.split())):
             assert versions[requirement.name] in requirement.specifier

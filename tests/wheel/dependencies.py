@@ -12,12 +12,22 @@ from packaging.requirements import Requirement
 
 from sarvex.dev.servers import CHECKOUT
 
+PROJECT = tomllib.loads((CHECKOUT / "pyproject.toml").read_text("utf-8"))["project"]
+
+
+def declared(extras):
+    """Return the requirements of Sarvex with these extras, which can include other extras."""
+    lines = list(PROJECT["dependencies"])
+    for extra in extras:
+        for line in PROJECT["optional-dependencies"][extra]:
+            requirement = Requirement(line)
+            lines += declared(requirement.extras) if requirement.name == "sarvex" else [line]
+    return lines
+
 
 def copy_dependencies(site_packages, extras):
     """Copy their files and bytecode. A package that `pyproject.toml` omits stays missing."""
-    project = tomllib.loads((CHECKOUT / "pyproject.toml").read_text("utf-8"))["project"]
-    optional = [line for extra in extras for line in project["optional-dependencies"][extra]]
-    for package in map(distribution, set(_required(project["dependencies"] + optional))):
+    for package in map(distribution, set(_required(declared(extras)))):
         # Scripts are outside site-packages, and would start the test environment's Python.
         names = {str(file) for file in package.files if file.parts[0] != ".."}
         names |= {cache_from_source(name) for name in names if name.endswith(".py")}

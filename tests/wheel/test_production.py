@@ -48,7 +48,36 @@ def host(installations):
         yield Host(installations["wheel"].program, make_user_folder(parent))
 
 
+# Prints the simulators' libraries that are installed, and the modules that cannot be imported.
+IMPORT_ALL = """
+import importlib, importlib.util, pathlib, django
+print(*filter(importlib.util.find_spec, ["aiohttp", "graphql"]))
+django.setup()
+for package in ("audit", "idempotency", "orders", "sarvex"):
+    folder = pathlib.Path(importlib.import_module(package).__file__).parent
+    for path in folder.rglob("[!_]*.py"):
+        name = ".".join(path.relative_to(folder.parent).with_suffix("").parts)
+        if not name.startswith(("orders.sandbox.", "sarvex.dev.")):
+            try:
+                importlib.import_module(name)
+            except ImportError as error:
+                print(name, error)
+"""
+
+
 class TestWithoutExtras:
+    def test_the_service_imports_without_the_simulators_libraries(self, host):
+        host.configure()
+        environment = BARE_ENVIRONMENT | {"DJANGO_SETTINGS_MODULE": "sarvex.settings"}
+        command = (host.program.with_name("python"), "-P", "-c", IMPORT_ALL)
+
+        assert run(*command, **host.options | {"env": environment}).strip() == ""
+
+    def test_the_sandbox_names_its_extra(self, host):
+        host.configure()
+
+        assert 'the "sandbox" extra' in host.error_of("stripe_sandbox", "--port=0")
+
     @pytest.mark.extended
     def test_run_names_its_extra(self, host):
         assert 'install the "embedded" extra' in host.error_of("run")

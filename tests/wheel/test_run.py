@@ -18,6 +18,21 @@ class TestTheInstalledFiles:
 
         assert top_level == {"sarvex", "orders", "idempotency", "audit"}
 
+    def test_have_only_the_development_tools_that_sarvex_run_uses(self, installations):
+        installed = installations["wheel"]
+        files = {name for name in installed.files() if name.startswith("sarvex/dev/")}
+        used, found = set(), {"sarvex/dev/run.py", "sarvex/dev/Procfile"}
+        while found:
+            used |= found
+            text = "\n".join((installed.site_packages / name).read_text() for name in found)
+            modules = re.findall(r"sarvex\.dev\.([\w.]*\w)", text)
+            for names in re.findall(r"from sarvex\.dev import (.*)", text):
+                modules += names.split(", ")
+            paths = [f"sarvex/dev/{module.replace('.', '/')}" for module in modules]
+            found = {path + end for path in paths for end in (".py", "/__main__.py")} & files - used
+
+        assert {name for name in files - used if not name.endswith("__init__.py")} == set()
+
     def test_are_the_same_from_a_git_url(self, installations):
         assert installations["git"].files() == installations["wheel"].files()
 

@@ -5,14 +5,11 @@ from __future__ import annotations
 import asyncio
 import sys
 from argparse import ArgumentParser
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError
-
-from orders.sandbox.app import run
-from orders.sandbox.journal import JournalInUse, JournalUnreadable
-from orders.sandbox.webhooks import Endpoint
 
 
 class Command(BaseCommand):
@@ -36,6 +33,14 @@ class Command(BaseCommand):
         parser.add_argument("--demo-key", help="Stripe key of the account `demo`")
 
     def handle(self, *args: Any, **options: Any) -> None:
+        if not all(map(find_spec, ("aiohttp", "graphql"))):
+            raise CommandError(
+                'the simulators need the "sandbox" extra: pip install "/path/to/sarvex[sandbox]"'
+            )
+        from orders.sandbox.app import run
+        from orders.sandbox.journal import JournalInUse, JournalUnreadable
+        from orders.sandbox.webhooks import Endpoint
+
         url, secret = options["webhook_url"], options["webhook_secret"]
         if bool(url) != bool(secret):
             raise CommandError("--webhook-url and --webhook-secret must be used together")
