@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
@@ -43,6 +44,26 @@ def manage(url: str, *arguments: str, **environment: str) -> subprocess.Complete
         text=True,
         check=False,
     )
+
+
+@pytest.mark.usefixtures("alone")
+@pytest.mark.parametrize("has_pooler", [False, True])
+def test_times_do_not_depend_on_the_databases_time_zone(acme, stripe_url, tmp_path, has_pooler):
+    """Django labels a timestamp as UTC without converting it, so each session must be in UTC."""
+    name, checkout = connection.settings_dict["NAME"], acme.checkout()
+    read = partial(Shop.call, method="GET", path=f"/checkout/{checkout}", role="merchant")
+    with ExitStack() as stack:
+        cursor = stack.enter_context(connection.cursor())
+        cursor.execute(f"ALTER DATABASE {name} SET timezone = 'Asia/Tokyo'")
+        stack.callback(cursor.execute, f"ALTER DATABASE {name} RESET timezone")
+        env = {"DATABASE_URL": database_url_of(name)}
+        if has_pooler:
+            pooled = stack.enter_context(pgbouncer(env["DATABASE_URL"], tmp_path))
+            env = {"DATABASE_URL": pooled, "SARVEX_DATABASE_POOLER": "transaction"}
+        web = web_process(tmp_path, database="", stripe=stripe_url, workers=1, **env)
+        responses = at_once(*[partial(read, acme.at(stack.enter_context(web)))] * 24)
+
+    assert {each.json()["created_at"] for each in responses} == {read(acme).json()["created_at"]}
 
 
 class TestThroughAPooler:
