@@ -117,9 +117,6 @@ def _row(code: str, iso_decimals: int) -> Currency:
 _ISO_EXPONENTS = {iso.code.lower(): int(iso.exponent) for iso in Iso if iso.exponent is not None}
 TABLE: dict[str, Currency] = {code: _row(code, digits) for code, digits in _ISO_EXPONENTS.items()}
 
-# The decimal places of each currency's minor unit: with 2, 1.23 is stored as 123.
-EXPONENTS = {code: row.exponent for code, row in TABLE.items()}
-
 
 def get_currency(code: str) -> Currency:
     """Return a currency. Withdrawn currencies still occur in old orders, and use two decimals."""

@@ -23,8 +23,7 @@ from orders.api.signatures.errors import UnknownKey
 from orders.api.signatures.verify import verify_request
 from orders.base.public_keys import PublicKey, from_jwk
 from orders.core.access import Principal
-from orders.errors import ServiceError
-from orders.errors import Unauthenticated as Unauthenticated
+from orders.errors import ServiceError, Unauthenticated
 from orders.models import ApiKey, Merchant
 from orders.models.client_keys import public_keys_of
 from orders.models.merchants import hash_api_key, hash_store_key

@@ -14,7 +14,7 @@ from orders.checkouts.completions import Completion
 from orders.checkouts.recover_charge import adopt_order, recover_charge
 from orders.checkouts.repeats import AGENT, Purchaser
 from orders.checkouts.seen_totals import TotalSnapshot
-from orders.core.charge_details import Payment as Payment
+from orders.core.charge_details import Payment
 from orders.core.rules.decline_limits import agent_wait
 from orders.errors import NotFound
 from orders.payments.accept import move_money

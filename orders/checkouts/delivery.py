@@ -15,7 +15,6 @@ from orders.base.geography.addresses import (
     store_address,
     wrong_fields,
 )
-from orders.core.messages.destinations import destinations as destinations  # the released name
 from orders.models import CheckoutSession
 from orders.stores import quotes
 from orders.stores.quotes import Cart, Message, Quote

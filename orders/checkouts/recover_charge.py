@@ -28,7 +28,7 @@ from orders.core.spending.lost_spends import named_mandate
 from orders.core.spending.mandate_usage import day_of
 from orders.models import Operation, OrphanCharge
 from orders.models.orders import key_digest
-from orders.models.orphan_charges import RECOVERY_KEY_PREFIX as RECOVERY_KEY_PREFIX
+from orders.models.orphan_charges import RECOVERY_KEY_PREFIX
 from orders.payments.accept import accept, move_money
 from orders.payments.orphans import (
     get_held_orphan,

@@ -19,7 +19,6 @@ from orders.clock import RemoteClock
 from orders.handlers.amounts import DEFAULT_AMOUNTS, AmountRules
 from orders.handlers.balance import BalanceCoverage, BalanceTransactionData
 from orders.handlers.credentials import CredentialSchema
-from orders.handlers.declarations import PAYMENT_METHODS as PAYMENT_METHODS
 from orders.handlers.declarations import Capabilities, Proof
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payment_forms import Browser, OrderDetails, PaymentForm

@@ -9,8 +9,9 @@ from hashlib import sha256
 import orjson
 
 from idempotency.responses import ActionResponse, Claim
-from orders.checkouts.complete_checkout import Payment, complete_checkout
+from orders.checkouts.complete_checkout import complete_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
+from orders.core.charge_details import Payment
 from orders.errors import Invalid
 from orders.handlers.registry import amounts_of, capabilities_of
 from orders.merchants.providers import Modes, modes_of

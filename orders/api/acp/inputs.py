@@ -20,7 +20,7 @@ from orders.api.protocols.sessions import Session
 from orders.api.validation.card_data import has_card_data
 from orders.api.validation.inputs import MAX_METADATA_KEYS
 from orders.base.locales import supported_locale
-from orders.handlers.base import PAYMENT_METHODS
+from orders.handlers.declarations import PAYMENT_METHODS
 
 MAX_KEPT_BYTES = 16_384  # for each field
 

@@ -12,15 +12,15 @@ import orjson
 
 from orders.api.mcp.blanks import EMPTY
 from orders.api.openapi.document_schemas import Schema, schema_of
-from orders.api.validation.cart_inputs import MAX_ITEMS
 from orders.api.validation.catalogue_documents import ListedProductDocument
 from orders.base.json_documents import Document, without_null
+from orders.checkouts.create_checkout import MAX_ITEMS
 from orders.core.api_objects.checkout_documents import CheckoutSessionDocument
 from orders.core.api_objects.mandate_documents import MandateDocument
 from orders.core.api_objects.order_documents import OrderDocument
 from orders.core.api_objects.request_documents import OrderRequestDocument
 from orders.core.paging import MAX_LIMIT
-from orders.handlers.base import PAYMENT_METHODS
+from orders.handlers.declarations import PAYMENT_METHODS
 
 
 def _text(description: str = "", **keywords: Any) -> Schema:

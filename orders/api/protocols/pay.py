@@ -16,13 +16,13 @@ from orders.api.protocols.guest_limits import count_free_order
 from orders.api.public_url import public_url
 from orders.base.actor_names import connection_id_of
 from orders.buyers.saved_methods import activate_pending
-from orders.checkouts.complete_checkout import Payment, place_order
+from orders.checkouts.complete_checkout import place_order
 from orders.checkouts.completions import Completion
 from orders.checkouts.repeats import Purchaser
 from orders.checkouts.seen_totals import TotalSnapshot
 from orders.checkouts.terms import decide_terms, default_mandate, keep_mandate_on_error
 from orders.core.access import Principal
-from orders.core.charge_details import SAVED
+from orders.core.charge_details import SAVED, Payment
 from orders.core.rules.mandate_rules import MandateRequired
 from orders.errors import Invalid
 from orders.handlers.payment_forms import Browser

@@ -13,9 +13,9 @@ from orders.api.ucp.amounts import item_id, line_ids, stored_fields
 from orders.api.ucp.errors import ProtocolError
 from orders.api.ucp.fields import Field
 from orders.api.ucp.fulfillment import Shipping, read_shipping, shipping_of
-from orders.api.validation.cart_inputs import MAX_ITEMS
 from orders.base.geography.addresses import with_company
 from orders.base.locales import supported_locale
+from orders.checkouts.create_checkout import MAX_ITEMS
 from orders.models import CheckoutSession, Merchant, ShippingOption, TaxRate
 
 BUYER_LENGTHS = {"first_name": 99, "last_name": 100, "email": 254, "phone_number": 40}

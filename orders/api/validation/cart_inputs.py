@@ -24,8 +24,7 @@ from orders.api.validation.inputs import (
     StrictSerializer,
     Text,
 )
-from orders.checkouts.create_checkout import MAX_ITEMS as MAX_ITEMS
-from orders.checkouts.create_checkout import MAX_LIFETIME
+from orders.checkouts.create_checkout import MAX_ITEMS, MAX_LIFETIME
 
 MAX_CODES = 10
 PRICES = ("shipping_amount", "tax_amount", "discount_amount")

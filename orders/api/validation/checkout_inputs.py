@@ -26,7 +26,7 @@ from orders.api.validation.inputs import (
 from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
 from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
 from orders.core.charge_details import SAVED
-from orders.handlers.base import PAYMENT_METHODS
+from orders.handlers.declarations import PAYMENT_METHODS
 from orders.handlers.registry import capabilities_of, known_handlers
 from orders.models import Consent
 

@@ -6,9 +6,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from orders.handlers.adyen import records, references
-from orders.handlers.adyen.disputes import CHARGEBACK as CHARGEBACK
-from orders.handlers.adyen.disputes import CLOSED as CLOSED
-from orders.handlers.adyen.disputes import STAGES as STAGES
 from orders.handlers.adyen.disputes import disputes_of
 from orders.handlers.adyen.records import DISPUTE_STAGES, Record
 from orders.handlers.base import ProviderPayment, Reversal

@@ -11,7 +11,7 @@ from typing import Any
 
 from django.conf import settings
 
-from orders.base.geography.countries import COUNTRIES as COUNTRIES
+from orders.base.geography.countries import COUNTRIES
 from orders.base.text import single_line
 from orders.handlers.base import ChargeRequest
 from orders.handlers.stripe import challenges

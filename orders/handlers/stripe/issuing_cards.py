@@ -36,7 +36,6 @@ from orders.handlers.stripe.lists import Listing, wrap_read_errors
 from orders.handlers.stripe.rejections import SETUP_CODES, SETUP_MESSAGE, misconfigured
 from orders.handlers.transport import response_date
 
-INTERVALS = issuing_limits.INTERVALS  # the name in 0.3.0
 NOT_ENABLED = re.compile(r"not (set up|enabled) (to use|for) Issuing", re.IGNORECASE)
 ANOTHER_CARD = "Stripe's response is about a different card."
 

@@ -26,8 +26,7 @@ from orders.reconciliation.after_restore import (
     reconcile_merchant,
     time_to_wait,
 )
-from orders.reconciliation.restored_mandates import ACTIVE, SUSPENDED
-from orders.reconciliation.restored_mandates import ACTOR as ACTOR
+from orders.reconciliation.restored_mandates import ACTIVE, ACTOR, SUSPENDED
 from orders.reconciliation.unread_periods import end_period, read_skipped
 from orders.recovery.review import merchants_to_review
 from orders.recovery.run import Recovery

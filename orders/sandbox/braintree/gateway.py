@@ -7,7 +7,6 @@ from decimal import Decimal
 
 from ..simulator import Account
 from . import nonces, records, vault
-from .nonces import TEST_NONCES as TEST_NONCES
 from .records import DECIMALS, MERCHANT_ACCOUNTS, REFUNDABLE, SUBMITTED, ApiError, Record, move
 from .validation import validate
 from .webhooks import notify

@@ -12,7 +12,6 @@ from . import ledger, validation, vault_api
 from .formats import Record, find, merchant_id, new_id, parse_money, reject
 
 ORDER_TTL = 3 * 3600  # of an unpaid order, in seconds
-MAX_ID_LENGTH = validation.MAX_TEXT_BYTES
 INTENTS = ("CAPTURE", "AUTHORIZE")
 UNIT_FIELD = re.compile(
     r"/purchase_units/@reference_id=='(.*)'"

@@ -99,10 +99,6 @@ _PUBLIC_FIELDS = {
     ]
     for record_type in TYPES_BY_PREFIX.values()
 }
-# Fields that are internal in every API object that has them. Public in version 0.2.0.
-INTERNAL_FIELDS = {field.name for record_type in _CONSTANT for field in fields(record_type)} - {
-    name for record_type in _CONSTANT for name in _PUBLIC_FIELDS[record_type]
-}
 _CONSTANT.update({**connect.CONSTANT, **issuing.CONSTANT})
 
 

@@ -17,9 +17,9 @@ from audit.chain import GRACE, database_time, seal_audit_log
 from audit.management.base import SarvexCommand
 from audit.verify import unsealed_since
 from idempotency import replay_cache
-from orders.management.commands.after_restore import ACTOR
 from orders.management.restore_options import add_access_options, logs_at
 from orders.reconciliation.after_restore import close_merchants
+from orders.reconciliation.restored_mandates import ACTOR
 from orders.revocations.lock_down import secure
 from orders.revocations.log_files import Logs
 from sarvex.database import privileges
