@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -20,7 +19,7 @@ from audit.chain import (
     last_issued_id,
     walk,
 )
-from audit.models import LegacySeal, Link, MutationAttempt, Verification
+from audit.models import Link, MutationAttempt, Verification
 from audit.prune import pruned_through, signed_digests
 from audit.signatures import is_current_key
 
@@ -35,15 +34,6 @@ class Finding:
     subject: str
     reason: str
     is_broken: bool = True
-    seal: Link | LegacySeal | None = field(default=None, compare=False)
-
-
-@dataclass(frozen=True, slots=True)
-class BrokenSeal:
-    """A link or seal that fails verification, in the form that 0.1.0 returned."""
-
-    seal: Link | LegacySeal
-    reason: str
 
 
 @dataclass(slots=True)
@@ -53,18 +43,6 @@ class _OldChain:
     findings: list[Finding] = field(default_factory=list)
     checked: list[legacy.Span] = field(default_factory=list)
     tail: legacy.Span = (0, 0)
-
-
-def findings(*, late_through: int = 0) -> Iterator[Finding]:
-    """Yield the findings of `report` that fail verification."""
-    return (finding for finding in report(late_through=late_through) if finding.is_broken)
-
-
-def broken_seals() -> Iterator[BrokenSeal]:
-    """Yield the broken links and seals. As in 0.1.0, late sealing does not count."""
-    for finding in findings(late_through=sys.maxsize):
-        if finding.seal:
-            yield BrokenSeal(finding.seal, finding.reason)
 
 
 def report(*, late_through: int = 0) -> Iterator[Finding]:
@@ -80,11 +58,11 @@ def report(*, late_through: int = 0) -> Iterator[Finding]:
     sealed_through = 0
     for link, since, reason in walk():
         if reason:
-            yield Finding(str(link), reason, seal=link)
+            yield Finding(str(link), reason)
         elif link.number > (pruned.number if pruned else 0):
             content = content_between(since, link.last_id)
             if problem := content_mismatch(link, content):
-                yield Finding(str(link), problem, seal=link)
+                yield Finding(str(link), problem)
             elif content and not (
                 link.sealed_at - GRACE <= content.oldest <= content.newest <= link.sealed_at + GRACE
             ):
@@ -146,16 +124,13 @@ def _check_old_chain(pruned_id: int) -> _OldChain:
     broken = [(seal.first_id - 1, seal.last_id) for seal, _ in check.broken]
     old = _OldChain(checked=legacy.merge([*verified, *broken]))
     for seal, reason in check.broken:
-        old.findings.append(Finding(f"{seal}, sealed {seal.sealed_at:%F %T}", reason, seal=seal))
+        old.findings.append(Finding(f"{seal}, sealed {seal.sealed_at:%F %T}", reason))
     for reason, spans in check.unchecked.items():
         for after, through in spans:
             if not legacy.covers(verified, (after, through)):
                 # Entries that a link covers pass or fail by whether that link was made in time.
                 fails = reason == legacy.KEY_MISSING and through > _last_linked_id()
-                newest = LegacySeal.objects.filter(last_id=through).first()
-                old.findings.append(
-                    Finding(f"entries {after + 1} to {through}", reason, fails, newest)
-                )
+                old.findings.append(Finding(f"entries {after + 1} to {through}", reason, fails))
     if legacy.covers(verified, (last.last_id - 1, last.last_id)):
         old.tail = legacy.unsealed_tail(last)
     return old

@@ -69,25 +69,18 @@ class DeliveryCounts:
     failed: int
 
 
-def deliver_due(
-    *,
-    time_limit: timedelta,
-    only_one: bool = False,
-    for_senders: bool | None = None,
-    one: bool = False,
-) -> DeliveryCounts:
+def deliver_due(*, time_limit: timedelta, for_senders: bool | None = None) -> DeliveryCounts:
     """Deliver due events, most overdue first, until none is left or `time_limit` has passed.
 
     `for_senders=True` selects only the topics in `OUTBOX_APART`, and `for_senders=False` only the
-    others. `only_one` stops after the first event; `one` is its 0.1.0 name. A failing subscriber
-    delays only its own event. Merchants with slow deliveries are served last. `OUTBOX_SWEEP` first
-    clears the events that need no work, many at a time.
+    others. A failing subscriber delays only its own event. Merchants with slow deliveries are
+    served last. `OUTBOX_SWEEP` first clears the events that need no work, many at a time.
     """
     deadline = time.monotonic() + time_limit.total_seconds()
     delivered = failed = 0
     if not for_senders and has_relayed_topics():
         import_string(settings.OUTBOX_PUBLISH)()
-    is_sweeping = bool(settings.OUTBOX_SWEEP) and not (only_one or one or for_senders)
+    is_sweeping = bool(settings.OUTBOX_SWEEP) and not for_senders
     while time.monotonic() < deadline:
         if is_sweeping:
             swept = import_string(settings.OUTBOX_SWEEP)()
@@ -104,8 +97,6 @@ def deliver_due(
             delivered += 1
         else:
             failed += 1
-        if only_one or one:
-            break
     return DeliveryCounts(delivered=delivered, failed=failed)
 
 

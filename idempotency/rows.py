@@ -105,11 +105,6 @@ def as_saved(row: Row) -> Row:
     return copy
 
 
-def publish(events: Iterable[OutboxEvent]) -> None:
-    """Add events to the outbox in the open transaction; see `write`."""
-    write(events)
-
-
 def write(rows: Iterable[models.Model]) -> None:
     """Insert the new rows and update the changed columns of the others.
 

@@ -63,7 +63,6 @@ class StoreChanges:
         return {
             name: [*map(list, value.items())] if isinstance(value, dict) else value
             for name, value in asdict(self).items()
-            if value or name not in ("surcharge", "collected")  # which 0.5.0 cannot load
         }
 
     def paid_by(self, reference: str) -> int:

@@ -70,14 +70,11 @@ def tax_by_rate(checkout: CheckoutSession, account: Account) -> OrderRates:
     return OrderRates(captured=captured, refunds=refunds)
 
 
-def stated_rates(tax_lines: Sequence[Mapping[str, Any]], whole: Taxed, *, count: int = 1) -> ByRate:
-    """Split the sum of `count` whole orders whose quotes have the same stored `TaxLine`s."""
+def stated_rates(tax_lines: Sequence[Mapping[str, Any]], whole: Taxed) -> ByRate:
+    """Split a whole order by its quote's stored `TaxLine`s."""
     if not tax_lines:
         return {UNSTATED if whole.tax else UNTAXED: whole}
-    rows = [
-        (_rate_of(line), Taxed((line["base"] or 0) * count, line["amount"] * count))
-        for line in tax_lines
-    ]
+    rows = [(_rate_of(line), Taxed(line["base"] or 0, line["amount"])) for line in tax_lines]
     bases = [taxed.net for _, taxed in rows]
     untaxed = whole.net - sum(bases)
     if not all(rate.has_net for rate, _ in rows):

@@ -36,8 +36,6 @@ def complete_checkout(
     now: datetime,
 ) -> ActionResponse:
     """Run `place_order` for a script. The arguments are the fields of `Completion`."""
-    if payment and payment.repeat_of:
-        purchaser = replace(purchaser, repeat_of=payment.repeat_of)
     request = Completion(
         payment=payment,
         expected_amount_total=expected_amount_total,

@@ -75,7 +75,7 @@ class UnlockedCheckout:
     checkout: CheckoutSession
     credential: ProviderCredential
     read_at: datetime
-    mandate: Mandate | None = None
+    mandate: Mandate | None
 
     def guard(self, planned_order_id: str) -> Guard:
         return Guard(
@@ -90,7 +90,7 @@ class UnlockedCheckout:
 
 
 def read_unlocked_checkout(
-    claim: Claim, *, handler: str, mandate_id: str = ""
+    claim: Claim, *, handler: str, mandate_id: str
 ) -> UnlockedCheckout | ClaimedKey:
     """Return the claim's checkout if its key is unused, or a retry's existing key.
 

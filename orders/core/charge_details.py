@@ -34,7 +34,6 @@ class Payment:
     consent_id: str = ""
     customer: str = ""
     is_saved: bool = False
-    repeat_of: str = ""  # kept for compatibility; see `Purchaser.repeat_of`
 
     @property
     def is_approved(self) -> bool:

@@ -12,12 +12,18 @@ from typing import Any
 import requests
 import urllib3
 from django.conf import settings
+from requests.adapters import HTTPAdapter
 
 from orders.clock import RemoteClock, Stopwatch
 from orders.handlers.base import Outcome, Result
-from orders.handlers.connections import MAX_POOL_SIZE, failed_to_connect, response_deadline
+from orders.handlers.connections import (
+    MAX_POOL_SIZE,
+    POOLS,
+    failed_to_connect,
+    response_deadline,
+    socket_options,
+)
 from orders.handlers.exchanges import begin_exchange
-from orders.handlers.sessions import DeadlineAdapter
 
 CONNECT_TIMEOUT = 2.0  # seconds; a slower connection is treated as refused
 # Failures after which it is certain that no byte of the request was sent.
@@ -32,6 +38,21 @@ NOT_CONNECTED = (
 def api_base(handler: str) -> str:
     """Return the simulator URL that replaces a provider's hosts; empty in production."""
     return str(getattr(settings, settings.API_BASE_SETTINGS.get(handler, ""), "")).rstrip("/")
+
+
+class DeadlineAdapter(HTTPAdapter):
+    """An adapter that starts no request after the thread's deadline."""
+
+    def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:
+        super().init_poolmanager(*args, socket_options=socket_options(), **kwargs)
+        self.poolmanager.pool_classes_by_scheme = POOLS
+
+    def proxy_manager_for(self, proxy: str, **kwargs: Any) -> Any:
+        if proxy.lower().startswith("socks"):  # SOCKS needs its own connection classes
+            return super().proxy_manager_for(proxy, **kwargs)
+        manager = super().proxy_manager_for(proxy, socket_options=socket_options(), **kwargs)
+        manager.pool_classes_by_scheme = POOLS
+        return manager
 
 
 class ProviderSession(requests.Session):

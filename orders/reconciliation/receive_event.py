@@ -32,33 +32,6 @@ MAX_INLINE = 5
 _fair_share = FairShare(slow=0.0)
 
 
-def receive_event(
-    *,
-    merchant: Merchant,
-    handler: str,
-    event_data: ProviderEventData,
-    request_id: str = "",
-    now: datetime,
-    apply_inline: bool = True,
-) -> str:
-    """Store and apply a verified event, and return a short description of its effect.
-
-    Events can arrive out of order, so the provider's current state decides the outcome. Final
-    statuses do not change, and a duplicate event has no effect.
-
-    A worker applies the event if `apply_inline` is false or it cannot be applied yet. An exception
-    means that the event may not be stored, so the provider should resend it.
-    """
-    return receive_events(
-        merchant=merchant,
-        handler=handler,
-        parsed_events=[event_data],
-        request_id=request_id,
-        now=now,
-        apply_inline=apply_inline,
-    )
-
-
 def receive_events(
     *,
     merchant: Merchant,
@@ -68,9 +41,14 @@ def receive_events(
     now: datetime,
     apply_inline: bool = True,
 ) -> str:
-    """Like `receive_event`, for all events of one webhook, storing all before any is applied.
+    """Store all verified events of a webhook, apply them, and describe their effects briefly.
 
-    A worker applies all but the first few, so that the provider gets its response in time.
+    Events can arrive out of order, so the provider's current state decides the outcome. Final
+    statuses do not change, and a duplicate event has no effect.
+
+    A worker applies all but the first few, so that the provider gets its response in time. It also
+    applies those that must wait, and all of them without `apply_inline`. An exception means that
+    an event may not be stored, so the provider should resend it.
     """
     inline = MAX_INLINE if apply_inline else 0
     events = [

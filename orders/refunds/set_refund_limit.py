@@ -17,11 +17,11 @@ from orders.payments.retries.keys import Change
 
 
 def set_refund_limit(
-    *, merchant_id: str, currency: str | None = None, amount: int, claim: Claim, now: datetime
+    *, merchant_id: str, currency: str, amount: int, claim: Claim, now: datetime
 ) -> ActionResponse:
     """Set the merchant's limit in a currency, in its minor units, once for the claim's key.
 
-    `currency` defaults to the merchant's. 0 lets support refund nothing. 200 with the limits.
+    0 lets support refund nothing. 200 with the limits.
 
     Raises:
         Invalid: the currency is unknown, or the amount is out of range.
@@ -32,20 +32,13 @@ def set_refund_limit(
         merchant = locks.merchant(merchant_id)
         if merchant is None:
             raise NotFound("No such merchant.")
-        code = merchant.currency if currency is None else currency
-        check_limit(code, amount)
-        notify_if_raised(merchant, code, amount, actor=claim.actor, now=now)
-        before = change_limit(merchant, code, amount)
-        facts = {"before": before, "after": amount, "currency": code}
+        check_limit(currency, amount)
+        notify_if_raised(merchant, currency, amount, actor=claim.actor, now=now)
+        before = change_limit(merchant, currency, amount)
+        facts = {"before": before, "after": amount, "currency": currency}
         entry = audit_entries.decided(claim, "set_refund_limit", facts=facts, now=now)
         limits = merchant.support_refund_limits
-        response = success_response(
-            {
-                "merchant_id": merchant_id,
-                "support_refund_limits": limits,
-                "support_refund_limit": merchant.support_refund_limit,
-            }
-        )
+        response = success_response({"merchant_id": merchant_id, "support_refund_limits": limits})
         return Change(rows=[merchant, entry], response=response, result_id=merchant_id)
 
     return keys.change_once(claim, set_limit, now=now)

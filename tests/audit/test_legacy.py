@@ -18,12 +18,12 @@ from audit.admin import AuditLogFilters
 from audit.carry_over import carried_spans
 from audit.chain import seal_audit_log
 from audit.evidence import export_entries
-from audit.models import CarryOver, LegacySeal, MutationAttempt
+from audit.models import CarryOver, MutationAttempt
 from audit.proofs import problems
 from audit.prune import PRUNED, prune_audit_log, renew_signatures
 from audit.scheduled_verification import verify_next_batch
 from audit.tasks import verify
-from audit.verify import broken_seals, chain_needs_fallback_key, is_chain_intact
+from audit.verify import chain_needs_fallback_key, is_chain_intact, report
 from tests.audit.factories import a_saved_entry
 from tests.audit.forgeries import AUDIT_TABLE, LINKS, as_owner, prune_all, verified
 from tests.audit.rules import rolled_back, sql
@@ -213,7 +213,6 @@ class TestATamperedLog:
         verify()
 
         assert "BROKEN seal" in verified(late_through=ALL_LINKS)
-        assert isinstance(next(broken_seals()).seal, LegacySeal)
         assert not is_chain_intact()
         assert prune_all() == 0
 
@@ -302,7 +301,7 @@ class TestEntriesThatCannotBeChecked:
     def test_must_be_accepted_until_their_key_is_back(self, monkeypatch):
         load()
         use_keys(monkeypatch, NEW_KEY)
-        assert "SECRET_KEY_FALLBACKS" in next(broken_seals()).reason
+        assert "SECRET_KEY_FALLBACKS" in next(item for item in report() if item.is_broken).reason
         seal_audit_log()
         verify()
 

@@ -6,14 +6,13 @@ import json
 import os
 import subprocess
 import sys
-from datetime import timedelta
 
 import pytest
 from django.conf import settings
 from django.db import DataError, IntegrityError
 
 from audit.masking import error_line, error_report, mask, masked
-from idempotency.delivery import deliver_due
+from idempotency.delivery import claim_one, deliver_leased
 from orders.models import Merchant
 from sarvex import logging
 from sarvex.dev.servers import CHECKOUT
@@ -128,7 +127,7 @@ class TestFailedDelivery:
         subscriber = "tests.sarvex.failing_process.failing_subscriber"
         monkeypatch.setattr(settings, "OUTBOX_SUBSCRIBERS", {"test.fails": [subscriber]})
 
-        deliver_due(time_limit=timedelta(minutes=1), only_one=True)
+        deliver_leased(claim_one())
 
         event.refresh_from_db()
         assert "merchant_confirm_is_known" in event.last_error

@@ -55,13 +55,11 @@ Attempts = list[list[str]]
 
 def read_checkout_and_attempts(claim: Claim) -> tuple[CheckoutSession, Attempts]:
     """Return the claim's checkout, and `attempts` for `retry_or_start`. Raises `NotFound`."""
-    row = fetch_row(_CHECKOUT_AND_ATTEMPTS, _parameters(claim))
+    window = f"{settings.SARVEX_REPLAY_WINDOW.total_seconds()} seconds"
+    parameters = [claim.merchant, claim.route, claim.actor, claim.subject, claim.sent_key, window]
+    row = fetch_row(_CHECKOUT_AND_ATTEMPTS, parameters)
     checkout = next_object(CheckoutSession, iter(row), defer=_DEFERRED) if row else None
     return access.visible_checkout(checkout, actor=claim.actor), row[-1] or []
-
-
-def read_attempts(claim: Claim) -> Attempts:
-    return fetch_row(ATTEMPTS, _parameters(claim))[0] or []
 
 
 def retry_or_start(request: PaymentRequest, claim: Claim, attempts: Attempts) -> ActionResponse:
@@ -83,11 +81,6 @@ def retry_or_start(request: PaymentRequest, claim: Claim, attempts: Attempts) ->
         except keys.KeyReused:
             _reject_other_checkout(claim)
     return request.pay(replace(claim, key=""))
-
-
-def _parameters(claim: Claim) -> list[str]:
-    window = f"{settings.SARVEX_REPLAY_WINDOW.total_seconds()} seconds"
-    return [claim.merchant, claim.route, claim.actor, claim.subject, claim.sent_key, window]
 
 
 def _key_for(claim: Claim, attempts: Attempts) -> str:

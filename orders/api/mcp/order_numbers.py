@@ -31,9 +31,9 @@ NO_MATCH = "None of your orders has this number and email. An order without an e
 CHOOSE = "Each `order_id` here has had this number: {}. Check which order the buyer means."
 
 
-def with_order_id(caller: Caller, arguments: Arguments, *, read_only: bool = False) -> Arguments:
+def with_order_id(caller: Caller, arguments: Arguments) -> Arguments:
     """Return the arguments without `email`, and with the order's id in place of a number."""
-    return resolve_number(caller, arguments, read_only=read_only)[0]
+    return resolve_number(caller, arguments, read_only=False)[0]
 
 
 def resolve_number(caller: Caller, given: Arguments, *, read_only: bool) -> tuple[Arguments, str]:

@@ -121,25 +121,6 @@ class PlacedOrder:
                 return rate.description or rate.name
         return ""
 
-    # Release 0.3.0 has these four, for an order that ships as a whole.
-
-    @property
-    def shipped_at(self) -> datetime | None:
-        return _shipped_at(self.order) if self.order.status == Order.Status.SHIPPED else None
-
-    @property
-    def line_status(self) -> str:
-        is_shipped = self.order.status == Order.Status.SHIPPED
-        return LineProgress(not self.is_cancelled, is_shipped).status
-
-    @property
-    def tracking(self) -> dict[str, str]:
-        return self.shipments[-1].tracking if self.shipments else {}
-
-    @property
-    def shipment_id(self) -> str:
-        return self.shipments[-1].shipped_id if self.shipments else _opaque_id("shp", self.order.id)
-
 
 def placed_order(order_id: str, *, base_url: str, reader: str = "") -> PlacedOrder:
     """Read an order from one snapshot. The caller has checked who may see it.

@@ -82,10 +82,10 @@ def pending_message(waiting_for: str) -> str:
     return "waiting for the payment provider"
 
 
-def payment_method_name(method: dict[str, Any], *, before_digits: str = "••••") -> str:
+def payment_method_name(method: dict[str, Any]) -> str:
     """Return a name such as "Visa •••• 4242, Apple Pay" or "Link"; "" if none is known."""
     name = _brand_name(method)
-    card = f"{name} {before_digits} {method['last4']}" if method.get("last4") else name
+    card = f"{name} •••• {method['last4']}" if method.get("last4") else name
     return _with_wallet(card, method)
 
 

@@ -63,12 +63,10 @@ class _HttpClient(stripe.HTTPClient):
         return response.data, response.status, response.headers
 
 
-def client_for(
-    secret_key: str, url: str = "", timeout: timedelta | None = None
-) -> stripe.StripeClient:
-    """Return the client for a key. The URL and the timeout default to the settings."""
+def client_for(secret_key: str, url: str = "") -> stripe.StripeClient:
+    """Return the client for a key. The URL defaults to the settings."""
     url = url or settings.STRIPE_API_BASE or stripe.DEFAULT_API_BASE
-    return cached_client(secret_key, url, timeout or settings.SARVEX_PROVIDER_TIMEOUT)
+    return cached_client(secret_key, url, settings.SARVEX_PROVIDER_TIMEOUT)
 
 
 @lru_cache(maxsize=1024)

@@ -178,23 +178,11 @@ def refunds_of(client: stripe.StripeClient, payment: str) -> list[dict[str, Any]
     return list(Listing(lambda params: client.v1.refunds.list(params), payment_intent=payment))
 
 
-def find_refund(
-    client: stripe.StripeClient,
-    request: LookUpRequest | None = None,
-    *,
-    payment: str = "",
-    operation: str = "",
-) -> dict[str, Any] | None:
-    """Return an operation's refund, or else another operation's for the same request.
-
-    Pass either `request`, or the ids of the `payment` and the `operation`.
-    """
-    if request:
-        payment, operation = request.payment, request.operation_id
-    refunds = refunds_of(client, payment)
-    matches = [refund for refund in refunds if is_made_by(refund, operation)]
-    if request:
-        matches += [refund for refund in refunds if is_made_for(refund, request.request_digits)]
+def find_refund(client: stripe.StripeClient, request: LookUpRequest) -> dict[str, Any] | None:
+    """Return an operation's refund, or else another operation's for the same request."""
+    refunds = refunds_of(client, request.payment)
+    matches = [refund for refund in refunds if is_made_by(refund, request.operation_id)]
+    matches += [refund for refund in refunds if is_made_for(refund, request.request_digits)]
     return matches[0] if matches else None
 
 

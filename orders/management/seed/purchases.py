@@ -101,14 +101,6 @@ class Purchase:
     has_key_conflict: bool
 
     @property
-    def name(self) -> str:
-        return self.buyer.name
-
-    @property
-    def email(self) -> str:
-        return self.buyer.email
-
-    @property
     def subtotal(self) -> int:
         return self.quantity * self.goods[2]
 

@@ -57,12 +57,6 @@ def require_available(checkout: CheckoutSession, wanted: Mapping[str, int]) -> N
     assert is_deferred, "a transaction uses lock_available"
 
 
-def holds(checkout: CheckoutSession, tracked: Mapping[str, int]) -> Rows:
-    """Return a new hold for each of the checkout's SKUs that is in `tracked`. Public in 0.3.0."""
-    wanted = quantities(checkout)
-    return new_holds(checkout, {sku: wanted[sku] for sku in wanted if sku in tracked})
-
-
 def new_holds(checkout: CheckoutSession, wanted: Mapping[str, int]) -> Rows:
     """Return unsaved holds on these quantities of stock or uses of codes."""
     return [

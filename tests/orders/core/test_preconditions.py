@@ -60,7 +60,9 @@ def test_nothing_is_sent_inside_a_transaction():
 
 def test_an_unknown_merchant_gets_no_refund_limit():
     with pytest.raises(NotFound):
-        set_refund_limit(merchant_id="gone", amount=1, claim=claim_of("gone"), now=timezone.now())
+        set_refund_limit(
+            merchant_id="gone", currency="usd", amount=1, claim=claim_of("gone"), now=timezone.now()
+        )
 
 
 def test_an_outdated_assignment_is_refused(acme):

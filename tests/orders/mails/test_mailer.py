@@ -11,7 +11,7 @@ from django.db import connection, transaction
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
-from idempotency.delivery import deliver_due
+from idempotency.delivery import claim_one, deliver_due, deliver_leased
 from idempotency.models import OutboxEvent
 from idempotency.rows import write
 from orders.core import locks
@@ -234,7 +234,7 @@ class TestABacklog:
         columns = [field.name for field in Mail._meta.fields if not field.name.endswith("_at")]
 
         with CaptureQueriesContext(connection) as queries:
-            deliver_due(time_limit=timedelta(minutes=1), only_one=True, for_senders=True)
+            deliver_leased(claim_one(for_senders=True))
         assert (rows.count(), len(queries) <= 8) == (5, True)
         run_mailer()
         events.update(delivered_at=None, attempts=0)
@@ -253,7 +253,7 @@ class TestABacklog:
 
         def write_one_batch():
             with closing(connection):
-                deliver_due(time_limit=timedelta(minutes=1), only_one=True, for_senders=True)
+                deliver_leased(claim_one(for_senders=True))
 
         with ThreadPoolExecutor() as threads, transaction.atomic():
             locks.order(orders[1])
