@@ -295,7 +295,7 @@ class SandboxControl:
         self._call("POST", "webhooks/hold")
 
     def release_webhooks(self, *, order: str = "as_made", copies: int = 1) -> int:
-        """Send held events `copies` times (0 drops them): as_made, reversed or shuffled."""
+        """Send held events `copies` times (0 drops them): as_made or reversed."""
         body = {"order": order, "copies": copies}
         return int(self._call("POST", "webhooks/release", body)["released"])
 

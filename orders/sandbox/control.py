@@ -90,30 +90,20 @@ async def show_gate(command: ControlRequest) -> Any:
     if "at_least" in command.query:
         timeout = int(command.query.get("timeout_ms", "5000")) / 1000
         await gate.at_least(int(command.query["at_least"]), timeout)
-    return _gate_status(command)
-
-
-def _gate_status(command: ControlRequest) -> dict[str, Any]:
-    gate = command.world.gates[command.id]
-    return {
-        "name": command.id,
-        "open": gate.is_open,
-        "waiting": gate.waiting,
-        "passed": gate.passed,
-    }
+    return {"open": gate.is_open, "waiting": gate.waiting}
 
 
 async def open_gate(command: ControlRequest) -> Any:
     """Let `count` waiting requests through, or all from now on."""
     count = command.body.get("count")
     gate = command.world.gates[command.id]
-    return {"released": gate.open(None if count is None else int(count)), **_gate_status(command)}
+    return {"released": gate.open(None if count is None else int(count))}
 
 
 async def close_gate(command: ControlRequest) -> Any:
     """Hold requests from now on."""
     command.world.gates[command.id].is_open = False
-    return _gate_status(command)
+    return {"open": False}
 
 
 async def show_requests(command: ControlRequest) -> Any:

@@ -49,12 +49,11 @@ async def hold(command: ControlRequest) -> Any:
 
 
 async def release(command: ControlRequest) -> Any:
-    """Send held events `copies` times (0 drops them) in `order`: as_made, reversed or shuffled."""
+    """Send held events `copies` times (0 drops them) in `order`: as_made or reversed."""
     order, copies = command.body.get("order", "as_made"), int(command.body.get("copies", 1))
-    if order not in {"as_made", "reversed", "shuffled"}:
-        raise HttpError(400, "order must be as_made, reversed or shuffled")
-    webhooks = command.world.webhooks
-    return {"released": webhooks.release(order == "reversed", copies, shuffle=order == "shuffled")}
+    if order not in {"as_made", "reversed"}:
+        raise HttpError(400, "order must be as_made or reversed")
+    return {"released": command.world.webhooks.release(order == "reversed", copies)}
 
 
 async def drop_held(command: ControlRequest) -> Any:

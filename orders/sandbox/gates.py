@@ -11,7 +11,6 @@ class Gate:
 
     def __init__(self) -> None:
         self.is_open = False
-        self.passed = 0
         self._waiting: deque[asyncio.Future[None]] = deque()
         self._changed = asyncio.Event()
 
@@ -31,7 +30,6 @@ class Gate:
             finally:
                 if ticket in self._waiting:
                     self._waiting.remove(ticket)
-        self.passed += 1
 
     def open(self, count: int | None = None) -> int:
         """Let `count` waiting requests through, or all of them and all later ones."""

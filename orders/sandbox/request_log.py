@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import deque
 from dataclasses import dataclass, field
-from itertools import count
 from typing import Any
 
 MAX_LOGGED_REQUESTS = 20_000  # log size; summary counts are stored separately and never truncated
@@ -30,7 +29,6 @@ class LoggedRequest:
     handler: str = "stripe"
     kind: str = "other"
     token: str | None = None
-    number: int = field(default_factory=count(1).__next__)
 
 
 class RequestLog:

@@ -7,7 +7,6 @@ guarantee. Held events can be reordered or duplicated on release.
 from __future__ import annotations
 
 import asyncio
-import random
 import time
 from collections import deque
 from collections.abc import Mapping
@@ -87,12 +86,10 @@ class Webhooks:
                 else:
                     self._enqueue(endpoint, account, event)
 
-    def release(self, backwards: bool, copies: int, *, shuffle: bool = False) -> int:
+    def release(self, backwards: bool, copies: int) -> int:
         """Send the held events, `copies` times each; return the number of deliveries."""
         batch = [held for held in self.held for _ in range(copies)]
         self.held, self.holding = [], False
-        if shuffle:
-            random.shuffle(batch)
         for endpoint, account, event in reversed(batch) if backwards else batch:
             self._enqueue(endpoint, account, event)
         return len(batch)

@@ -28,7 +28,6 @@ SDK_ROUTES = {
     "transfers/*/reversals": (sdk.TransferReversalListParams, "list of TransferReversal"),
     "account": (sdk.AccountRetrieveCurrentParams, "Account"),
     "balance": (sdk.BalanceRetrieveParams, "Balance"),
-    "balance_transactions/*": (sdk.BalanceTransactionRetrieveParams, "BalanceTransaction"),
     "payouts": (sdk.PayoutListParams, "list of Payout"),
     "payouts/*": (sdk.PayoutRetrieveParams, "Payout"),
     "reviews": (sdk.ReviewListParams, "list of Review"),

@@ -73,7 +73,7 @@ def reverse_payments(stripe_account, control):
     for status in ("pending", "failed"):
         control.end_refund(refund, status)
     waiting = control.end_refund(stripe_account.refund(intent, 500).id, "requires_action")["id"]
-    stripe_account.post(f"refunds/{waiting}/cancel")
+    control.end_refund(waiting, "canceled")
     dispute = control.dispute(intent.id, amount=1000)["id"]
     for status in disputes.STATUSES:
         control.move_dispute(dispute, status)
@@ -134,7 +134,6 @@ def test_every_route_and_event_type(stripe_account, stripe, traffic):
         scenario(stripe_account, stripe)
     for path in (
         "accounts",
-        "balance_transactions",
         "charges",
         "disputes",
         "events",

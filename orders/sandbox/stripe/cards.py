@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import Any
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,17 +45,6 @@ class Card:
     @property
     def supports_three_d_secure(self) -> bool:
         return self.brand != "link" and not self.name.endswith("threeDSecureNotSupported")
-
-    @property
-    def details(self) -> dict[str, Any]:
-        """The fields that identify the card in a charge or a payment method."""
-        wallet: dict[str, Any] | None = None
-        if self.wallet:
-            wallet = {"type": self.wallet, self.wallet: {}, "dynamic_last4": None}
-        return {
-            "type": "card",
-            "card": {"brand": self.brand, "last4": self.last4, "wallet": wallet},
-        }
 
 
 _DECLINED = "Your card was declined."
@@ -195,18 +183,6 @@ _CARDS = [
     *(Card(name) for name in FAULT_CARDS),
 ]
 _BY_NAME = {card.name: card for card in _CARDS}
-NUMBERS = {
-    "4242424242424242": "pm_card_visa",
-    "4000056655665556": "pm_card_visa_debit",
-    "5555555555554444": "pm_card_mastercard",
-    "378282246310005": "pm_card_amex",
-    "4000000000000002": "pm_card_chargeDeclined",
-    "4000000000009995": "pm_card_chargeDeclinedInsufficientFunds",
-    "4000000000000069": "pm_card_chargeDeclinedExpiredCard",
-    "4000000000000127": "pm_card_chargeDeclinedIncorrectCvc",
-    "4000000000000119": "pm_card_chargeDeclinedProcessingError",
-    "4000002760003184": "pm_card_authenticationRequired",
-}
 
 
 def card_named(name: str) -> Card | None:

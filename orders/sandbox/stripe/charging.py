@@ -112,11 +112,8 @@ def _new_charge(call: Call, intent: PaymentIntent, method: PaymentMethod) -> Cha
     )
 
 
-def charge_card(
-    call: Call, intent: PaymentIntent, card: Card, method: PaymentMethod | None = None
-) -> None:
+def charge_card(call: Call, intent: PaymentIntent, card: Card, method: PaymentMethod) -> None:
     """Capture or authorise, without a challenge. Raises: ApiError 402 for a decline."""
-    method = method or PaymentMethod(card.name, call.now, card=card.name)
     charge = _new_charge(call, intent, method)
     charge.authenticated = _uses_three_d_secure(intent, card)
     if card.decline is not None:

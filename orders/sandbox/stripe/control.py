@@ -7,7 +7,7 @@ from typing import Any
 
 from ..control_requests import ControlRequest, Route
 from ..encoding import encoded
-from ..webhooks import SEND_ERRORS
+from ..webhooks import SEND_ERRORS, Endpoint
 from . import control_accounts, control_money
 from .accounts import event_document
 from .commands import Command
@@ -18,38 +18,30 @@ from .summaries import summary
 
 
 async def forge(command: Command) -> Any:
-    """Send an unrecorded event, given whole as `event` or as `type` and `object`.
-
-    `secret`, `age_s`, `signature` and `tampered` each make its signature invalid.
-    """
+    """Send an unrecorded event of a `type` and `object`. `tampered` invalidates its signature."""
     options, now = command.body, command.world.clock.now()
-    url, secret = _forgery_target(command)
-    event = options.get("event")
-    if not isinstance(event, dict):
-        event_type = options.get("type", "payment_intent.succeeded")
-        event = event_document(event_type, options.get("object") or {}, now)
+    endpoint = _first_endpoint(command)
+    event_type = options.get("type", "payment_intent.succeeded")
+    event = event_document(event_type, options.get("object") or {}, now)
     body = encoded(event)
-    signed = options.get("signature", signature(body, secret, now - int(options.get("age_s", 0))))
+    headers = webhook_headers(signature(body, endpoint.secret, now))
     if options.get("tampered"):
         body += b" "
     try:
-        status = await command.world.webhooks.post(url, body, webhook_headers(str(signed)))
+        status = await command.world.webhooks.post(endpoint.url, body, headers)
     except SEND_ERRORS as error:
         raise ApiError(502, f"the event could not be delivered: {error!r}") from None
-    return {"status": status, "event": event.get("id")}
+    return {"status": status, "event": event["id"]}
 
 
-def _forgery_target(command: Command) -> tuple[str, str]:
-    """Return the `url` and `secret`, which default to those of the `account`'s first endpoint."""
-    url, secret, account = (command.body.get(name) for name in ("url", "secret", "account"))
+def _first_endpoint(command: Command) -> Endpoint:
+    account = command.body.get("account")
     for endpoint in command.world.webhooks.endpoints:
         if endpoint.handler == "stripe" and (
             account is None or endpoint.account in (None, account)
         ):
-            return str(url or endpoint.url), str(secret or endpoint.secret)
-    if not url or not (secret or "signature" in command.body):
-        raise invalid("this account has no webhook endpoint: give url and secret")
-    return str(url), str(secret)
+            return endpoint
+    raise invalid("this account has no webhook endpoint")
 
 
 async def show_events(command: Command) -> Any:

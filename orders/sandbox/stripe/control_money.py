@@ -11,7 +11,7 @@ from .accounts import Account, accounts_in
 from .calls import Call
 from .commands import Command
 from .errors import ApiError, invalid, state_error
-from .forms import from_json, metadata, one_of, only, string
+from .forms import from_json, one_of, only
 from .records import Charge
 from .rendering import render
 from .routes import API, find
@@ -87,9 +87,7 @@ async def early_fraud_warning(command: Command) -> Any:
 
 
 def _charge(command: Command) -> tuple[Account, Charge]:
-    """Return the body's `charge`, or the latest one of its `payment_intent`, with its account."""
-    if charge_id := command.body.get("charge"):
-        return command.find("charges", str(charge_id))
+    """Return the latest charge of the body's `payment_intent`, with its account."""
     account, intent = command.find("intents", str(command.body.get("payment_intent")))
     charge = account.charge_of(intent)
     if charge is None:
@@ -145,11 +143,7 @@ async def refund_outside(command: Command) -> Any:
     if not charge.paid:
         raise state_error("a failed charge cannot be refunded")
     refund = refunds.refund_payment(
-        Call(account),
-        charge.payment_intent,
-        command.body.get("amount"),
-        reason=string(command.body, "reason"),
-        metadata=metadata(command.body),
+        Call(account), charge.payment_intent, command.body.get("amount")
     )
     command.world.commit(account)
     return render(refund)

@@ -47,9 +47,9 @@ IGNORED_HASHES = {
     "hooks": ("inputs",),
     "payment_details": ("customer_reference", "order_reference"),
 }
-CONFIRM_ONLY = ("error_on_requires_action", "off_session", "return_url")
+CONFIRM_ONLY = ("error_on_requires_action", "off_session", "return_url", "payment_method_data")
 _COMMON = names(
-    "capture_method payment_method payment_method_data payment_method_options",
+    "capture_method payment_method payment_method_options",
     "receipt_email setup_future_usage shipping",
     ALLOWED,
     EXCLUDED,
@@ -107,8 +107,7 @@ def apply(call: Call, intent: PaymentIntent) -> None:
     if preference := _three_d_secure(form):
         intent.requests_three_d_secure = preference != "automatic"
     _apply_types(form, intent)
-    method = non_empty(form, "payment_method") or payment_methods.inline_card(form)
-    intent.payment_method = method or intent.payment_method
+    intent.payment_method = non_empty(form, "payment_method") or intent.payment_method
     if customer := non_empty(form, "customer"):
         intent.customer = payment_methods.find_customer(call.account, customer).id
 

@@ -11,11 +11,11 @@ from typing import Any, TypeVar
 
 from .accounts import Identifiable, Table
 from .errors import invalid, no_such
-from .forms import Form, exclusive, integer, nested, only, string
+from .forms import Form, integer, nested, only, string
 from .rendering import Document, render
 
 T = TypeVar("T", bound=Identifiable)
-COMMON = frozenset({"limit", "starting_after", "ending_before", "created"})
+COMMON = frozenset({"limit", "starting_after", "created"})
 _MAX_TIMESTAMP = 1 << 60
 
 
@@ -33,26 +33,20 @@ def page(
                       code="parameter_invalid_integer")  # fmt: skip
     earliest, latest = _created(form)
     indexes = table.between(earliest, latest)
-    exclusive(form, "starting_after", "ending_before")
-    backwards = string(form, "ending_before") is not None
-    param = "ending_before" if backwards else "starting_after"
-    cursor = string(form, param)
+    cursor = string(form, "starting_after")
     if cursor is not None:
         index = table.place(cursor)
         if index is None:
-            raise no_such("object", cursor, param=param, status=400)
-        if backwards:
-            indexes = range(max(indexes.start, index + 1), indexes.stop)
-        else:
-            indexes = range(indexes.start, min(indexes.stop, index))
-    records = (table.items[index] for index in (indexes if backwards else reversed(indexes)))
+            raise no_such("object", cursor, param="starting_after", status=400)
+        indexes = range(indexes.start, min(indexes.stop, index))
+    records = (table.items[index] for index in reversed(indexes))
     matching = (
         record for record in records if earliest <= record.created <= latest and matches(record)
     )
     documents = [show(record) for record in islice(matching, limit)]
     return {
         "object": "list",
-        "data": documents[::-1] if backwards else documents,
+        "data": documents,
         "has_more": next(matching, None) is not None,
         "url": url,
     }
@@ -78,9 +72,6 @@ def page_of_payment(table: Table[Any], form: Form, *, url: str) -> Document:
 
 def _created(form: Form) -> tuple[int, int]:
     """Return the first and the last second that the filter `created` includes."""
-    if isinstance(form.get("created"), str) and form["created"]:
-        second = integer(form, "created") or 0
-        return second, second
     operators = ("gt", "gte", "lte", "lt")
     bounds = nested(form, "created", operators) or {}
     after, earliest, latest, before = (integer(bounds, name) for name in operators)

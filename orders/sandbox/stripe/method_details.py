@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import lru_cache
 from hashlib import sha256
 from typing import Any
@@ -28,9 +27,12 @@ _AUTHENTICATED = {
 @lru_cache(maxsize=256)
 def _common_fields(card_name: str, wallet: str | None) -> dict[str, Any]:
     card = stored_card(card_name)
+    wallet = wallet or card.wallet
     suffix = card_name.rpartition("_")[2]
     return {
-        **replace(card, wallet=wallet or card.wallet).details["card"],
+        "brand": card.brand,
+        "last4": card.last4,
+        "wallet": {"type": wallet, wallet: {}, "dynamic_last4": None} if wallet else None,
         "checks": dict.fromkeys(("address_line1_check", "address_postal_code_check", "cvc_check")),
         "country": "US",
         "exp_month": 12,

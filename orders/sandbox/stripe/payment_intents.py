@@ -92,8 +92,6 @@ def _confirm(call: Call, intent: PaymentIntent, *, is_new: bool) -> Document:
 
 
 def _await_confirmation(call: Call, intent: PaymentIntent) -> None:
-    if "payment_method_data" in call.form and not payment_methods.inline_card(call.form):
-        raise invalid("Without confirm=true, the type must be card.", param="payment_method_data")
     if intent.payment_method is not None:
         _check_method(intent, payment_methods.find(call.account, intent.payment_method))
         intent.status, intent.next_action = "requires_confirmation", None

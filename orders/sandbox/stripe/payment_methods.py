@@ -6,9 +6,9 @@ from ..identifiers import new_id
 from . import lists
 from .accounts import Account
 from .calls import Call
-from .cards import NUMBERS, card_named
+from .cards import card_named
 from .errors import invalid, state_error
-from .forms import Form, merged_metadata, metadata, names, only, qualified, required, string
+from .forms import merged_metadata, metadata, names, only, qualified, required, string
 from .records import Customer, PaymentMethod, Token
 from .rendering import Document, render
 
@@ -86,29 +86,10 @@ def create(call: Call) -> Document:
     return render(method)
 
 
-def inline_card(form: Form) -> str | None:
-    """Return the test card that `payment_method_data` of type `card` names by token or number."""
-    fields = form.get("payment_method_data")
-    if not isinstance(fields, dict) or fields.get("type") != "card":
-        return None
-    param = "payment_method_data[card]"
-    fields = qualified(form, "payment_method_data", names("type card billing_details metadata"))
-    card = qualified(fields, param, names("token number exp_month exp_year cvc"))
-    number = (string(card, f"{param}[number]") or "").replace(" ", "")
-    name = _test_card(string(card, f"{param}[token]") or "") or NUMBERS.get(number)
-    if name is None:
-        raise invalid("Use a test token such as tok_visa, or a test card number.", param=param)
-    return name
-
-
-def _test_card(token_id: str) -> str | None:
-    name = "pm_card_" + token_id.removeprefix("tok_")
-    return name if token_id.startswith("tok_") and card_named(name) else None
-
-
 def _redeem(call: Call, token_id: str) -> Token:
     """Use up a token. Test names such as `tok_visa` stay usable."""
-    if card_name := _test_card(token_id):
+    card_name = "pm_card_" + token_id.removeprefix("tok_")
+    if token_id.startswith("tok_") and card_named(card_name):
         return Token(token_id, call.now, card_name)
     token = call.account.tokens.require("token", token_id, param="card[token]", status=400)
     if token.used:

@@ -208,17 +208,6 @@ def update(call: Call) -> Document:
     return render(refund)
 
 
-def cancel(call: Call) -> Document:
-    only(call.form, ())
-    refund = call.account.refunds.require("refund", call.id, param="refund")
-    if refund.status != "requires_action":
-        raise state_error(
-            f"Only a refund that requires action can be canceled: it is {refund.status}."
-        )
-    end(call.account, refund, "canceled")
-    return render(refund)
-
-
 def list_all(call: Call) -> Document:
     """List refunds, newest first, optionally filtered by payment."""
     return lists.page_of_payment(call.account.refunds, call.form, url="/v1/refunds")

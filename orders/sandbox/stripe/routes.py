@@ -22,7 +22,7 @@ from .endpoints import Endpoint
 from .errors import ApiError
 from .issuing import routes as issuing
 from .readings import retriever
-from .records import BalanceTransaction, Charge, Customer, Dispute, FraudWarning, Review
+from .records import Charge, Customer, Dispute, FraudWarning, Review
 
 T = TypeVar("T")
 
@@ -30,9 +30,6 @@ API: dict[tuple[str, str], Endpoint] = {
     ("GET", "account"): Endpoint(readings.retrieve_account, "account"),
     ("GET", "balance"): Endpoint(balance.retrieve_balance, "balance"),
     ("GET", "balance_transactions"): Endpoint(balance.list_all, "balance_transaction[]"),
-    ("GET", "balance_transactions/*"): Endpoint(
-        retriever(BalanceTransaction), "balance_transaction"
-    ),
     ("GET", "charges"): Endpoint(readings.list_charges, "charge[]"),
     ("GET", "charges/*"): Endpoint(retriever(Charge), "charge"),
     ("POST", "customers"): Endpoint(payment_methods.create_customer, "customer"),
@@ -65,7 +62,6 @@ API: dict[tuple[str, str], Endpoint] = {
     ("GET", "refunds/*"): Endpoint(refunds.retrieve, "refund"),
     ("POST", "refunds"): Endpoint(refunds.create, "refund"),
     ("POST", "refunds/*"): Endpoint(refunds.update, "refund"),
-    ("POST", "refunds/*/cancel"): Endpoint(refunds.cancel, "refund"),
     ("GET", "reviews"): Endpoint(radar.list_reviews, "review[]"),
     ("GET", "reviews/*"): Endpoint(retriever(Review), "review"),
     ("GET", "shared_payment/granted_tokens/*"): Endpoint(

@@ -56,7 +56,7 @@ def revoke(call: Call) -> Document:
 
 def requested(call: Call, intent: PaymentIntent) -> SharedToken | None:
     """Return the token in `payment_method_data`, if any, after checking its limits."""
-    if "payment_method_data" not in call.form or payment_methods.inline_card(call.form):
+    if "payment_method_data" not in call.form:
         return None
     fields = qualified(call.form, "payment_method_data", (FIELD,) if call.is_preview else ())
     token = _find(call, required(fields, PARAM), param=PARAM, status=400)

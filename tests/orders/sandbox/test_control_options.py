@@ -56,27 +56,6 @@ def test_client_takes_a_timeout(url):
         SandboxControl(url, timeout=0.05).waiting_at("empty", at_least=1, timeout=5)
 
 
-def test_gates_and_the_request_log_count_requests(stripe_account, control):
-    control.gate("g")
-    control.open_gate("g")
-    stripe_account.refund(stripe_account.pay())
-
-    gate = control.call("POST", "gates/g/close")
-
-    assert gate == {"name": "g", "open": False, "waiting": 0, "passed": 2}
-    first, second = control.requests(account=stripe_account.key)
-    assert second["number"] == first["number"] + 1
-
-
-def test_refunds_and_disputes_take_a_charge(stripe_account, control):
-    charge = stripe_account.pay().latest_charge
-    fields = {"charge": charge, "amount": 500, "reason": "duplicate", "metadata": {"by": "Ada"}}
-
-    assert fields.items() <= control.call("POST", "dashboard/refund", fields).items()
-    dispute = control.call("POST", "disputes", {"charge": charge, "reason": None})
-    assert (dispute["charge"], dispute["reason"]) == (charge, "fraudulent")
-
-
 class TestFaultForAPaymentMethod:
     def test_follows_the_intent_to_a_named_path(self, stripe_account, control):
         control.fault("error_before", path="/v1/refunds", payment_method="pm_card_amex")
@@ -106,16 +85,6 @@ class TestWebhooks:
         assert [delivery["status"] for delivery in deliveries] == [200, 200]
         assert merchant.types() == [event["type"]] * 2
 
-    def test_can_be_shuffled(self, stripe_account, control, merchant):
-        control.hold_webhooks()
-        stripe_account.pay()
-        in_order = [name for name in stripe_account.event_types() for _ in range(10)]
-
-        merchant.wait_for(control.release_webhooks(order="shuffled", copies=10))
-
-        assert merchant.types() != in_order
-        assert sorted(merchant.types()) == sorted(in_order)
-
 
 class TestForgedEvent:
     def test_is_signed_but_not_recorded(self, stripe_account, control, merchant):
@@ -127,19 +96,15 @@ class TestForgedEvent:
         assert (event.type, event.data.object.id) == ("refund.failed", "re_1")
         assert stripe_account.event_types() == []
 
-    @pytest.mark.parametrize(
-        "flaw", [{"secret": "whsec_other"}, {"tampered": True}, {"age_s": 900}, {"signature": "x"}]
-    )
-    def test_can_fail_verification(self, stripe_account, control, merchant, flaw):
-        control.forge_event(account=stripe_account.key, **flaw)
+    def test_can_fail_verification(self, stripe_account, control, merchant):
+        control.forge_event(account=stripe_account.key, tampered=True)
 
         with pytest.raises(stripe.SignatureVerificationError):
             merchant.events()
 
-    def test_needs_a_url_if_the_account_has_no_endpoint(self, rival, control, merchant):
+    def test_needs_a_reachable_endpoint(self, rival, control, merchant):
         with pytest.raises(SandboxError, match="no webhook endpoint"):
             control.forge_event(account=rival.key)
+        control.register_webhook("/relative", SECRET, account=rival.key)
         with pytest.raises(SandboxError, match="could not be delivered"):
-            control.forge_event(url="/relative")
-
-        assert control.forge_event(account=rival.key, url=merchant.url, secret=SECRET) == 200
+            control.forge_event(account=rival.key)

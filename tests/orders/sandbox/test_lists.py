@@ -108,22 +108,3 @@ class TestRetrieve:
             with pytest.raises(stripe.InvalidRequestError) as caught:
                 resource.retrieve("xx_nothing")
             assert (caught.value.http_status, caught.value.code) == (404, "resource_missing")
-
-
-def test_ending_before_returns_the_adjacent_newer_page(stripe_account):
-    ids = [stripe_account.pay().id for _ in range(4)]
-
-    for cursor, expected, has_more in ((0, [2, 1], True), (1, [3, 2], False), (3, [], False)):
-        page = stripe_account.get("payment_intents", ending_before=ids[cursor], limit=2)
-        assert [ids.index(intent["id"]) for intent in page["data"]] == expected
-        assert page["has_more"] is has_more
-
-
-def test_created_can_be_an_exact_second(stripe_account, control):
-    first = stripe_account.pay()
-    control.shift_clock(10)
-    stripe_account.pay()
-
-    [found] = stripe_account.get("payment_intents", created=first.created)["data"]
-
-    assert found["id"] == first.id

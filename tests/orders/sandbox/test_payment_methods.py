@@ -195,29 +195,3 @@ def test_control_routes_explain_bad_input(url, stripe_account, route, body, mess
 
     assert response.status_code == 400
     assert message in response.json()["error"]
-
-
-class TestInlineCardData:
-    def params(self, **card):
-        return {"payment_method": None, "payment_method_data": {"type": "card", "card": card}}
-
-    @pytest.mark.parametrize("card", [{"token": "tok_amex"}, {"number": "3782 822463 10005"}])
-    def test_pays(self, stripe_account, card):
-        charge = stripe_account.charge_of(stripe_account.pay(**self.params(**card)))
-
-        assert (charge.paid, charge.payment_method_details.card.brand) == (True, "amex")
-
-    def test_is_kept_until_confirmation(self, stripe_account):
-        intent = stripe_account.pay(
-            confirm=None, **self.params(number="4000000000000069", cvc="123")
-        )
-
-        error = error_of(402, stripe_account.post, f"payment_intents/{intent.id}/confirm")
-
-        assert error["code"] == "expired_card"
-
-    def test_must_name_a_test_card(self, stripe_account):
-        error = error_of(400, stripe_account.pay, **self.params(number="1234"))
-
-        assert error["param"] == "payment_method_data[card]"
-        assert stripe_account.intents() == []

@@ -177,15 +177,3 @@ def test_update_merges_metadata(stripe_account):
     updated = stripe_account.post(f"refunds/{refund.id}", metadata={"a": "", "c": "3"})
 
     assert updated["metadata"] == {"b": "2", "c": "3"}
-
-
-def test_only_a_refund_that_requires_action_can_be_canceled(stripe_account, control):
-    refund = stripe_account.refund(stripe_account.pay())
-    with pytest.raises(stripe.InvalidRequestError, match="it is succeeded"):
-        stripe_account.post(f"refunds/{refund.id}/cancel")
-    control.end_refund(refund.id, "requires_action")
-
-    canceled = stripe_account.post(f"refunds/{refund.id}/cancel")
-
-    reversal = stripe_account.get(f"balance_transactions/{canceled['failure_balance_transaction']}")
-    assert (canceled["status"], reversal["amount"]) == ("canceled", 3500)
