@@ -13,7 +13,7 @@ from django.utils import timezone
 
 from audit.chain import digest_of, seal_audit_log
 from audit.models import Link
-from audit.verify import count_unsealed, findings
+from audit.verify import count_unsealed, report
 from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.forgeries import (
     AUDIT_TABLE,
@@ -83,7 +83,7 @@ class TestTheChain:
             seal_audit_log()
             tamper(entries)
 
-            assert [finding.subject for finding in findings()] == [str(link)]
+            assert [finding.subject for finding in report()] == [str(link)]
             assert f"BROKEN {link}" in verified()
 
     @pytest.mark.parametrize("column", ["digest", "content", "signature", "sealed_at"])
@@ -94,7 +94,7 @@ class TestTheChain:
             statement = f"UPDATE {LINKS} SET {column} = {value} WHERE last_id = %s"  # noqa: S608
             as_owner(LINKS, statement, entries[2].id)
 
-            assert len(list(findings())) == 1
+            assert len(list(report())) == 1
 
     def test_detects_a_missing_link(self) -> None:
         with rolled_back():
@@ -103,7 +103,7 @@ class TestTheChain:
             seal_audit_log()
             as_owner(LINKS, f"DELETE FROM {LINKS} WHERE last_id = %s", entries[2].id)  # noqa: S608
 
-            assert next(finding.reason for finding in findings()).startswith("it does not follow")
+            assert next(finding.reason for finding in report()).startswith("it does not follow")
 
     def test_detects_a_link_copied_over_another(self) -> None:
         with rolled_back():
@@ -179,7 +179,7 @@ class TestTheChain:
 
         assert early_links == []
         assert Link.objects.filter(last_id__gte=later_entry.id).exists()
-        assert list(findings()) == []
+        assert list(report()) == []
 
 
 class TestEntriesNotSealedInTime:
@@ -248,9 +248,9 @@ class TestPreviousSecretKey:
 
             monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [old_key])
             assert len(seal_audit_log()) == 1
-            assert list(findings()) == []
+            assert list(report()) == []
 
             monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
-            assert list(findings()) == []
+            assert list(report()) == []
             change(entries)
-            assert len(list(findings())) == 1
+            assert len(list(report())) == 1

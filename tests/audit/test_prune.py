@@ -9,7 +9,7 @@ from audit.chain import seal_audit_log
 from audit.models import MutationAttempt, Note
 from audit.prune import PRUNED, prune_audit_log
 from audit.record import with_note
-from audit.verify import findings
+from audit.verify import report
 from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.forgeries import (
     AUDIT_TABLE,
@@ -35,7 +35,7 @@ class TestPruning:
 
             assert deleted == total
             assert [entry.mutation_type for entry in MutationAttempt.objects.all()] == [PRUNED]
-            assert list(findings()) == []
+            assert list(report()) == []
 
     def test_continues_after_the_previous_prune(self) -> None:
         with rolled_back():
@@ -44,7 +44,7 @@ class TestPruning:
             three_sealed_entries()
 
             assert prune_all() == 4
-            assert list(findings()) == []
+            assert list(report()) == []
 
     def test_deletes_only_the_pruned_entries_notes(self) -> None:
         with rolled_back():

@@ -8,7 +8,7 @@ from django.test import override_settings
 from django.utils import timezone
 
 from audit.chain import seal_audit_log
-from audit.verify import findings
+from audit.verify import report
 from idempotency.models import OutboxEvent
 from orders.models import Connection, Merchant, Order
 from orders.reconciliation.discrepancies import ReconciliationCounts
@@ -72,7 +72,7 @@ def test_reconciles_and_verifies(shop):
         shop.orders()
     )
     seal_audit_log()
-    assert list(findings()) == []
+    assert list(report()) == []
 
 
 def test_has_sales_and_fees_on_every_day(shop):

@@ -11,7 +11,7 @@ from django.core.management import call_command
 
 from audit.chain import seal_audit_log
 from audit.signatures import is_valid_signature, sign
-from audit.verify import findings
+from audit.verify import report
 from orders.core.buyers.buyer_links import buyer_url, read_link
 from orders.models import ProviderCredential
 from orders.models.secrets import decrypt, encrypt, needs_fallback_key
@@ -117,7 +117,7 @@ def test_rotate_secrets_re_encrypts_with_the_intended_key(start, settings, acme)
         assert "SECRET_KEY (.env line 2): the key that earlier versions" in output.getvalue()
         assert settings.SECRET_KEY_FALLBACKS == []
         assert decrypt(ProviderCredential.objects.get(merchant=acme.id).sealed["secret_key"])
-        assert list(findings(late_through=10**6)) == []
+        assert list(report(late_through=10**6)) == []
     finally:
         start(f"SECRET_KEY={old_key}\nSECRET_KEY_FALLBACKS=as-meant")
         call_command("rotate_secrets", stdout=output)

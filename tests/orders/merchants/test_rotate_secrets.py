@@ -17,7 +17,7 @@ from django.core.management import CommandError, call_command
 from django.utils import timezone
 
 from audit.prune import prune_audit_log
-from audit.verify import findings
+from audit.verify import report
 from orders.models import ApiKey, Merchant, ProviderCredential, Store
 from orders.models.secrets import SecretUnreadable, _derived
 from orders.sandbox.client import SandboxControl
@@ -83,7 +83,7 @@ class TestANewSecretKey:
         assert "merchants encrypted with the newest key" in output
         assert KEYS_REMOVABLE in rotate()
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
-        assert list(findings(late_through=ALL_LINKS)) == []
+        assert list(report(late_through=ALL_LINKS)) == []
         assert KEYS_REMOVABLE in rotate()
         assert acme.bought()
 
@@ -97,7 +97,7 @@ class TestANewSecretKey:
         rotate()
 
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
-        assert list(findings(late_through=ALL_LINKS)) == []
+        assert list(report(late_through=ALL_LINKS)) == []
 
     def test_reports_that_the_old_key_is_still_needed(
         self, acme: Shop, monkeypatch: pytest.MonkeyPatch, old_key: str
