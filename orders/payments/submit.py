@@ -179,11 +179,6 @@ def _resolve_replayed_error(operation: Operation, error: Outcome) -> Outcome:
     return replace(outcome, may_complete_late=True)
 
 
-def submit_accepted(operation_id: str) -> bool:
-    """Load an operation by id and pass it to `submit_queued`."""
-    return submit_queued(Operation.objects.get(id=operation_id))
-
-
 def submit_queued(queued: Operation) -> bool:
     """Submit a queued operation, and return whether this call was the one to submit it.
 

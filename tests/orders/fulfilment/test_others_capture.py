@@ -9,10 +9,10 @@ import stripe as sdk
 
 from idempotency.models import OutboxEvent
 from orders.core.events import ORDER_INTENT
-from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.recovery import recover_operation
 from tests.orders.api.order_actions import state
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -67,7 +67,7 @@ class TestDashboardCaptureWhileAnOperationIsQueued:
         acme.refund_in_dashboard(stripe, order_id)
         acme.post_events(stripe)
 
-        submit.submit_accepted(operation["id"])
+        submit_accepted(operation["id"])
 
         assert state(acme, order_id) == ("refunded", "refunded")
         assert acme.order_action(order_id, "ship").status == 409

@@ -17,6 +17,7 @@ from tests.orders.payments.outcomes.test_hand_offs import PAYMENT
 from tests.support.database.threads import at_once
 from tests.support.runner.proof import times
 from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import new_key
 from tests.support.spending.mandates import (
     change_mandate,
@@ -56,7 +57,7 @@ class TestStop:
         assert report["mandate"] == read_mandate(acme, mandate)
         (entry,) = acme.mutations(mutation_type=f"{action}_mandate")
         assert entry["handler_response"] == {"mandate_id": mandate, **expected}
-        assert (submit.submit_accepted(queued), submit.submit_accepted(elsewhere)) == (False, True)
+        assert (submit_accepted(queued), submit_accepted(elsewhere)) == (False, True)
         assert purchase(acme, mandate).json()["code"] == f"mandate_{status}"
 
     def test_tells_the_agent_and_reopens_the_checkout(self, acme, action, status):
@@ -126,7 +127,7 @@ class TestStop:
         merchant.update(restored_since=None)
         assert (report["cancelled"], listed(report)["already_submitted"]) == ([], [queued])
         assert report["mandate"]["held"] == 3500
-        assert not submit.submit_accepted(queued)
+        assert not submit_accepted(queued)
         assert Operation.objects.get(id=queued).error_code == f"mandate_{status}"
 
 
@@ -171,7 +172,7 @@ class TestWorker:
         queued = purchase(acme, mandate, headers=ASYNC).json()["id"]
         monkeypatch.setattr(submit, "database_now", lambda: expires_at)
 
-        assert not submit.submit_accepted(queued)
+        assert not submit_accepted(queued)
 
         assert acme.operations()[0]["error"]["code"] == "mandate_expired"
         assert (spent_and_held(acme, mandate), stripe.summary(acme.account).charges) == ((0, 0), 0)
@@ -200,7 +201,7 @@ class TestRevocationRace:
 
             response, _ = at_once(
                 partial(race, change_mandate, acme, mandate, "revoke"),
-                partial(race, submit.submit_accepted, queued),
+                partial(race, submit_accepted, queued),
             )
 
             (list_name,) = (

@@ -22,7 +22,6 @@ from orders.models import (
     ProviderCredential,
     Store,
 )
-from orders.payments.submit import submit_accepted
 from orders.reports.attempt_rollups import roll_up
 from orders.stores.catalogue.entries import update_entry
 from orders.stores.catalogue.product_import.importer import import_products
@@ -32,6 +31,7 @@ from orders.tasks import record_anomalies
 from tests.orders.stores.woocommerce.samples import ADDRESS, new_buyer
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.support.providers.modes import go_live
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import new_key, open_shop
 from tests.support.shops.stores import (
     add_product,

@@ -30,6 +30,7 @@ from orders.payments.plans import Submission
 from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.database.threads import Threads, at_once
 from tests.support.runner.timeouts import eventually
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.stores import add_product, items, open_cart, stock_of
 from tests.support.spending.mandates import change_mandate, new_mandate, spent_and_held
 
@@ -379,7 +380,7 @@ class TestCartUnderMandate:
         with Threads(1) as threads:
             with transaction.atomic():
                 Product.objects.select_for_update(no_key=True).get(id=mugs.id)
-                submitted = threads.submit(submit.submit_accepted, queued["id"])
+                submitted = threads.submit(submit_accepted, queued["id"])
                 eventually(has_waiter)
                 assert holds.select_for_update(skip_locked=True).exists()
 

@@ -12,6 +12,7 @@ from orders.clock import database_now
 from orders.payments import look_up, submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.order_actions import PATHS, ready, sent, state
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -173,8 +174,8 @@ class TestOrderOperation:
 
         accepted = acme.order_action(order_id, action, key=key, headers=async_headers)
         order, sent_before_worker = acme.order(order_id), len(sent(stripe, acme, action))
-        submit.submit_accepted(accepted.json()["id"])
-        submit.submit_accepted(accepted.json()["id"])
+        submit_accepted(accepted.json()["id"])
+        submit_accepted(accepted.json()["id"])
         completed = acme.order_action(order_id, action, key=key, headers=async_headers)
 
         assert (accepted.status, accepted.json()["status"]) == (202, "accepted")
@@ -196,7 +197,7 @@ class TestOrderOperation:
         path = f"/merchants/{acme.id}/operations/{accepted['id']}/cancel"
 
         response = acme.call("POST", path, role="merchant")
-        submit.submit_accepted(accepted["id"])
+        submit_accepted(accepted["id"])
 
         assert (response.status, response.json()["status"]) == (200, "cancelled")
         assert not sent(stripe, acme, action)

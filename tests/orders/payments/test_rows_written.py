@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
-from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.support.database.written import written_by
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import TOWN, Reply, Shop
 
 pytestmark = pytest.mark.slow
@@ -87,7 +87,7 @@ def accepted_purchase(shop: Shop) -> Send:
 def accepted_purchase_after_it_was_sent(shop: Shop) -> Send:
     """Retry an asynchronous purchase that a worker has since sent."""
     send = accepted_purchase(shop)
-    submit.submit_accepted(send().json()["id"])
+    submit_accepted(send().json()["id"])
     return send
 
 

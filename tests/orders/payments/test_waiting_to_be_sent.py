@@ -13,12 +13,12 @@ from django.core.management import call_command
 
 from idempotency.models import OutboxEvent
 from orders.models import Merchant
-from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.support.database.restores import after_restore, close_all
 from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import Shop, new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
@@ -123,7 +123,7 @@ class TestQueuedCharge:
         charge_at(stripe, acme, sarvex_operation="op_lost", sarvex_request="0" * 16, **metadata)
         reconciled(acme)
 
-        submit.submit_accepted(accepted["id"])
+        submit_accepted(accepted["id"])
         response = acme.complete(checkout, key)
 
         assert stripe.summary(acme.account).charges == 1

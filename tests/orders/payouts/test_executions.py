@@ -9,8 +9,8 @@ from django.utils import timezone
 
 from idempotency.models import OutboxEvent
 from orders.models import Mandate
-from orders.payments.submit import submit_accepted
 from tests.support.database.threads import at_once
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import new_key
 from tests.support.spending.mandates import change_mandate, new_mandate
 from tests.support.spending.payouts import (

@@ -4,9 +4,9 @@ import pytest
 
 from idempotency.models import OutboxEvent
 from orders.models import Merchant
-from orders.payments.submit import submit_accepted
 from orders.payouts.sync import read_payout, sync_payout
 from tests.orders.payouts.steps import look_up, reconcile, resolve, run_recovery, transfer_late
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import new_key
 from tests.support.spending.mandates import change_mandate
 from tests.support.spending.payouts import connect, new_payee

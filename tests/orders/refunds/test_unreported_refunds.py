@@ -9,10 +9,10 @@ from django.db.models import F
 
 from orders.handlers.stripe.client import clock_at
 from orders.models import ExternalMovement, Operation
-from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver
 from tests.orders.api.rest.test_anomalies import list_anomalies
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -87,7 +87,7 @@ class TestUnreportedDashboardRefund:
         acme.refund_in_dashboard(stripe, order_id, 1000)
         acme.post_events(stripe, "refund.created")
 
-        submit.submit_accepted(accepted["id"])
+        submit_accepted(accepted["id"])
         retry = acme.order_action(order_id, "refund", body, key=key)
 
         assert stripe.summary(acme.account).refunds == 1

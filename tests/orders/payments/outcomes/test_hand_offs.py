@@ -13,8 +13,8 @@ from audit.models import MutationAttempt
 from idempotency.models import OutboxEvent
 from orders.clock import database_now
 from orders.models import Operation, ProviderEvent
-from orders.payments import submit
 from tests.support.database.threads import at_once
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import new_key
 
 pytestmark = pytest.mark.slow
@@ -104,7 +104,7 @@ class TestWaitingForTheBuyer:
         prefer = {"Prefer": "respond-async"}
         accepted = acme.complete(acme.checkout(), new_key(), payment=PAYMENT, headers=prefer)
 
-        submit.submit_accepted(accepted.json()["id"])
+        submit_accepted(accepted.json()["id"])
 
         assert acme.get(accepted.headers["Location"], role="agent").json()["next_action"]
 

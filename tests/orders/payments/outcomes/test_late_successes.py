@@ -22,6 +22,7 @@ from tests.orders.api.late_money import (
 from tests.orders.payments.outcomes.test_unresolved_payments import held
 from tests.support.database.threads import Threads
 from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -71,7 +72,7 @@ class TestLateSuccess:
         let_days_pass(acme, stripe, 3)
 
         accepted = acme.complete(checkout, key, headers={"Prefer": "respond-async"})
-        submit.submit_accepted(accepted.json()["id"])
+        submit_accepted(accepted.json()["id"])
 
         assert accepted.status == 202
         assert acme.complete(checkout, key).status == 200
@@ -115,7 +116,7 @@ class TestLateSuccess:
 
         [delivery] = acme.post_events(stripe, "payment_intent.succeeded")
         cancellation = post_cancel(acme, retry)
-        submit.submit_accepted(retry["id"])
+        submit_accepted(retry["id"])
 
         assert (delivery.status, cancellation.status) == (200, 409)
         assert acme.complete(checkout, key).json()["payment"]["reference"] == payment_id
@@ -361,7 +362,7 @@ class TestLateSuccess:
         assert (response.status, response.json()["code"]) == (409, "invalid_transition")
         assert reference in response.json()["detail"]
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
-        submit.submit_accepted(accepted["id"])
+        submit_accepted(accepted["id"])
         assert acme.complete(checkout, key).json()["payment"]["reference"] == reference
         assert stripe.summary(acme.account).charges == 1
 

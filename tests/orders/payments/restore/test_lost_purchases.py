@@ -9,7 +9,7 @@ import requests
 
 from orders.clock import database_now
 from orders.models import OrphanCharge
-from orders.payments import look_up, submit
+from orders.payments import look_up
 from orders.purchases.request_status import get_request_status
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
@@ -17,6 +17,7 @@ from tests.orders.api.late_money import let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.support.database.restores import bought, lose_purchase, purchase_of
 from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import Shop, new_key
 from tests.support.shops.users import staff_of
 
@@ -119,7 +120,7 @@ class TestALostPurchase:
         payment = charge_at(stripe, acme, sarvex_operation=accepted["id"], sarvex_merchant=acme.id)
         report, needs_review = reconciled(acme)
 
-        submit.submit_accepted(accepted["id"])
+        submit_accepted(accepted["id"])
 
         assert not needs_review, report
         assert purchase_of(acme.complete(checkout, key))[1] == payment

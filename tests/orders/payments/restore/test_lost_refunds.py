@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 import requests
 
-from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_manual_resolution import fail_look_ups, resolve_path
 from tests.orders.api.late_money import deliver, let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.support.database.restores import bought, lose_purchase, lose_refunds
 from tests.support.runner.timeouts import TEST_TIMEOUT
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import Shop, new_key
 from tests.support.shops.users import staff_of
 
@@ -64,7 +64,7 @@ class TestALostRefundOfALostPurchase:
             order_id, "refund", {"amount": 1000}, key=refund, headers=headers
         )
         if headers:
-            submit.submit_accepted(response.json()["id"])
+            submit_accepted(response.json()["id"])
 
         assert acme.order_action(order_id, "refund", {"amount": 1000}, key=refund).status == 200
         assert acme.order(order_id)["amount_refunded"] == 1000

@@ -9,11 +9,11 @@ import pytest
 
 from orders.handlers.stripe.handler import StripeHandler
 from orders.models import Operation
-from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.support.database.restores import bought, lose_purchase, purchase_of
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import Shop, new_key, open_shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
@@ -95,7 +95,7 @@ class TestAPaymentWhoseOrderIsMadeOnAnotherDay:
         accepted = acme.complete(waiting, new_key(), headers=async_headers).json()
         charge_at(stripe, acme, sarvex_operation=accepted["id"], sarvex_merchant=acme.id)
         reconciled(acme)
-        submit.submit_accepted(accepted["id"])
+        submit_accepted(accepted["id"])
         Operation.objects.filter(checkout=lost).update(created_at=noon, submitted_at=noon)
         Operation.objects.filter(checkout=waiting).update(submitted_at=noon)
 

@@ -3,8 +3,8 @@
 import pytest
 
 from orders.models import Operation
-from orders.payments.submit import submit_accepted
 from tests.orders.ui.states import is_listed, priced, purchase
+from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import new_key
 from tests.support.shops.users import member_of
 
