@@ -72,6 +72,9 @@ def page_of_payment(table: Table[Any], form: Form, *, url: str) -> Document:
 
 def _created(form: Form) -> tuple[int, int]:
     """Return the first and the last second that the filter `created` includes."""
+    if isinstance(form.get("created"), str) and form["created"]:
+        second = integer(form, "created") or 0
+        return second, second
     operators = ("gt", "gte", "lte", "lt")
     bounds = nested(form, "created", operators) or {}
     after, earliest, latest, before = (integer(bounds, name) for name in operators)

@@ -108,3 +108,13 @@ class TestRetrieve:
             with pytest.raises(stripe.InvalidRequestError) as caught:
                 resource.retrieve("xx_nothing")
             assert (caught.value.http_status, caught.value.code) == (404, "resource_missing")
+
+
+def test_created_can_be_an_exact_second(stripe_account, control):
+    first = stripe_account.pay()
+    control.shift_clock(10)
+    stripe_account.pay()
+
+    [found] = stripe_account.get("payment_intents", created=first.created)["data"]
+
+    assert found["id"] == first.id
