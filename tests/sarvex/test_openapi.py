@@ -109,7 +109,7 @@ class TestTheDocument:
             ("PaymentInput", {"handler": "saved"}, {"handler": "stripe"}),
             ("CheckoutInput", BASKET, BASKET | {"line_items": []}),
             (
-                "CheckoutInputRequest",
+                "CheckoutInput",
                 BASKET | {"line_items": [TEE] * 500},
                 BASKET | {"line_items": [TEE] * 501},
             ),
