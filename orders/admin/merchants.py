@@ -28,13 +28,12 @@ class MerchantFilters(Filters):
 
 
 class MerchantAdmin(ActionModelAdmin):
-    """All merchants. These pages neither load nor show their secrets."""
+    """All merchants."""
 
     columns = ("id", "name", "currency", "confirmation", "limit", "created")
     keyset = ("id",)
     filters = MerchantFilters
     row_actions = MERCHANT_ACTIONS
-    deferred_fields = ("stripe_secret_key_sealed", "stripe_webhook_secret_sealed")
     row_template = "admin/merchant.html"
     detail_fields = (
         "name",

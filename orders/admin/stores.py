@@ -17,7 +17,6 @@ from orders.admin.lists import (
     choice_field,
     merchant_field,
 )
-from orders.admin.webhooks import MERCHANT_SECRETS
 from orders.base.inline import Inline
 from orders.models import Store, StoreOrder
 from orders.ui.stores.sync_status import store_label, sync_status
@@ -47,7 +46,7 @@ class StoreAdmin(ReadOnlyModelAdmin):
     columns = ("location", "merchant", "system", "health", "failing", "reconciled")
     filters = StoreFilters
     related_fields = ("merchant",)
-    deferred_fields = ("sealed", *MERCHANT_SECRETS)
+    deferred_fields = ("sealed",)
     explanation = "Merchants without a connected store use the built-in catalogue."
     detail_fields = (
         "url",

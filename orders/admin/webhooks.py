@@ -42,8 +42,6 @@ STATES: dict[str, dict[str, Any]] = {
 }
 ENDPOINT_ACTIONS = {"enable": Enable, "redeliver": RedeliverSince, "disable": Disable}
 DELIVERY_ACTIONS = {"redeliver": RedeliverWebhook}
-# The merchant's secret columns, deferred when it is joined for its name.
-MERCHANT_SECRETS = ("merchant__stripe_secret_key_sealed", "merchant__stripe_webhook_secret_sealed")
 # Hidden, because a signature authenticates a webhook while its timestamp is recent.
 SIGNATURE = "signature"
 
@@ -102,7 +100,6 @@ class WebhookEndpointAdmin(ActionModelAdmin):
         "secret_sealed",
         "previous_secret_sealed",
         "shared_secret_sealed",
-        *MERCHANT_SECRETS,
     )
     detail_fields = (
         "full_url",
@@ -168,7 +165,6 @@ class WebhookDeliveryAdmin(ActionModelAdmin):
         "endpoint__secret_sealed",
         "endpoint__previous_secret_sealed",
         "endpoint__shared_secret_sealed",
-        *MERCHANT_SECRETS,
     )
     row_template = "admin/webhook_delivery.html"
     detail_fields = (

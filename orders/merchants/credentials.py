@@ -39,7 +39,7 @@ def encrypt_values(values: Mapping[str, str]) -> dict[str, str]:
 
 
 def write_row(merchant_id: str, handler: str, encrypted: Mapping[str, str]) -> None:
-    """Store encrypted values. The caller holds the merchant's lock and saves the merchant first."""
+    """Store encrypted values. The caller holds the merchant's lock."""
     values = {
         "sealed": encrypted,
         "updated_at": Now(),

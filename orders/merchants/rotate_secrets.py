@@ -95,7 +95,7 @@ def _reencrypt_credentials(
 ) -> bool:
     """Re-encrypt one handler's or store's values. Return whether any used an old key.
 
-    A trigger copies Stripe's to the merchant's columns. `updated_at` stays: no value changes.
+    `updated_at` stays: no value changes.
     """
     outdated = [name for name, ciphertext in row.sealed.items() if needs_fallback_key(ciphertext)]
     for name in outdated:

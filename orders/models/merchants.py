@@ -19,7 +19,6 @@ from django.db.models import Q
 from django.db.models.functions import Now
 
 from orders.base.emails import validate_email
-from orders.models.secrets import decrypt
 
 # Matches a JSON object of currency codes and integer amounts, in PostgreSQL's text format.
 LIMITS = r'^\{("[a-z]{3}": [0-9]{1,15}(, )?)*\}$'
@@ -134,9 +133,6 @@ class Merchant(models.Model):
     # they are held until a user has checked them, which clears `lost_since`.
     lost_since = models.DateTimeField(null=True, blank=True, editable=False)
     lost_until = models.DateTimeField(null=True, blank=True, editable=False)
-    # Copies of the Stripe `ProviderCredential` for earlier releases, kept equal by triggers.
-    stripe_secret_key_sealed = models.TextField(blank=True, default="")
-    stripe_webhook_secret_sealed = models.TextField(blank=True, default="")
     created_at = models.DateTimeField(db_default=Now())
 
     # Handler name → the `ProviderCredential` to use without a query; see its `pin_to`.
@@ -231,16 +227,6 @@ class Merchant(models.Model):
     def auto_confirms(self) -> bool:
         """Whether an order is confirmed as soon as its payment is captured."""
         return self.confirm == self.Confirm.AUTOMATIC
-
-    @property
-    def stripe_secret_key(self) -> str:
-        """The merchant's decrypted Stripe key. Raises `SecretUnreadable`."""
-        return decrypt(self.stripe_secret_key_sealed)
-
-    @property
-    def stripe_webhook_secret(self) -> str:
-        """The merchant's decrypted Stripe signing secret. Raises `SecretUnreadable`."""
-        return decrypt(self.stripe_webhook_secret_sealed)
 
 
 def merchant_foreign_key(

@@ -13,8 +13,7 @@ from orders.models.secrets import decrypt
 class ProviderCredential(models.Model):
     """One merchant's credentials for one handler, whose `credential_schema` names the fields.
 
-    Triggers keep the Stripe row equal to the merchant's two `stripe_…_sealed` columns, which
-    earlier releases and their scripts read and write. Lock the merchant before changing a row.
+    Lock the merchant before changing a row.
     """
 
     id = models.BigAutoField(primary_key=True)

@@ -10,7 +10,7 @@ import pytest
 from django.conf import settings
 
 from orders.handlers.stripe import StripeHandler
-from orders.models import Merchant
+from orders.models import Merchant, ProviderCredential
 from orders.models.secrets import encrypt
 from orders.sandbox.client import SandboxControl
 from tests.conformance.recorder import recording
@@ -28,8 +28,8 @@ class Traffic:
 
     def handler(self, key=None):
         merchant = Merchant(id="acme")
-        merchant.stripe_secret_key_sealed = encrypt(key or self.key)
-        merchant.stripe_webhook_secret_sealed = encrypt("whsec_test")
+        sealed = {"secret_key": encrypt(key or self.key), "webhook_secret": encrypt("whsec_test")}
+        ProviderCredential(handler="stripe", sealed=sealed).pin_to(merchant)
         return StripeHandler(merchant)
 
     def validate(self, *, requests=True):

@@ -26,9 +26,9 @@ def save_invalid_row() -> None:
     """Trigger a PostgreSQL error that quotes the whole row."""
     from orders.models import Merchant
 
-    Merchant(
-        id="refused", name=NAME, currency="usd", confirm="never", stripe_secret_key_sealed=SECRET
-    ).save(force_insert=True)
+    Merchant(id="refused", name=NAME, currency="usd", confirm="never", tax_number=SECRET).save(
+        force_insert=True
+    )
 
 
 def wrapped() -> None:

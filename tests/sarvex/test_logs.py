@@ -11,8 +11,6 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from orders.models import Merchant
-from orders.models.secrets import encrypt
 from orders.sandbox.stripe.signatures import signature
 from tests.sarvex.wire import request, wire
 from tests.support.deployment.processes import web_process
@@ -43,9 +41,7 @@ def log(
     """Run a web server, send it a range of requests, stop it, and return its log."""
     folder = tmp_path_factory.mktemp("log")
     acme, wrong = open_shop("acme"), open_shop("wrongkey")
-    merchant = Merchant.objects.get(id=wrong.id)
-    merchant.stripe_secret_key_sealed = encrypt("sk_test_invalid")
-    merchant.save(update_fields=["stripe_secret_key_sealed"])
+    wrong.set_stripe_key("sk_test_invalid")
     with web_process(
         folder, database=database, stripe=stripe_url, workers=1, LOG_LEVEL=request.param
     ) as url:

@@ -6,9 +6,6 @@ import sys
 import pytest
 from django.conf import settings as configured
 
-from orders.handlers.stripe import StripeHandler
-from orders.models import Merchant
-from orders.models.secrets import encrypt
 from sarvex.checks import check_production_secrets
 from sarvex.dev.servers import CHECKOUT
 
@@ -39,12 +36,6 @@ def test_starting_and_building_handlers_loads_no_sdk():
     result = subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True, check=False)
 
     assert "loaded: []" in result.stdout, result.stdout + result.stderr
-
-
-def test_a_released_script_can_use_an_unsaved_merchant(acme, stripe):
-    merchant = Merchant(id="unsaved", stripe_secret_key_sealed=encrypt(acme.account))
-
-    assert StripeHandler(merchant).read_account().startswith("acct_")
 
 
 def test_the_deploy_check_refuses_every_simulator(settings):

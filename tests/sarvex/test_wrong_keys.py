@@ -14,7 +14,7 @@ from django.utils import timezone
 from audit.chain import seal_audit_log
 from audit.record import record
 from orders.core.audit_entries import change_entry
-from orders.models import Merchant, ProviderCredential
+from orders.models import ProviderCredential
 from orders.models.secrets import encrypt
 from tests.orders.merchants.test_set_provider import run as set_provider
 
@@ -26,9 +26,7 @@ OLD, NEW = Fernet.generate_key().decode(), Fernet.generate_key().decode()
 @pytest.fixture(autouse=True)
 def stored_with_the_old_key(settings, acme, rival):
     settings.SARVEX_ENCRYPTION_KEYS = [OLD]
-    Merchant.objects.update(
-        stripe_secret_key_sealed=encrypt("sk_test_1"), stripe_webhook_secret_sealed=""
-    )
+    ProviderCredential.objects.update(sealed={"secret_key": encrypt("sk_test_1")})
 
 
 def check():

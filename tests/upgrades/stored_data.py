@@ -85,6 +85,7 @@ def lost_values(before, after):
             continue
         for stored in rows:
             row = {name: stored[name] for name in stored if f"{table}.{name}" not in TIGHTENED}
+            row |= _moved_keys(table, row, tables)
             if not row.get("search"):  # not indexed yet
                 row.pop("search", None)
             elif table == "orders_product":  # indexed again: it may gain terms, but lose none
@@ -105,6 +106,19 @@ def lost_values(before, after):
             )
             lost.update(f"{table}.{column}" for column in min(changes, key=len))
     return lost
+
+
+def _moved_keys(table, row, tables):
+    """Return a merchant's Stripe columns as empty, if its credentials row has their values."""
+    if table != "orders_merchant":
+        return {}
+    return {
+        f"stripe_{name}_sealed": ""
+        for credential in tables["orders_providercredential"]
+        if (credential["merchant_id"], credential["handler"]) == (row["id"], "stripe")
+        for name in ("secret_key", "webhook_secret")
+        if row[f"stripe_{name}_sealed"] == credential["sealed"].get(name)
+    }
 
 
 def set_clock(database, offset):

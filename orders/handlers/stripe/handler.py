@@ -106,10 +106,8 @@ class StripeHandler(Handler):
     refund_reasons = frozenset(REASON_CODES)
 
     def __init__(self, merchant: Merchant) -> None:
-        is_unsaved = merchant._state.adding and self.name not in merchant.pinned_credentials
-        unsaved = _unsaved_credentials(merchant) if is_unsaved else None
         self._merchant = merchant
-        self._stored = unsaved or ProviderCredential.of(merchant, "stripe")
+        self._stored = ProviderCredential.of(merchant, "stripe")
         self._base_url = settings.STRIPE_API_BASE or API
         self.clock: RemoteClock = clock_at(self._base_url)
         try:
@@ -265,14 +263,3 @@ class StripeHandler(Handler):
             message = "The merchant has no signing secret for events."
             raise ForgedEvent(message, reason="no_secret")
         return secret
-
-
-def _unsaved_credentials(merchant: Merchant) -> ProviderCredential | None:
-    """Return the keys that a script for an earlier release has put on an unsaved merchant."""
-    encrypted = {
-        "secret_key": merchant.stripe_secret_key_sealed,
-        "webhook_secret": merchant.stripe_webhook_secret_sealed,
-    }
-    return (
-        ProviderCredential(handler="stripe", sealed=encrypted) if any(encrypted.values()) else None
-    )

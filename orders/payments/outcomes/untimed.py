@@ -17,7 +17,7 @@ from django.utils.module_loading import import_string
 from audit.models import MutationAttempt
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import MAX_TRANSIT_TIME, LookUpRequest, Span
-from orders.models import Operation
+from orders.models import Operation, ProviderCredential
 from orders.models.secrets import encrypted_at
 
 # The largest error assumed of our own clocks. It covers a clock set to local time instead of UTC.
@@ -48,7 +48,7 @@ def used_current_key(operation: Operation) -> bool:
     if operation.credentials or operation.handler != "stripe":
         return False
     merchant = operation.merchant
-    stored_at = encrypted_at(merchant.stripe_secret_key_sealed)
+    stored_at = encrypted_at(ProviderCredential.of(merchant, "stripe").sealed.get("secret_key", ""))
     cutoff = max(merchant.created_at, operation.created_at - MAX_CLOCK_ERROR)
     return stored_at is not None and stored_at <= cutoff
 

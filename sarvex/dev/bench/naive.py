@@ -23,7 +23,7 @@ from rest_framework.response import Response
 
 from orders.api.authentication import AGENT
 from orders.api.rest.endpoints import Endpoint
-from orders.models import Merchant
+from orders.models import ProviderCredential
 
 
 class NaiveOrder(models.Model):
@@ -53,7 +53,7 @@ class PurchaseInput(serializers.Serializer[None]):
 
 @lru_cache
 def _client(merchant_id: str) -> stripe.StripeClient:
-    key = Merchant.objects.get(id=merchant_id).stripe_secret_key
+    key = ProviderCredential.objects.get(merchant=merchant_id, handler="stripe").value("secret_key")
     return stripe.StripeClient(key, base_addresses={"api": settings.STRIPE_API_BASE})
 
 

@@ -266,8 +266,7 @@ class TestSecrets:
         [api_key] = ApiKey.objects.filter(merchant=merchant, role="agent")
         record = IdempotencyRecord.objects.get(merchant=acme.id, key=key)
         secret_values = [
-            merchant.stripe_secret_key_sealed,
-            merchant.stripe_webhook_secret_sealed,
+            *acme.stripe_credential().sealed.values(),
             acme.account,
             api_key.hash,
             response.content.decode(),

@@ -13,8 +13,7 @@ from orders.cards import authorize
 from orders.clock import database_now
 from orders.core import locks
 from orders.merchants.credentials import save_credentials
-from orders.models import Card, Merchant, Operation, ProviderCredential
-from orders.models.secrets import encrypt
+from orders.models import Card, Operation
 from orders.sandbox.stripe.signatures import signature
 from tests.support.database.threads import at_once
 from tests.support.spending.cards import IssuedCard, new_card
@@ -237,12 +236,3 @@ class TestSignature:
 
         assert card.send(request).status == 400
         assert card.send(edited(request, {}, "whsec_own")).json() == {"approved": True}
-
-    def test_keeps_that_secret_when_the_released_columns_change(self, acme):
-        values = {"secret_key": "sk_test_next", "authorization_secret": "whsec_own"}
-        save_credentials(merchant_id=acme.id, handler="stripe", values=values)
-
-        Merchant.objects.filter(id=acme.id).update(stripe_webhook_secret_sealed=encrypt("whsec_2"))
-
-        stored = ProviderCredential.objects.get(merchant=acme.id, handler="stripe")
-        assert stored.values() == {**values, "webhook_secret": "whsec_2"}

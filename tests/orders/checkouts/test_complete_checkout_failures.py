@@ -185,13 +185,9 @@ class TestAChargeThatWasNotSent:
     def test_returns_misconfigured_when_the_credentials_are_rejected(
         self, stripe: SandboxControl
     ) -> None:
-        from orders.models import Merchant
-        from orders.models.secrets import encrypt
 
         shop = open_shop("wrongkey")
-        merchant = Merchant.objects.get(id=shop.id)
-        merchant.stripe_secret_key_sealed = encrypt("sk_test_invalid")
-        merchant.save(update_fields=["stripe_secret_key_sealed"])
+        shop.set_stripe_key("sk_test_invalid")
 
         response = shop.complete(shop.checkout(), new_key())
 

@@ -8,7 +8,7 @@ from io import StringIO
 import pytest
 from django.core.management import call_command
 
-from tests.orders.merchants.test_set_merchant import run_set_merchant, stored
+from tests.orders.merchants.test_set_merchant import run_set_merchant
 from tests.support.shops.shop import new_key
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
@@ -68,9 +68,9 @@ class TestSetMerchant:
         key = stripe.restricted_key(acme.account, without=["payment_intents:write"])
 
         assert "PaymentIntents: write" in set_key(acme, key)
-        assert stored(acme).stripe_secret_key == acme.account
+        assert acme.stripe_credential().value("secret_key") == acme.account
         assert "PaymentIntents: write" in set_key(acme, key, "--yes")
-        assert stored(acme).stripe_secret_key == key
+        assert acme.stripe_credential().value("secret_key") == key
 
     def test_only_warns_of_an_optional_permission_and_an_inactive_test_account(self, acme, stripe):
         stripe.configure_account(acme.account, charges_enabled=False)
@@ -80,4 +80,4 @@ class TestSetMerchant:
 
         assert "Payouts: read" in output
         assert "charges_enabled is false" in output
-        assert stored(acme).stripe_secret_key == key
+        assert acme.stripe_credential().value("secret_key") == key

@@ -106,14 +106,14 @@ class TestANewSecretKey:
         with monkeypatch.context() as before:
             before.setattr(settings, "SECRET_KEY", old_key)
             manager.see("/orders/")
-        merchant = Merchant.objects.get(id=acme.id)
+        credential = acme.stripe_credential()
 
         assert "signed in with an old SECRET_KEY until" in rotate()
-        merchant.save()  # restores the old ciphertext, as a process with the old key would
+        credential.save()  # restores the old ciphertext, as a process with the old key would
         monkeypatch.setattr(settings, "SECRET_KEY_FALLBACKS", [])
 
         with pytest.raises(SecretUnreadable, match="SECRET_KEY_FALLBACKS"):
-            _ = merchant.stripe_secret_key
+            credential.value("secret_key")
         assert acme.complete(acme.checkout(), new_key()).status == 502
         output = rotate()
         assert f"UNREADABLE {acme.id} (stripe_secret_key)" in output
@@ -144,13 +144,13 @@ class TestANewEncryptionKey:
         for keys in ([first], [second, first], [second]):
             monkeypatch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", keys)
             rotate()
-            assert Merchant.objects.get(id=acme.id).stripe_secret_key == acme.account
+            assert acme.stripe_credential().value("secret_key") == acme.account
             endpoint.refresh_from_db()
             assert endpoint.secrets_at(timezone.now()) == secrets
 
         monkeypatch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", [first])
         with pytest.raises(SecretUnreadable):
-            _ = Merchant.objects.get(id=acme.id).stripe_secret_key
+            acme.stripe_credential().value("secret_key")
 
 
 def test_credential_rows_are_encrypted_again_and_keep_their_age(acme, settings):
@@ -165,8 +165,7 @@ def test_credential_rows_are_encrypted_again_and_keep_their_age(acme, settings):
     rotate()
 
     ciphertexts = [ciphertext for row in rows for ciphertext in row.sealed.values()]
-    ciphertexts.append(Merchant.objects.get(id=acme.id).stripe_secret_key_sealed)
-    assert [Fernet(current).decrypt(ciphertext) for ciphertext in ciphertexts] == [b"secret"] * 3
+    assert [Fernet(current).decrypt(ciphertext) for ciphertext in ciphertexts] == [b"secret"] * 2
     assert {Fernet(current).extract_timestamp(ciphertext) for ciphertext in ciphertexts} == {
         1_000_000
     }

@@ -115,7 +115,7 @@ class TestAProviderKey:
         output = run_set_merchant(acme.id, "--stripe-secret-key", given=f"{acme.account}_rolled\n")
 
         assert f"{acme.id} has a new stripe secret key" in output
-        assert stored(acme).stripe_secret_key == f"{acme.account}_rolled"
+        assert acme.stripe_credential().value("secret_key") == f"{acme.account}_rolled"
         assert acme.bought()
         [entry] = acme.mutations(mutation_type="set_stripe_secret_key")
         accounts = entry["handler_response"]
@@ -131,11 +131,17 @@ class TestAProviderKey:
         assert error_output.endswith(
             "refused: nothing was changed; pass --yes to set the key anyway"
         )
-        assert (stored(acme).stripe_secret_key, stored(acme).name) == (acme.account, "Acme")
+        assert (acme.stripe_credential().value("secret_key"), stored(acme).name) == (
+            acme.account,
+            "Acme",
+        )
 
         output = run_set_merchant(acme.id, *arguments, "--yes", given=f"{rival.account}\n")
         assert "If you switch accounts" in output
-        assert (stored(acme).stripe_secret_key, stored(acme).name) == (rival.account, "Rival")
+        assert (acme.stripe_credential().value("secret_key"), stored(acme).name) == (
+            rival.account,
+            "Rival",
+        )
 
     def test_of_an_unknown_account_needs_confirmation(self, acme: Shop) -> None:
         error_output = run_set_merchant(
@@ -143,7 +149,7 @@ class TestAProviderKey:
         )
 
         assert "The new key belongs to an unknown account" in error_output
-        assert stored(acme).stripe_secret_key == acme.account
+        assert acme.stripe_credential().value("secret_key") == acme.account
 
     def test_that_the_provider_refuses_is_not_set(self, acme: Shop) -> None:
         error_output = run_set_merchant(
@@ -151,7 +157,7 @@ class TestAProviderKey:
         )
 
         assert error_output == "refused: Stripe does not recognise the key; nothing was changed"
-        assert stored(acme).stripe_secret_key == acme.account
+        assert acme.stripe_credential().value("secret_key") == acme.account
 
     def test_does_not_overwrite_a_concurrent_change(
         self, acme: Shop, stripe: SandboxControl
@@ -170,10 +176,10 @@ class TestAProviderKey:
             error_output = slow.result(TEST_TIMEOUT)
 
         assert error_output.startswith("refused: the key was changed by another user")
-        assert stored(acme).stripe_secret_key == other
+        assert acme.stripe_credential().value("secret_key") == other
 
     def test_first_key_needs_no_confirmation(self, acme: Shop) -> None:
-        Merchant.objects.filter(id=acme.id).update(stripe_secret_key_sealed="")
+        acme.set_stripe_key("")
 
         secrets = f"{acme.account}\nwhsec_new\n"
         output = run_set_merchant(
@@ -181,7 +187,7 @@ class TestAProviderKey:
         )
 
         assert f"{acme.id} has a new stripe secret key, stripe webhook secret" in output
-        assert stored(acme).stripe_webhook_secret == "whsec_new"
+        assert acme.stripe_credential().value("webhook_secret") == "whsec_new"
         assert acme.bought()
 
 
@@ -214,7 +220,7 @@ class TestAtATerminal:
         assert process.wait() == 0
         os.close(terminal)
         assert rival.account not in output
-        assert stored(acme).stripe_secret_key == rival.account
+        assert acme.stripe_credential().value("secret_key") == rival.account
 
 
 def read_until(terminal: int, text: str) -> str:

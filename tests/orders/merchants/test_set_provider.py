@@ -138,7 +138,6 @@ class TestNewCredentials:
         run(acme, {"secret_key": f"{acme.account}_rolled"})
 
         assert row(acme).values() == {"secret_key": f"{acme.account}_rolled"}
-        assert Merchant.objects.get(id=acme.id).stripe_secret_key == f"{acme.account}_rolled"
 
     @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le"])
     def test_are_read_as_windows_saves_them(self, acme, encoding):

@@ -42,9 +42,6 @@ INVARIANTS = {
 COPYING_TRIGGERS = {
     "create_order_sequence",
     "number_order",
-    "new_stripe_keys_are_copied",
-    "changed_stripe_keys_are_copied",
-    "stripe_keys_are_copied_back",
     "reservations_are_summed",
     "lost_spends_are_summed",
     "reservations_say_when_spent",

@@ -16,15 +16,15 @@ from urllib.parse import urlencode
 import requests
 from django.conf import settings
 from django.db import connection
+from django.db.models.functions import Now
 from django.test import Client
 from django.utils import timezone
 from requests.structures import CaseInsensitiveDict
 
 from orders.clock import database_now
-from orders.merchants.credentials import save_credentials
+from orders.merchants.credentials import encrypt_values, save_credentials
 from orders.merchants.merchants import create_api_key, create_merchant
-from orders.models import Merchant, ProviderEvent
-from orders.models.secrets import encrypt
+from orders.models import Merchant, ProviderCredential, ProviderEvent
 from orders.reconciliation.receive_event import recover_due_events
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.provider_client import ProviderControl, SignedEvent
@@ -335,8 +335,14 @@ class Shop:
 
     def set_stripe_key(self, account: str) -> None:
         """Give the merchant another Stripe key, of the same account or of another one."""
-        encrypted = encrypt(account)
-        Merchant.objects.filter(id=self.id).update(stripe_secret_key_sealed=encrypted)
+        row = self.stripe_credential()
+        row.sealed.pop("secret_key", None)
+        row.sealed |= encrypt_values({"secret_key": account})
+        row.updated_at = Now()
+        row.save()
+
+    def stripe_credential(self) -> ProviderCredential:
+        return ProviderCredential.of(Merchant(id=self.id), "stripe")
 
     def let_time_pass(self, seconds: float) -> None:
         """Move the timestamps in `AGEING` into the past.

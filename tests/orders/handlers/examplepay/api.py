@@ -12,6 +12,7 @@ from django.conf import settings
 
 from orders.handlers.base import ForgedEvent, Outcome, ProviderUnreadable, Result, Reversal
 from orders.handlers.connections import deadline_pools
+from orders.models import ProviderCredential
 
 STATUSES = {"requires_capture": "authorized", "succeeded": "captured", "canceled": "voided"}
 
@@ -46,8 +47,9 @@ class Api:
     """`transport(method, url, headers, body)` returns the status, headers and body."""
 
     def __init__(self, merchant, transport):
-        self.key = f"{merchant.stripe_secret_key}examplepay"
-        self.signing_secret = merchant.stripe_webhook_secret
+        stored = ProviderCredential.of(merchant, "stripe")
+        self.key = f"{stored.value('secret_key')}examplepay"
+        self.signing_secret = stored.value("webhook_secret")
         self.transport = transport
         self.responded_at = None
 

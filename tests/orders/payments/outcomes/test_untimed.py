@@ -12,7 +12,6 @@ from django.utils import timezone
 from orders.handlers.base import Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation
-from orders.models.secrets import encrypt
 from orders.payments import look_up
 from orders.payments.outcomes import untimed
 from orders.payments.settle import settle
@@ -52,8 +51,7 @@ def wait(acme, stripe):
 
 def store_key(shop, key, *, seconds_from_now):
     with time_machine.travel(timezone.now() + timedelta(seconds=seconds_from_now)):
-        encrypted = encrypt(key)
-    Merchant.objects.filter(id=shop.id).update(stripe_secret_key_sealed=encrypted)
+        shop.set_stripe_key(key)
 
 
 def migrate_line(operation):
