@@ -43,7 +43,7 @@ def _words(checkout: Any, charge: Any | None) -> str:
         merchant=checkout.merchant_id,
         texts=[buyer.get("name"), buyer.get("email"), number, *goods],
         ids=[checkout.id, number, *charge_ids],
-        marks=[f"${checkout.amount_total}"],
+        raw_terms=[f"${checkout.amount_total}"],
     )
 
 
