@@ -13,6 +13,7 @@ from datetime import timedelta
 from functools import partial
 
 from django.db import transaction
+from django.db.models import Exists, OuterRef
 
 from orders.anomalies.anomaly_kinds import STORE_ORDER_DUPLICATED, STORE_ORDER_UNKNOWN
 from orders.anomalies.record import upsert_findings
@@ -25,7 +26,6 @@ from orders.reconciliation import extra_copies
 from orders.reconciliation.discrepancies import Discrepancy
 from orders.stores.base import ShippingDetails
 from orders.stores.compare import digest, shipping_digest
-from orders.stores.missed_syncs import has_closed_finding, schedule_missed_syncs
 from orders.stores.records import OrderSnapshot, StoredOrder
 from orders.stores.registry import connector_for
 from orders.stores.results import verdict
@@ -71,7 +71,6 @@ class _Run:
         self._resolutions: list[Callable[[], object]] = []
 
     def run(self) -> Iterator[StoreCounts]:
-        schedule_missed_syncs(self._store)
         for finding in self._findings.values():
             for stored_id in finding.evidence["stored_ids"]:
                 self._copies[finding.evidence["claimed_order_id"]][stored_id] = None
@@ -94,7 +93,13 @@ class _Run:
 
     def _own_ids(self) -> set[str]:
         recent = self._store.orders.filter(created_at__gte=self._began_at - self._window)
-        unsynced = StoreOrder.unsynced().filter(~has_closed_finding(self._store), store=self._store)
+        accepted = Finding.present().filter(
+            merchant=self._store.merchant_id,
+            kind__in=KIND_BY_STATE.values(),
+            subject=OuterRef("pk"),
+            closed_at__isnull=False,
+        )
+        unsynced = StoreOrder.unsynced().filter(~Exists(accepted), store=self._store)
         return {*recent.values_list("pk", flat=True), *unsynced.values_list("pk", flat=True)}
 
     def _reconcile_batch(self, order_ids: list[str]) -> None:

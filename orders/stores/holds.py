@@ -41,12 +41,6 @@ def holds_update(lease: Lease, stored: StoredOrder) -> HoldsUpdate | None:
     return replace(update, reference=row.holds["reference"])
 
 
-def has_unsent_holds(row: StoreOrder) -> bool:
-    """Whether an unshipped order's holds or limits differ from those of its last update."""
-    facts = _facts(_current(row.order))
-    return any(value != (row.holds or {}).get(name, []) for name, value in facts.items())
-
-
 def packed_units(order: Order, row: StoreOrder, stored: StoredOrder) -> dict[int, int]:
     """Return the units that the store shipped: all, unless it had confirmed packing limits."""
     units = {line.index: line.unshipped for line in units_of(order) if line.unshipped}

@@ -85,7 +85,7 @@ def lost_values(before, after):
             continue
         for stored in rows:
             row = {name: stored[name] for name in stored if f"{table}.{name}" not in TIGHTENED}
-            row |= _moved_keys(table, row, tables)
+            row |= _migrated_values(table, row, tables)
             if not row.get("search"):  # not indexed yet
                 row.pop("search", None)
             elif table == "orders_product":  # indexed again: it may gain terms, but lose none
@@ -108,10 +108,15 @@ def lost_values(before, after):
     return lost
 
 
-def _moved_keys(table, row, tables):
-    """Return a merchant's Stripe columns as empty, if its credentials row has their values."""
+def _migrated_values(table, row, tables):
+    """Return the values that a migration has rightly replaced."""
+    if table == "orders_storeorder" and row["due_at"] is None:  # a sync may have become due
+        return {
+            "due_at": {new["order_id"]: new["due_at"] for new in tables[table]}[row["order_id"]]
+        }
     if table != "orders_merchant":
         return {}
+    # The Stripe columns are empty if the credentials row has their values.
     return {
         f"stripe_{name}_sealed": ""
         for credential in tables["orders_providercredential"]

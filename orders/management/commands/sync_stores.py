@@ -10,7 +10,6 @@ from django.db.models.functions import Now
 
 from audit.management.base import SarvexCommand
 from orders.models import Store, StoreOrder
-from orders.stores.missed_syncs import schedule_missed_syncs
 from orders.stores.sender import sync_due
 
 
@@ -29,8 +28,6 @@ class Command(SarvexCommand):
         stores.update(poll_due_at=Now(), paused_until=None)
         unsynced = StoreOrder.unsynced().filter(store__in=stores)
         self.stdout.write(f"Retrying {StoreOrder.wake(unsynced)} orders that are not synced.")
-        for store in stores:
-            schedule_missed_syncs(store)
         sync_due(merchant or "")
         counts = unsynced.values_list("state").annotate(Count("order")).order_by("state")
         summary = ", ".join(f"{count} {state}" for state, count in counts)
