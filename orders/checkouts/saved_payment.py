@@ -12,8 +12,6 @@ from django.db.models import F, QuerySet
 from orders.base.actor_names import connection_id_of
 from orders.base.emails import spellings
 from orders.checkouts.delivery import lacks_recipient
-from orders.core.buyers.address_books import read_book
-from orders.core.buyers.connection_buyers import buyer_id_of
 from orders.core.charge_details import SAVED, Payment
 from orders.core.rules.mandate_rules import MandateError
 from orders.handlers.modes import is_in_current_mode
@@ -104,11 +102,11 @@ def unapproved_reason(
         return PENDING if is_pending else CHANGED if consent_id else NO_BUDGET
     if not is_in_current_mode(approval.consent, checkout.merchant):
         return CHANGED
-    return undeliverable_reason(checkout, approval, actor=actor, buyer=buyer)
+    return undeliverable_reason(checkout, approval, buyer=buyer)
 
 
 def undeliverable_reason(
-    checkout: CheckoutSession, approval: Approval, *, actor: str, buyer: dict[str, Any] | None
+    checkout: CheckoutSession, approval: Approval, *, buyer: dict[str, Any] | None
 ) -> str:
     """Return why the buyer has not approved the checkout's email or address, or ""."""
     _, email, addresses = approval
@@ -120,7 +118,7 @@ def undeliverable_reason(
         return NO_RECIPIENT if checkout.shipping_address else NO_ADDRESS
     if not checkout.shipping_address:
         return ""
-    approved = orjson.loads(addresses) if addresses else read_book(buyer_id_of(actor)).entries
+    approved = orjson.loads(addresses) if addresses else {}
     return "" if entry_id(approved, checkout.shipping_address) in approved else NEW_ADDRESS
 
 

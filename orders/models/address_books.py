@@ -20,7 +20,10 @@ def address_id_of(address: Mapping[str, str] | None) -> str:
 
 
 def entry_id(entries: Mapping[str, Any], address: Mapping[str, str] | None) -> str:
-    """Return the id of the entry for this place under any spelling, or else a new entry's id."""
+    """Return the id of the entry for this place under any spelling, or else a new entry's id.
+
+    Migration 0246 imports it.
+    """
     address_id = address_id_of(address)
     return (
         address_id if address_id in entries else min(_ids_at(entries, address), default=address_id)
@@ -41,7 +44,7 @@ class AddressBook(models.Model):
     buyer = models.OneToOneField(
         Buyer, on_delete=models.PROTECT, primary_key=True, related_name="address_book"
     )
-    # Each `address` by `address_id_of`. Only 0.5.0 reads `shipping_option`, and needs the key.
+    # Each `address` by `address_id_of`.
     entries = models.JSONField(default=dict)
     default_id = models.CharField(max_length=32, blank=True, default="")
     # Null until the buyer chooses a default.
@@ -74,7 +77,7 @@ class AddressBook(models.Model):
         elif self.chosen_at is None:
             is_only = is_default is None and not (self.entries or self.removed)
             self.default_id = address_id if is_only else ""
-        self.entries[address_id] = {"address": address, "shipping_option": ""}
+        self.entries[address_id] = {"address": address}
 
     def choose(self, address_id: str, *, at: datetime) -> None:
         self.default_id, self.chosen_at = address_id, at

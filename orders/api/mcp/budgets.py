@@ -98,7 +98,7 @@ def budget_for(caller: Caller, document: dict[str, Any]) -> Budget:
     consent = approval.consent
     if (consent.handler, consent.livemode) not in shop_of(checkout.merchant_id).modes.items():
         return Budget(next_step=_advice(BuyerRequired(saved_payment.CHANGED)))
-    reason = saved_payment.undeliverable_reason(checkout, approval, actor=actor, buyer=None)
+    reason = saved_payment.undeliverable_reason(checkout, approval, buyer=None)
     usage = read_usage(mandate.id, now=caller.now)
     handler = {
         "handler": SAVED,

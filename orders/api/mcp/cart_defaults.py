@@ -9,7 +9,6 @@ from django.db.models import Exists, OuterRef, QuerySet
 
 from orders.base.geography.addresses import PLACE_FIELDS
 from orders.base.geography.places import abbreviated
-from orders.core.buyers.address_books import create_book
 from orders.models import Connection, Consent
 from orders.models.address_books import entry_id
 from orders.models.compiled import all_rows
@@ -65,10 +64,9 @@ def defaults_notice(defaults: dict[str, Any], checkout: dict[str, Any]) -> str:
 
 def read_account(connection_id: str) -> Account:
     [row] = all_rows(_account_query, connection=connection_id)
-    buyer_id, email, entries, default_id, shared_with, has_budget = row
+    email, entries, default_id, shared_with, has_budget = row
     if entries is None:
-        create_book(buyer_id)
-        return read_account(connection_id)
+        return Account(email, {}, "")
     is_shared = has_budget or connection_id in orjson.loads(shared_with)
     return Account(email, orjson.loads(entries) if is_shared else {}, default_id)
 
@@ -77,4 +75,4 @@ def _account_query() -> QuerySet[Any, Any]:
     book = (f"buyer__address_book__{name}" for name in ("entries", "default_id", "shared_with"))
     active = Consent.objects.filter(connection=OuterRef("id"), mandate__isnull=False, ended_at=None)
     rows = Connection.objects.filter(id=":connection")
-    return rows.values_list("buyer", "buyer__email", *book, Exists(active))
+    return rows.values_list("buyer__email", *book, Exists(active))

@@ -10,26 +10,19 @@ from orders.base.actor_names import connection_id_of
 from orders.base.erased import is_known_address
 from orders.base.geography.countries import fold
 from orders.base.geography.places import is_reformatted
-from orders.core.access import orders_of_connection
 from orders.core.buyers.connection_buyers import buyer_id_of
-from orders.models import AddressBook, Buyer, Connection, Operation, Order, ShippingCorrection
+from orders.models import AddressBook, Buyer, Operation, Order
 
 
 def read_book(buyer_id: str) -> AddressBook:
     """Return the buyer's book without writing. It may not be stored yet."""
-    return AddressBook.objects.filter(buyer=buyer_id).first() or _from_orders(buyer_id)
-
-
-def create_book(buyer_id: str) -> None:
-    """Store the book, unless it exists."""
-    if (book := read_book(buyer_id))._state.adding:
-        AddressBook.objects.bulk_create([book], ignore_conflicts=True)
+    return AddressBook.objects.filter(buyer=buyer_id).first() or AddressBook(buyer_id=buyer_id)
 
 
 @contextmanager
 def changing_book(buyer_id: str) -> Iterator[AddressBook]:
     """Lock the book in the caller's transaction, after any purchase, and then save it."""
-    create_book(buyer_id)
+    AddressBook.objects.bulk_create([AddressBook(buyer_id=buyer_id)], ignore_conflicts=True)
     book = AddressBook.objects.select_for_update(no_key=True).get(buyer=buyer_id)
     yield book
     book.save()
@@ -59,7 +52,6 @@ def redirect_address(order: Order, address: dict[str, str], *, now: datetime) ->
     An unknown address can mean a move or a typing error, so budgets stop using the old one.
     """
     for buyer_id in buyers_of(order):
-        # This also stores the book, which would otherwise be derived from the correction.
         with changing_book(buyer_id) as book:
             if book.id_of(address) not in book.entries:
                 book.remove(book.id_of(order.shipping_address), at=now)
@@ -105,24 +97,3 @@ def _add_charge(book: AddressBook, charge: Operation) -> None:
             is_default=request.get("default_address", False if is_gift else None),
             at=charge.created_at,
         )
-
-
-def _from_orders(buyer_id: str) -> AddressBook:
-    """Build a book from the orders of 0.4.0, which can still run after the migrations."""
-    actors = [connection.actor for connection in Connection.objects.filter(buyer=buyer_id)]
-    orders = orders_of_connection(*actors)
-    charges = Operation.objects.select_related("checkout").filter(
-        order__in=orders, status=Operation.Status.SUCCEEDED, handler_request__signed_in=True
-    )
-    corrections = ShippingCorrection.objects.filter(
-        order__in=orders, corrected__has_key="shipping_address"
-    )
-    rows: list[Operation | ShippingCorrection] = [*charges, *corrections]
-    book = AddressBook(buyer_id=buyer_id)
-    for row in sorted(rows, key=lambda row: row.created_at):
-        if isinstance(row, Operation):
-            _add_charge(book, row)
-        elif isinstance(row, ShippingCorrection):
-            old, new = row.previous["shipping_address"], row.corrected["shipping_address"]
-            book.correct(old, new, at=row.created_at)
-    return book

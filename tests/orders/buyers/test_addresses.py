@@ -15,6 +15,7 @@ from orders.models import AddressBook, CheckoutSession, Order, Product, Shipping
 from tests.orders.api.buyer.account.test_overview import account_of, double_click
 from tests.protocols.guests import Chat, open_to_guests
 from tests.protocols.models import code_of
+from tests.support.buyers.address_books import upgrade_books
 from tests.support.buyers.budgets import PAY_ON_PAGE, Assistant, _come_back, pay_at_stripe, stocked
 from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
 from tests.support.buyers.buyer_accounts import a_buyer
@@ -260,7 +261,7 @@ def test_an_upgraded_account_gets_its_addresses_from_its_orders(
         buyer_orders(assistant, MOTHER)
     earlier = assistant.cart(4)
 
-    AddressBook.objects.filter(buyer__merchant=acme.id).delete()
+    upgrade_books(acme)
 
     advice = assistant.call("get_checkout", checkout_id=earlier)["next_step"]
     assert ('{"handler": "saved"}' in advice) is (ADDRESS in approved)
@@ -276,7 +277,7 @@ def test_an_upgraded_accounts_only_address_is_no_default_if_it_was_for_a_gift(
     cart = assistant.cart(shipping_address=address, buyer={"name": "ada"})
     assert not assistant.buyer_pays(cart, budget="100")["error"]
 
-    AddressBook.objects.filter(buyer__merchant=acme.id).delete()
+    upgrade_books(acme)
 
     assert default_of(assistant) == default
 

@@ -3,9 +3,9 @@
 import pytest
 
 from orders.core.buyers.address_books import read_book
-from orders.models import AddressBook
 from tests.orders.order_requests.test_addresses import buyer_decides, paid_order
 from tests.protocols.models import StrictModel
+from tests.support.buyers.address_books import upgrade_books
 from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.buyers.buyer import ADDRESS as HOME
 from tests.support.buyers.order_requests import OFFICE, ask_for_address, decide
@@ -38,7 +38,7 @@ def test_another_recipient_of_one_order_does_not_get_later_ones(acme, is_upgrade
     assistant = Assistant.of(stocked(acme))
     request = ask_for_neighbour(assistant)
     if is_upgraded:
-        AddressBook.objects.filter(buyer=assistant.connection.buyer_id).delete()
+        upgrade_books(acme)
     saved = read_book(assistant.connection.buyer_id).entries
     buyer_decides(request)
 
