@@ -25,10 +25,6 @@ class DailyRollup(models.Model):
 
         JOURNAL = "journal"
         BALANCE = "provider"  # the sums that 0.5.0 calls `balance` include other systems' fees
-        # Only earlier releases write these.
-        PAYMENTS = "payments"
-        CAPTURES = "captures"
-        REFUNDS = "refunds"
 
     id = models.BigAutoField(primary_key=True)
     merchant = merchant_foreign_key("+")
@@ -44,8 +40,6 @@ class DailyRollup(models.Model):
     count = models.BigIntegerField()
     amount = models.BigIntegerField()
     fee = models.BigIntegerField()
-    # Only release 0.5.0 uses it.
-    tax = models.BigIntegerField(null=True)
     # The journal's net and tax by country and rate, as a list of `RateSum`.
     tax_by_rate = models.JSONField(null=True)
     # How many of the rows have a fee that the provider did not state.
