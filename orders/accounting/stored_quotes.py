@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-# The key in a quote's `reference` under which `Quote.dump` puts what release 0.3.0 cannot load.
+# The key in a quote's `reference` under which `Quote.dump` puts the fields that older quotes lack.
 ADDED = "_added"
 Pricing = Mapping[str, Any] | None
 

@@ -3,24 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field, replace
-from itertools import zip_longest
+from dataclasses import dataclass, field
 from typing import Any
 
 import orjson
 
 from orders.accounting.fees import Fee, charged, fees_in
 from orders.accounting.line_items import with_options
-from orders.accounting.stored_quotes import ADDED
+from orders.accounting.stored_quotes import ADDED, quote_rows
 from orders.base.cart_texts import CodedText, cart_text, dump_text, load_text, with_code
 from orders.currencies import format_amount
 
-# Fields that release 0.3.0 cannot load. They are stored inside `reference`, which it passes on.
+# Stored apart from their rows, because the API shows shipping options and discounts as stored.
 _ADDED_FIELDS = {
     "lines": ("requires_shipping", "stock_sku", "subtotal_with_tax"),
     "shipping_options": ("is_pickup", "amount_with_tax"),
     "discounts": ("id", "uses_left", "buyer_uses_left"),
 }
+# The fields of a line that are stored as one list each, and only if some line has a value.
+_LINE_LISTS = {"options": "line_options", "shop_sku": "shop_skus"}
 # The format of `TaxLine.rate`.
 PERCENTAGE = r"[0-9]{1,3}(\.[0-9]{1,6})?"
 
@@ -247,11 +248,9 @@ class Quote:
             stored["reference"][ADDED]["required_fields"] = required
         if codes := dump_codes(self.messages):
             stored["reference"][ADDED]["message_codes"] = codes
-        # Earlier releases reject an unknown field of a line, but ignore one beside the lines.
-        if any(options := [line.pop("options") for line in stored["lines"]]):
-            stored["reference"][ADDED]["line_options"] = options
-        if any(shop_skus := [line.pop("shop_sku") for line in stored["lines"]]):
-            stored["reference"][ADDED]["shop_skus"] = shop_skus
+        for key, name in _LINE_LISTS.items():
+            if any(column := [line.pop(key) for line in stored["lines"]]):
+                stored["reference"][ADDED][name] = column
         rates = stored["shipping_options"]
         if addresses := {rate["id"]: address for rate in rates if (address := rate.pop("address"))}:
             stored["reference"][ADDED]["pickup_addresses"] = addresses
@@ -259,39 +258,27 @@ class Quote:
 
     @classmethod
     def load(cls, stored: dict[str, Any]) -> Quote:
-        """Rebuild a quote from its `dump` or its `dataclasses.asdict`."""
+        """Rebuild a quote from its `dump`, or from the plain fields that 0.3.0 stored."""
         reference = dict(stored.get("reference", {}))
         added = reference.pop(ADDED, {})
-        none: dict[str, Any] = {}
-        nested: dict[str, Any] = {
-            name: tuple(
-                kind(**values, **more)
-                for values, more in zip_longest(stored[name], added.get(name, ()), fillvalue=none)
-            )
-            for name, kind in (
-                ("lines", QuotedLine),
-                ("shipping_options", ShippingRate),
-                ("discounts", AppliedDiscount),
-            )
+        lines, rates, discounts = (quote_rows({"quote": stored}, name) for name in _ADDED_FIELDS)
+        for key, name in _LINE_LISTS.items():
+            for line, value in zip(lines, added.get(name, ()), strict=name in added):
+                line[key] = value
+        fields, addresses = stored | added, added.get("pickup_addresses", {})
+        nested = {
+            "lines": tuple(QuotedLine(**line) for line in lines),
+            "shipping_options": tuple(
+                ShippingRate(**rate, address=addresses.get(rate["id"])) for rate in rates
+            ),
+            "discounts": tuple(AppliedDiscount(**discount) for discount in discounts),
+            "messages": tuple(load_messages(fields)),
+            "reference": reference,
+            "prices_include_tax": fields.get("prices_include_tax"),
+            "tax_lines": tuple(TaxLine(**values) for values in fields.get("tax_lines", ())),
+            "required_fields": tuple(fields.get("required_fields", ())),
         }
-        if options := added.get("line_options"):
-            pairs = zip(nested["lines"], options, strict=True)
-            nested["lines"] = tuple(replace(line, options=chosen) for line, chosen in pairs)
-        if shop_skus := added.get("shop_skus"):
-            pairs = zip(nested["lines"], shop_skus, strict=True)
-            nested["lines"] = tuple(replace(line, shop_sku=sku) for line, sku in pairs)
-        if addresses := added.get("pickup_addresses"):
-            nested["shipping_options"] = tuple(
-                replace(rate, address=addresses.get(rate.id)) for rate in nested["shipping_options"]
-            )
-        nested["messages"] = tuple(load_messages(stored | added))
-        taxes = stored | added
-        nested["prices_include_tax"] = taxes.get("prices_include_tax")
-        nested["tax_lines"] = tuple(TaxLine(**values) for values in taxes.get("tax_lines", ()))
-        nested["required_fields"] = tuple(
-            added.get("required_fields") or stored.get("required_fields", ())
-        )
-        return cls(**(stored | nested | {"reference": reference}))
+        return cls(**(stored | nested))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
