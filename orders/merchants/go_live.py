@@ -51,7 +51,7 @@ def update_mode(merchant_id: str, *, changed_handler: str = "") -> None:
 
 
 def update_modes() -> None:
-    """Catch up with credentials that were written directly, as earlier releases do."""
+    """Catch up with modes that changed without a write, as when credentials become readable."""
     for merchant in Merchant.objects.all():
         if _has_live_provider(merchant) != merchant.is_live:
             update_mode(merchant.id)

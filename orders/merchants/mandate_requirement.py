@@ -6,8 +6,7 @@ from datetime import datetime
 
 from django.db import transaction
 
-from orders.core.spending.mandate_requirement import apply_requirement as apply_requirement
-from orders.core.spending.mandate_requirement import is_required as is_required
+from orders.core.spending.mandate_requirement import apply_requirement, is_required
 from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
 from orders.models import ApiKey, Mandate, Platform

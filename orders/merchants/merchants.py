@@ -22,12 +22,12 @@ from orders.base.actor_names import (
 from orders.cards.follow_access import follow_access
 from orders.core import audit_entries
 from orders.core.key_revocation import revoke_locked
+from orders.core.spending.mandate_requirement import apply_requirement, is_required
 from orders.currencies import is_currency
 from orders.mails.security_notices import notify_managers
 from orders.merchants.credentials import encrypt_values, write_row
-from orders.merchants.lookup import NoSuchMerchant as NoSuchMerchant
 from orders.merchants.lookup import find_merchant
-from orders.merchants.mandate_requirement import NotAnAgent, apply_requirement, is_required
+from orders.merchants.mandate_requirement import NotAnAgent
 from orders.merchants.public_keys import inherits_requirement
 from orders.models import ApiKey, Merchant
 from orders.models.merchants import new_api_key

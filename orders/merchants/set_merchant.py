@@ -14,14 +14,13 @@ from audit.record import record
 from orders.core.audit_entries import change_entry
 from orders.currencies import get_currency
 from orders.mails.security_notices import notify_managers
-from orders.merchants.credential_change import Accounts as Accounts
-from orders.merchants.credential_change import ConcurrentKeyChange as ConcurrentKeyChange
-from orders.merchants.credential_change import CredentialChange
-from orders.merchants.credential_change import KeyUnusable as KeyUnusable
-from orders.merchants.credential_change import MayBeAnotherAccount as MayBeAnotherAccount
-from orders.merchants.credential_change import key_problems as key_problems
+from orders.merchants.credential_change import (
+    Accounts,
+    CredentialChange,
+    KeyUnusable,
+    MayBeAnotherAccount,
+)
 from orders.merchants.credentials import schemas
-from orders.merchants.lookup import NoSuchMerchant as NoSuchMerchant
 from orders.merchants.lookup import find_merchant
 from orders.merchants.merchants import check_settings
 from orders.models import Merchant, ProviderCredential
@@ -29,7 +28,6 @@ from orders.refunds.set_refund_limit import change_limit, check_limit, notify_if
 
 SECRET_KEY, WEBHOOK_SECRET = "stripe_secret_key", "stripe_webhook_secret"
 STRIPE_FIELDS = {SECRET_KEY: "secret_key", WEBHOOK_SECRET: "webhook_secret"}
-SECRET_PREFIXES = {SECRET_KEY: ("sk_", "rk_"), WEBHOOK_SECRET: ("whsec_",)}  # public API
 CONFIRMATIONS, RECEIPTS = "confirmations", "receipts"
 BUYER_UPDATES, NEW_ORDER_EMAILS = "buyer_updates", "new_order_emails"
 # Boolean settings: the merchant's field, and the choices for false and true.
@@ -123,11 +121,6 @@ def set_merchant(
             for name, fact in [*facts.items(), *(("refund_limit", fact) for fact in limit_facts)]
         )
     return accounts
-
-
-def set_time_zone(*, merchant_id: str, time_zone: str, actor: str, now: datetime) -> None:
-    """Change only the time zone; see `set_merchant`."""
-    set_merchant(merchant_id=merchant_id, changes={"time_zone": time_zone}, actor=actor, now=now)
 
 
 def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str, Any]]:

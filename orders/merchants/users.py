@@ -18,7 +18,7 @@ from orders.core.audit_entries import change_entry
 from orders.core.revocation_log import Kind, log_for_user
 from orders.mails.security_notices import notify_managers
 from orders.merchants.accounts import username_of
-from orders.merchants.merchants import NoSuchMerchant
+from orders.merchants.lookup import NoSuchMerchant
 from orders.models import Member, Merchant
 
 USERNAME_RULES = "a username must be 1 to 150 characters: letters, digits and any of @ . + - _"

@@ -10,7 +10,6 @@ from django.contrib.postgres.search import SearchVectorField
 from django.db import models
 from django.db.models import Q
 
-from orders import search_words
 from orders.models.merchants import Merchant, merchant_foreign_key
 
 
@@ -24,12 +23,6 @@ def new_tax_rate_id() -> str:
 
 def new_discount_code_id() -> str:
     return f"dsc_{uuid6.uuid7().hex}"
-
-
-def product_words(merchant_id: str, sku: str, name: str) -> str:
-    """Return the terms that release 0.3.0 wrote to `Product.search`. It still includes them."""
-    texts = (sku, *name.split()) if name.isascii() else (sku, name)
-    return search_words.vector(merchant=merchant_id, texts=texts, ids=(), raw_terms=())
 
 
 class Product(models.Model):

@@ -63,9 +63,6 @@ class CheckoutSession(QuickTransitions, QuickInit):
         AUTOMATIC = "automatic"
         MANUAL = "manual"
 
-    # The fields that change when completion begins or the checkout reopens.
-    STATUS_FIELDS = ("status", "pays_merchant_order")
-
     id = models.CharField(primary_key=True, max_length=40)
     merchant = merchant_foreign_key("checkouts")
     status = FSMField(max_length=10, choices=Status, default=Status.OPEN)

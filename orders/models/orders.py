@@ -475,11 +475,6 @@ class Order(QuickTransitions, QuickInit):
         return self.provider_differs.startswith(CAPTURE_FAILED)
 
     @property
-    def must_not_ship(self) -> bool:
-        """Whether the order is unshipped and its payment is disputed."""
-        return self.amount_disputed > 0 and self.status in self.UNSHIPPED
-
-    @property
     def is_being_refunded(self) -> bool:
         """Whether the order is unshipped and refunds, even unresolved ones, cover its payment."""
         is_fully_covered = (

@@ -11,10 +11,8 @@ import orjson
 
 from idempotency.statements import fetch_all
 from orders.stores.matching.dictionaries import borrowed_connection, languages_of
-from orders.stores.matching.ranks import Rank as Rank
-from orders.stores.matching.ranks import RankQueries
-from orders.stores.matching.terms import Term as Term
-from orders.stores.matching.terms import read_terms
+from orders.stores.matching.ranks import Rank, RankQueries
+from orders.stores.matching.terms import Term, read_terms
 from orders.stores.quotes import ListedProduct
 
 MAX_QUERY_LENGTH = 200

@@ -15,7 +15,7 @@ SCRIPT = """
 from django.core import checks
 from django.urls import get_resolver
 from orders.handlers.registry import handler_for, known_handlers
-from orders.merchants.credentials import schemas, seal
+from orders.merchants.credentials import encrypt_values, schemas
 from orders.models import Merchant, ProviderCredential
 import orders.tasks, sys
 
@@ -24,7 +24,7 @@ assert get_resolver().url_patterns
 merchant = Merchant(id="acme")
 for name, schema in schemas().items():
     values = {field.name: (*field.choices, "value")[0] for field in schema.fields}
-    ProviderCredential(handler=name, sealed=seal(values)).pin_to(merchant)
+    ProviderCredential(handler=name, sealed=encrypt_values(values)).pin_to(merchant)
     assert handler_for(name, merchant).credentials
 print("loaded:", sorted(sys.modules.keys() & {"stripe", "paypalserversdk", "Adyen", "braintree"}))
 """

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 from orders.api.protocols.caches import ExpiringCache
 from orders.core.access import Principal
+from orders.core.spending.mandate_requirement import is_required
 from orders.errors import ServiceError
-from orders.merchants.mandate_requirement import is_required
 from orders.models import ApiKey, Merchant, Platform
 
 

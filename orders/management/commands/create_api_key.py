@@ -9,8 +9,9 @@ from django.core.management.base import CommandError, CommandParser
 from django.utils import timezone
 
 from audit.management.base import SarvexCommand
+from orders.merchants.lookup import NoSuchMerchant
 from orders.merchants.mandate_requirement import NotAnAgent
-from orders.merchants.merchants import NameReserved, NoSuchMerchant, create_api_key
+from orders.merchants.merchants import NameReserved, create_api_key
 
 
 class Command(SarvexCommand):

@@ -8,7 +8,7 @@ from django.core.exceptions import ValidationError
 from django.core.management.base import CommandError, CommandParser
 
 from audit.management.base import SarvexCommand
-from orders.merchants.merchants import NoSuchMerchant
+from orders.merchants.lookup import NoSuchMerchant
 from orders.merchants.users import UsernameTaken, UsernameUnusable, create_member
 from orders.models import Member
 

@@ -16,7 +16,13 @@ from orders.currencies import InvalidAmount, read_amount
 from orders.errors import Invalid
 from orders.handlers.base import CredentialsRefused
 from orders.management.commands.create_merchant import format_errors
-from orders.merchants.merchants import NoSuchMerchant
+from orders.merchants.credential_change import (
+    Accounts,
+    ConcurrentKeyChange,
+    KeyUnusable,
+    MayBeAnotherAccount,
+)
+from orders.merchants.lookup import NoSuchMerchant
 from orders.merchants.set_merchant import (
     BUYER_UPDATES,
     CONFIRMATIONS,
@@ -25,10 +31,6 @@ from orders.merchants.set_merchant import (
     SECRET_KEY,
     SETTINGS,
     WEBHOOK_SECRET,
-    Accounts,
-    ConcurrentKeyChange,
-    KeyUnusable,
-    MayBeAnotherAccount,
     set_merchant,
 )
 from orders.platforms.page_keys import kept_key_warnings, stored_page_key

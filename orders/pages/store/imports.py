@@ -15,7 +15,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
-from orders.base.spreadsheets.spreadsheet import ACCEPTED_FILES
+from orders.base.spreadsheets.spreadsheet import ACCEPTED_FILES, MAX_FILE_SIZE
 from orders.errors import first_or_404
 from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
@@ -26,11 +26,7 @@ from orders.stores.catalogue.product_import.importer import (
     save_import,
 )
 from orders.stores.catalogue.product_import.layout import clean_shop_url
-from orders.stores.catalogue.product_import.preview import (
-    MAX_FILE_SIZE,
-    ImportReport,
-    preview_import,
-)
+from orders.stores.catalogue.product_import.preview import ImportReport, preview_import
 from orders.stores.catalogue.product_import.product_file import MAX_PRODUCTS
 from orders.stores.catalogue.product_import.questions import MAX_DETAILS
 from orders.stores.catalogue.product_import.stored_batches import stored_file

@@ -12,7 +12,7 @@ from orders.pages.store.imports import current_imports
 from orders.pages.store.tabs import render_tab
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.sales import current_price, has_sale
-from orders.stores.catalogue.storefront import search_products
+from orders.stores.catalogue.search import search_products
 from orders.stores.catalogue.tax_warnings import tax_warnings, unrated_products
 from orders.ui.pictures import with_pictures
 from orders.ui.spending.actions import own_merchant

@@ -33,7 +33,6 @@ from orders.stores.catalogue.unrated import FOR_SALE, IS_FOR_SALE
 from orders.stores.catalogue.vocabulary import catalogue_languages, scope_to_merchant, words_like
 from orders.stores.matching.ranks import Rank, RankQueries, all_of, any_of, quoted
 from orders.stores.quotes import ListedProduct, ProductPage
-from orders.stores.search_terms import MAX_QUERY_LENGTH as MAX_QUERY_LENGTH
 from orders.stores.search_terms import Query
 
 FEW_MATCHES = 500
@@ -83,8 +82,7 @@ def find_products(
     after = paging.decode_cursor("product", cursor) if cursor else []
     now = timezone.now()
     wanted, near = _condition(filters, now), False
-    # Release 0.3.0 sorted matches by SKU, and its cursors have only that.
-    if query.strip() and not sku and len(after) != 1:
+    if query.strip() and not sku:
         start = _position(after) if after else START
         found = _best_matches(merchant, Query.of(query), wanted, start, limit + 1)
         ids = list(found)[:limit]
@@ -213,7 +211,7 @@ def _ranked(
 
 def _position(after: list[str]) -> Position:
     with paging.translate_cursor_errors():
-        rank, spaces, sku, part = [*after, str(WHOLE)] if len(after) == 3 else after  # 3 in 0.4.0
+        rank, spaces, sku, part = after
         if not re.fullmatch("[0-9]{1,3} [0-9]{1,2}", f"{spaces} {part}") or "\0" in sku:
             raise ValueError("Not a position among matches.")
         return Rank(int(rank)), int(spaces), sku, int(part)

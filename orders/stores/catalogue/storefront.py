@@ -8,11 +8,9 @@ from typing import ClassVar, Literal
 from orders.models import Merchant
 from orders.stores.base import NO_FILTER, ProductFilter
 from orders.stores.catalogue.regions import served_countries
-from orders.stores.catalogue.search import find_products, find_variants, search_products
+from orders.stores.catalogue.search import find_products, find_variants
 from orders.stores.catalogue.snapshots import read_snapshot
 from orders.stores.quotes import Cart, ListedProduct, ProductPage, Quote
-
-__all__ = ["Catalogue", "search_products"]
 
 
 class Catalogue:

@@ -12,8 +12,9 @@ from itertools import product
 
 from orders.core import paging
 from orders.stores.base import StoreUnavailable
+from orders.stores.matching.ranks import Rank
 from orders.stores.quotes import ListedProduct, ProductPage
-from orders.stores.search_terms import Document, Matcher, Query, Rank
+from orders.stores.search_terms import Document, Matcher, Query
 
 # Returns one batch of the store's list, for a query and the store's cursor.
 ReadBatch = Callable[[str, str], ProductPage]

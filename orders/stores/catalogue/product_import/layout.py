@@ -12,10 +12,9 @@ from orders.stores.catalogue.product_import.questions import Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
 from orders.stores.catalogue.shop_formats.shared_skus import SharedSkus
 from orders.stores.catalogue.shop_formats.variants import (
-    MAX_IDENTIFIER_LENGTH as MAX_IDENTIFIER_LENGTH,
+    Variant,
+    variant_key,
 )
-from orders.stores.catalogue.shop_formats.variants import Variant, variant_key
-from orders.stores.catalogue.shop_formats.variants import identifier as identifier
 
 # A row's cells by column. After `Layout.product`, they are those of a plain file.
 Texts = dict[str, str]

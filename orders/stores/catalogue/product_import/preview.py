@@ -14,7 +14,7 @@ from django.db.models import BooleanField, QuerySet
 from django.db.models.expressions import RawSQL
 from django.utils import timezone
 
-from orders.base.spreadsheets.spreadsheet import MAX_FILE_SIZE, Problem, UnreadableFile
+from orders.base.spreadsheets.spreadsheet import Problem, UnreadableFile
 from orders.currencies import format_amount
 from orders.models import Merchant, Product
 from orders.stores.catalogue.product_import.columns import excerpt
@@ -37,8 +37,6 @@ from orders.stores.catalogue.product_import.zero_prices import decide_zero_price
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES
 from orders.stores.catalogue.shop_formats.woocommerce_updates import update_variations
 from orders.stores.catalogue.tax_warnings import rated_classes
-
-__all__ = ["MAX_FILE_SIZE", "ImportReport", "Sample", "preview_import"]
 
 BATCH_SIZE = 1000
 MAX_ERRORS = 100

@@ -24,15 +24,13 @@ from orders.stores.catalogue.product_import.layout import MAX_PRODUCTS, Layout, 
 from orders.stores.catalogue.product_import.missing_counts import MissingCounts
 from orders.stores.catalogue.product_import.product_workbook import Number, open_workbook
 from orders.stores.catalogue.product_import.questions import Questions
-from orders.stores.catalogue.product_import.row_values import FIELDS, RowReader
+from orders.stores.catalogue.product_import.row_values import RowReader
 from orders.stores.catalogue.product_import.spool import SpooledDict
 from orders.stores.catalogue.shop_formats.shared_skus import SharedSkus
 from orders.stores.catalogue.shop_formats.shop_exports import find_layout, layout_score
 from orders.stores.catalogue.shop_formats.shopify_counts import CountMatcher
 from orders.stores.catalogue.shop_formats.shopify_inventory import ShopifyInventory, is_inventory
 from orders.stores.catalogue.shop_formats.variants import Catalogue
-
-__all__ = ["FIELDS", "MAX_PRODUCTS", "ProductFile", "Progress", "read_products"]
 
 # Called with a stage's name, the rows done and the total.
 Progress = Callable[[str, int, int], None]

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import replace
 
-from orders.base.spreadsheets.spreadsheet import Row, Sheet, UnreadableFile
+from orders.base.spreadsheets.spreadsheet import Row, UnreadableFile
 from orders.stores.catalogue.product_import.column_questions import (
     LABELS,
     WOOCOMMERCE_LABELS,
@@ -17,7 +16,7 @@ from orders.stores.catalogue.product_import.columns import (
     find_columns,
     header_score,
 )
-from orders.stores.catalogue.product_import.layout import MAX_PRODUCTS, Layout
+from orders.stores.catalogue.product_import.layout import Layout
 from orders.stores.catalogue.product_import.questions import Questions
 from orders.stores.catalogue.shop_formats.shopify_export import ShopifyExport, shopify_columns
 from orders.stores.catalogue.shop_formats.woocommerce_columns import (
@@ -68,26 +67,6 @@ def find_layout(
     if isinstance(layout, WooCommerceExport):
         layout.find_parents(cells for _, cells in rows())
     return layout
-
-
-def without_shop_layout(sheet: Sheet, columns: dict[str, int]) -> Sheet:
-    """Return an export with one row for each product. Any other file is returned unchanged."""
-    kind, export = _recognise(sheet.header[1], ColumnSamples(sheet.header[1], lambda: sheet.rows))
-    if not export:
-        return sheet
-    layout, rows = kind(columns | export), []
-    for _, cells in sheet.rows:
-        layout.survey(layout.texts(cells))
-    numbered = ((number, layout.texts(cells)) for number, cells in sheet.rows)
-    layout.plan(numbered, capacity=MAX_PRODUCTS, mark="")
-    for number, cells in sheet.rows:
-        texts = layout.texts(cells)
-        for product in layout.products(number, texts) if layout.is_product(texts) else ():
-            padded = cells + [""] * (len(sheet.header[1]) - len(cells))
-            for column, index in columns.items():
-                padded[index] = product[column]
-            rows.append((number, padded))
-    return replace(sheet, rows=rows, notes=[*sheet.notes, *layout.notes.sentences()])
 
 
 def _could_be_headings(cells: list[str]) -> bool:

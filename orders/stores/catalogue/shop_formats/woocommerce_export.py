@@ -17,13 +17,12 @@ from orders.stores.catalogue.product_import.layout import (
     NOT_FOR_SALE,
     Layout,
     Texts,
-    identifier,
     plain_text,
     unescaped,
 )
 from orders.stores.catalogue.product_import.row_notes import RowNotes
 from orders.stores.catalogue.product_import.spool import SpooledDict, SpooledList
-from orders.stores.catalogue.shop_formats.variants import Variant, variant_key
+from orders.stores.catalogue.shop_formats.variants import Variant, identifier, variant_key
 from orders.stores.catalogue.shop_formats.woocommerce_variations import (
     Variations,
     fixed_options,

@@ -22,8 +22,8 @@ from orders.stores.quotes import ListedProduct, ProductPage
 from orders.stores.search_terms import Query
 from orders.stores.woocommerce.catalogue import known_products, skus
 from orders.stores.woocommerce.catalogue.known_products import KnownProduct
-from orders.stores.woocommerce.catalogue.listed_products import LIST_FIELDS as LIST_FIELDS
 from orders.stores.woocommerce.catalogue.listed_products import (
+    LIST_FIELDS,
     listed_product,
     listed_variants,
     page_of,
@@ -65,10 +65,11 @@ def find(
     """Return a page of products. A query that is exactly a SKU finds that product alone."""
     with translate_cursor_errors():
         position, number, choice = _read_cursor(cursor)
+        if query.strip() and position.isdecimal():
+            raise ValueError("Not a cursor of a search.")
     client.prefetch(_currency)
     search, name, prices = None, "", _price_range(client, filters)
-    # Release 0.3.0 paged through the store's own search by offset.
-    if query.strip() and not (sku or position == "sku" or position.isdecimal()):
+    if query.strip() and not (sku or position == "sku"):
         parsed = Query.of(query)
         name = " ".join(text for noun in parsed.nouns for text in noun.fragments[:1])
         client.prefetch(_variations_named, name)
@@ -87,7 +88,7 @@ def find(
         return _search_page(search, position, page_from)
     with translate_cursor_errors():
         offset = int(position or 0)
-    return page_from(_parents(client, query.strip(), offset, limit, prices))
+    return page_from(_parents(client, offset, limit, prices))
 
 
 def find_variants(client: Client, groups: Sequence[str]) -> list[ListedProduct]:
@@ -208,10 +209,9 @@ def _for_sale(client: Client, record: Record) -> list[ListedProduct]:
     return variants
 
 
-def _parents(client: Client, query: str, offset: int, limit: int, prices: Source) -> Parents:
+def _parents(client: Client, offset: int, limit: int, prices: Source) -> Parents:
     size = min(limit + 10, PAGE_SIZE)  # A few will not be for sale.
-    filters = dict(prices) | ({"search": query} if query else {})
-    records = page_of(client, "products", filters, offset=offset, size=size)
+    records = page_of(client, "products", dict(prices), offset=offset, size=size)
     _prefetch_variations(client, records, limit=limit)
     for index, record in enumerate(records, offset):
         yield str(index), record

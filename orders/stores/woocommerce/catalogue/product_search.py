@@ -16,7 +16,9 @@ from django.utils.functional import cached_property
 
 from orders.core.paging import translate_cursor_errors
 from orders.stores.matching.dictionaries import unaccented
-from orders.stores.search_terms import Document, Matcher, Query, Rank, Term
+from orders.stores.matching.ranks import Rank
+from orders.stores.matching.terms import Term
+from orders.stores.search_terms import Document, Matcher, Query
 from orders.stores.woocommerce.catalogue.listed_products import page_of, term_names
 from orders.stores.woocommerce.catalogue.products import PAGE_SIZE
 from orders.stores.woocommerce.client import Client

@@ -8,7 +8,7 @@ from django.utils import timezone
 from orders.errors import Invalid, NotFound
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.stores.catalogue.entries import delete_entry, update_entry
-from orders.stores.catalogue.storefront import search_products
+from orders.stores.catalogue.search import search_products
 from tests.orders.models.catalogue import VALID
 
 pytestmark = pytest.mark.slow

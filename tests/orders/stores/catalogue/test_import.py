@@ -17,7 +17,7 @@ from orders.models import Product, ProductImport, ShippingOption, TaxRate
 from orders.stores.catalogue.product_import import importer
 from orders.stores.catalogue.product_import.importer import apply_import, save_import
 from orders.stores.catalogue.product_import.preview import preview_import
-from orders.stores.catalogue.storefront import search_products
+from orders.stores.catalogue.search import search_products
 from orders.stores.registry import storefront_for
 from tests.support.database.threads import Threads, at_once
 from tests.support.runner.timeouts import TEST_TIMEOUT

@@ -1,4 +1,4 @@
-"""The search vector, and its compatibility with release 0.3.0."""
+"""The search vector, and the ranking of its matches."""
 
 from importlib import import_module
 from types import SimpleNamespace
@@ -8,12 +8,13 @@ from django.db import connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
+from orders import search_words
 from orders.core import paging
 from orders.errors import Invalid
 from orders.models import Product
-from orders.models.catalogue import product_words
 from orders.stores.base import ProductFilter
-from orders.stores.catalogue.storefront import Catalogue, search_products
+from orders.stores.catalogue.search import search_products
+from orders.stores.catalogue.storefront import Catalogue
 
 pytestmark = pytest.mark.slow
 
@@ -26,6 +27,12 @@ NAMES = {
     "\uff34\uff25\uff21 soft\xadhyphen 1.5L a.b@shop.example": ["tea", "softhyphen", "1.5l", "15l"],
     f"It\u2019s 100% \\ 'odd' {'x' * 70}": ["its", "100%", "'odd'", "x" * 70],
 }
+
+
+def product_words(merchant_id, sku, name):
+    """Return the terms that 0.3.0 stored. Staff's search for the start of a word uses them."""
+    texts = (sku, *name.split()) if name.isascii() else (sku, name)
+    return search_words.vector(merchant=merchant_id, texts=texts, ids=(), raw_terms=())
 
 
 def found(merchant, query, **options):
@@ -110,14 +117,15 @@ class TestRanking:
         assert found(merchant, "fez") == ["FEZ", "5", "4", "3", "2", "1"]
         assert search_products(merchant, "fez").count() == 6
 
-    def test_continues_in_sku_order_from_a_cursor_of_the_previous_release(self, merchant, add):
-        for sku, name in {"A": "Mug", "B": "Big blue mug", "C": "Pen", "D": "Mug"}.items():
-            add(Product, sku=sku, name=name, unit_amount=1)
-
-        assert found(merchant, "mug", cursor=paging.encode_cursor("product", ["A"])) == ["B", "D"]
-
     @pytest.mark.parametrize(
-        "position", [["1", "A"], ["99", "0", "A"], ["1", "9" * 30, "A"], ["1", "0", "\0"]]
+        "position",
+        [
+            ["A"],
+            ["1", "0", "A"],
+            ["99", "0", "A", "0"],
+            ["1", "9" * 30, "A", "0"],
+            ["1", "0", "\0", "0"],
+        ],
     )
     def test_rejects_a_cursor_that_it_did_not_issue(self, merchant, position):
         with pytest.raises(Invalid):

@@ -7,10 +7,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from orders.base.spreadsheets.spreadsheet import read_sheet
-from orders.stores.catalogue.product_import.columns import find_columns, header_score
 from orders.stores.catalogue.product_import.product_file import read_products
-from orders.stores.catalogue.shop_formats.shop_exports import without_shop_layout
 
 NOW = datetime(2027, 3, 10, 23, 30, tzinfo=ZoneInfo("America/Chicago"))
 IMAGE, OTHER_IMAGE = "https://img.test/1.jpg", "https://img.test/2.jpg"
@@ -396,12 +393,3 @@ def test_a_sale_price_of_0_is_read_only_in_woocommerces_own_rows(headings, kind,
     products, _ = read(f"{headings},Sale price\n{kind},MUG,Mug,9.00,0")
 
     assert (products["MUG"]["unit_amount"], products["MUG"].get("sale_amount")) == (900, amount)
-
-
-def test_reduces_a_sheet_for_programs_written_against_0_3():
-    text = "Type,SKU,Name,Regular price\nvariable,A,Apron,\nvariation,A-S,Apron - S,9"
-    sheet = read_sheet(text.encode(), score=header_score)
-
-    reduced = without_shop_layout(sheet, find_columns(sheet.header, "usd"))
-
-    assert reduced.rows == [(3, ["variation", "A-S", "Apron - S", "9"])]

@@ -76,14 +76,10 @@ class TestSearch:
 
         assert ([product.sku for product in page.products], page.near) == (["H2", "H5"], True)
 
-    def test_continues_from_a_cursor_of_the_previous_release(self, large):
-        page = large.find_products(query="hoodie", cursor="3.0")
-
-        assert [product.sku for product in page.products] == ["H4", "H6"]
-
-    def test_rejects_the_cursor_of_another_query(self, large):
+    @pytest.mark.parametrize("cursor", ["s0-1-2-3.0", "3.0", "0.0"])
+    def test_rejects_the_cursor_of_another_query(self, large, cursor):
         with pytest.raises(Invalid):
-            large.find_products(query="mugs", cursor="s0-1-2-3.0")
+            large.find_products(query="mugs", cursor=cursor)
 
     def test_works_in_a_store_without_brands(self, large, proxy, proxied):
         proxy.before(lambda e: e.fail(404, "rest_no_route"), "products/brands")
