@@ -258,7 +258,7 @@ class Quote:
 
     @classmethod
     def load(cls, stored: dict[str, Any]) -> Quote:
-        """Rebuild a quote from its `dump`, or from the plain fields that 0.3.0 stored."""
+        """Rebuild a quote from its `dump`, or from its `asdict`, as 0.3.0 stored it."""
         reference = dict(stored.get("reference", {}))
         added = reference.pop(ADDED, {})
         lines, rates, discounts = (quote_rows({"quote": stored}, name) for name in _ADDED_FIELDS)
@@ -269,7 +269,7 @@ class Quote:
         nested = {
             "lines": tuple(QuotedLine(**line) for line in lines),
             "shipping_options": tuple(
-                ShippingRate(**rate, address=addresses.get(rate["id"])) for rate in rates
+                ShippingRate(**{"address": addresses.get(rate["id"])} | rate) for rate in rates
             ),
             "discounts": tuple(AppliedDiscount(**discount) for discount in discounts),
             "messages": tuple(load_messages(fields)),

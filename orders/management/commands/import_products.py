@@ -13,9 +13,8 @@ from audit.management.base import SarvexCommand
 from orders.base.spreadsheets.spreadsheet import MAX_FILE_SIZE
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.stores.catalogue.product_import.importer import import_products
-from orders.stores.catalogue.product_import.layout import clean_shop_url
+from orders.stores.catalogue.product_import.layout import MAX_PRODUCTS, clean_shop_url
 from orders.stores.catalogue.product_import.preview import ImportReport
-from orders.stores.catalogue.product_import.product_file import MAX_PRODUCTS
 from orders.stores.catalogue.product_import.questions import Question
 
 

@@ -25,9 +25,8 @@ from orders.stores.catalogue.product_import.importer import (
     remember_answers,
     save_import,
 )
-from orders.stores.catalogue.product_import.layout import clean_shop_url
+from orders.stores.catalogue.product_import.layout import MAX_PRODUCTS, clean_shop_url
 from orders.stores.catalogue.product_import.preview import ImportReport, preview_import
-from orders.stores.catalogue.product_import.product_file import MAX_PRODUCTS
 from orders.stores.catalogue.product_import.questions import MAX_DETAILS
 from orders.stores.catalogue.product_import.stored_batches import stored_file
 from orders.ui.forms.actions import UNPROCESSABLE

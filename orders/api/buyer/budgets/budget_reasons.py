@@ -56,7 +56,6 @@ def budget_reasons(purchase: OpenPurchase) -> list[str]:
     consent = approval.consent
     if consent.handler not in purchase.forms or not has_usable_method(consent, checkout.merchant):
         return [*reasons, _("Your saved payment method cannot be used. Pay another way.")]
-    actor = purchase.principal.actor
     unapproved = saved_payment.undeliverable_reason(checkout, approval, buyer=None)
     if unapproved in UNAPPROVED:
         reasons.append(_(UNAPPROVED[unapproved]))

@@ -22,14 +22,10 @@ from orders.stores.catalogue.product_import.dates import sale_time_text
 from orders.stores.catalogue.product_import.gift_cards import decide_gift_card
 from orders.stores.catalogue.product_import.imported_sales import ImportedSales
 from orders.stores.catalogue.product_import.layout import clean_shop_url
-from orders.stores.catalogue.product_import.product_file import (
-    FIELDS,
-    ProductFile,
-    Progress,
-    read_products,
-)
+from orders.stores.catalogue.product_import.product_file import ProductFile, Progress, read_products
 from orders.stores.catalogue.product_import.questions import Question, Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
+from orders.stores.catalogue.product_import.row_values import FIELDS
 from orders.stores.catalogue.product_import.spool import SpooledList
 from orders.stores.catalogue.product_import.stored_products import stored_products
 from orders.stores.catalogue.product_import.unlisted import resolve_unlisted
