@@ -14,7 +14,7 @@ from tests.orders.reconciliation.test_stores import reconcile
 from tests.orders.stores.test_following import buy, shop, sync  # noqa: F401
 from tests.support.shops.stores import stop_calling
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
@@ -25,14 +25,18 @@ def row(shop):  # noqa: F811
     return row
 
 
-def count_syncs():
+def count_syncs(row):
     migration = import_module("orders.migrations.0245_missed_syncs")
     migration.wake(None, SimpleNamespace(connection=connection))
-    return sync_due()
+    # It also wakes the held orders of other tests.
+    StoreOrder.objects.filter(state__in=["synced", "differs"]).exclude(pk=row.pk).update(
+        due_at=None
+    )
+    return sync_due(row.store.merchant_id)
 
 
 def test_an_order_without_a_reason_for_a_hold_is_left_alone(row):
-    assert count_syncs() == 0
+    assert count_syncs(row) == 0
 
 
 @pytest.mark.parametrize(
@@ -50,7 +54,7 @@ def test_a_held_order_is_synced_unless_it_is_old(woo, row, reason):
 
     for days, syncs in ((200, 0), (40, 1)):
         rows.update(created_at=Now() - timedelta(days=days))
-        assert count_syncs() == syncs
+        assert count_syncs(row) == syncs
 
     assert woo.order(row.stored_id)["status"] == "on-hold"
 
@@ -62,8 +66,8 @@ def test_a_cancelled_order_is_synced_once_unless_its_finding_is_closed(acme, woo
     findings = Finding.objects.filter(subject=row.pk)
 
     assert findings.update(closed_at=Now(), closed_by="staff", closed_because="Paid in cash")
-    assert count_syncs() == 0
+    assert count_syncs(row) == 0
     findings.update(closed_at=None, closed_by="", closed_because="")
-    assert [count_syncs(), count_syncs()] == [1, 0]
+    assert [count_syncs(row), count_syncs(row)] == [1, 0]
 
     assert row.order.refund_requests.get().amount == row.order.amount_total
