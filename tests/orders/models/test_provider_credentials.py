@@ -9,7 +9,7 @@ from orders.handlers.registry import configured_handlers, handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, Operation, ProviderCredential
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def stored(shop):
