@@ -21,11 +21,13 @@ from django.db.models import (
     OuterRef,
     Q,
     QuerySet,
+    Subquery,
     TextField,
     Value,
 )
+from django.db.models.lookups import IsNull
 
-from orders.base.inline import Inline, exists_per_row
+from orders.base.inline import Inline
 from orders.core.mode_filters import MODES
 from orders.core.paging import position_of, rows_after
 from orders.core.purchase_status.flags import StatusFlag
@@ -219,12 +221,8 @@ def count_purchases(filters: PurchaseFilters, *, limit: int) -> Count:
 
 
 def _count(queries: list[QuerySet[Any]], *, limit: int) -> Count:
-    number = 0
-    for rows in queries:
-        number += rows.order_by()[: limit + 1 - number].count()
-        if number > limit:
-            break
-    return _capped(number, limit)
+    """Count as the first page does. Without an order, PostgreSQL may scan the whole table."""
+    return _capped(len(_first_keys(queries, NEWEST_FIRST, limit=limit + 1, after=())), limit)
 
 
 def _capped(number: int, limit: int) -> Count:
@@ -391,7 +389,9 @@ def _is_shown_in(flag: StatusFlag) -> Q:
     """Return the condition that a charge's checkout is shown in a state."""
     checkout = CheckoutSession.objects.filter(checkout_has_state(flag), pk=OuterRef("checkout"))
     merchants = Q(merchant__in=restoring_merchants()) if flag == StatusFlag.RESTORING else Q()
-    return merchants & exists_per_row(checkout)
+    # PostgreSQL expects half of the rows to pass `exists_per_row`, but nearly all to pass this. If
+    # it expected too few to fill a page, it would read and sort every declined charge.
+    return merchants & Q(IsNull(Subquery(checkout.order_by().values("pk")[:1]), False))
 
 
 def _of_kind(
