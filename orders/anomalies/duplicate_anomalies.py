@@ -13,17 +13,12 @@ from django.db.models.functions import Cast
 
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, LOOKBACK, Anomaly, Page
 from orders.anomalies.findings import checked_until, without_intended
-from orders.anomalies.likely_duplicates import (
-    buyer_name,
-    known_repeats,
-    repeated_purchases,
-    with_earlier_match,
-)
-from orders.anomalies.matching_orders import repeats_after, repeats_within
+from orders.anomalies.likely_duplicates import buyer_name, known_repeats
+from orders.anomalies.matching_orders import Earlier, Matches, find
 from orders.currencies import format_amount
 from orders.models import Finding, Order
 from orders.models.compiled import rows_of, time_parameter
-from orders.search.merchant_scope import Merchants
+from orders.search.merchant_scope import Merchants, is_among
 
 
 def likely_duplicates(page: Page) -> list[Anomaly]:
@@ -31,15 +26,15 @@ def likely_duplicates(page: Page) -> list[Anomaly]:
     since = page.now - LOOKBACK
     checked = checked_until(page, LIKELY_DUPLICATE)
     if checked is None:
-        return _repeats(page, repeated_purchases(since=since, merchant_id=page.merchant_id))
+        return _repeats(page, _weeks_repeats(page))
     if page.before is None:
         merchants = None if page.merchant_id is None else [page.merchant_id]
         known = rows_of(_first_known, merchants, page.limit, since=since)
     else:
         known = list(_known(page, since))
     anomalies = {anomaly.subject: anomaly for anomaly in starmap(_from_finding, known)}
-    repeats = repeats_after(since=checked, merchant_id=page.merchant_id)
-    latest = _repeats(page, with_earlier_match(repeats)) if repeats else []
+    recent = Matches(since=checked, merchant_id=page.merchant_id)
+    latest = _repeats(page, find(recent, Matches.repeats))
     return list({**anomalies, **{anomaly.subject: anomaly for anomaly in latest}}.values())
 
 
@@ -72,17 +67,21 @@ def _from_finding(subject: str, merchant_id: str, at: datetime, detail: str, tex
 
 def all_likely_duplicates(*, now: datetime, size: int) -> Iterator[list[Anomaly]]:
     """Match the last week's orders once, and yield open and closed duplicates in batches."""
-    repeats = list(repeats_within(since=now - LOOKBACK, merchant_id=None).items())
     page = Page(merchant_id=None, now=now, before=None, limit=size)
+    repeats = list(_weeks_repeats(page).items())
     for start in range(0, len(repeats), size):
-        yield without_intended(
-            _repeats(page, with_earlier_match(dict(repeats[start : start + size])))
-        )
+        yield without_intended(_repeats(page, dict(repeats[start : start + size])))
 
 
-def _repeats(page: Page, rows: QuerySet[Order]) -> list[Anomaly]:
-    # The rows are annotated with the earlier order, which the model does not declare.
-    orders: list[Any] = page.of(rows, kind=LIKELY_DUPLICATE, time="created_at")
+def _weeks_repeats(page: Page) -> dict[str, Earlier]:
+    since = page.now - LOOKBACK
+    return Matches(since=since, merchant_id=page.merchant_id, whole_day=True).repeats()
+
+
+def _repeats(page: Page, earlier: dict[str, Earlier]) -> list[Anomaly]:
+    if not earlier:
+        return []
+    rows = Order.objects.filter(is_among("id", earlier)).defer("search")
     return [
         Anomaly(
             id=f"{LIKELY_DUPLICATE}:{order.id}",
@@ -95,8 +94,8 @@ def _repeats(page: Page, rows: QuerySet[Order]) -> list[Anomaly]:
                 f" {format_amount(order.amount_total, order.currency)} less than 24 hours earlier,"
                 " under another idempotency key."
             ),
-            order_ids=[order.before_id, order.id],
-            checkout_ids=[order.before_checkout_id, order.checkout_id],
+            order_ids=[earlier[order.id].order_id, order.id],
+            checkout_ids=[earlier[order.id].checkout_id, order.checkout_id],
         )
-        for order in orders
+        for order in page.of(rows, kind=LIKELY_DUPLICATE, time="created_at")
     ]

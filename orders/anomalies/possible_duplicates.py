@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from functools import reduce
-from operator import or_
 from typing import Any
 
 from django.db.models import Exists, F, JSONField, OuterRef, Q, Value
@@ -72,7 +70,7 @@ def _has_buyer_of(order: Order, identity: Identity) -> Q:
         address=_json(order.shipping_address or {}),
         payment_method=PaymentMethod(Value(order.id)),
     )
-    return reduce(or_, same_buyer(identity, known))
+    return same_buyer(identity, known)
 
 
 def _json(value: dict[str, Any]) -> Value:

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import reduce
-from operator import and_, or_
+from operator import or_
 from typing import Any, NamedTuple
 
 from django.db.models import BooleanField, Field, Func, Q, TextField
@@ -90,29 +90,16 @@ class Identity:
         )
 
     @property
-    def indexed(self) -> tuple[Func, Func, Func]:
-        """The keys by which orders are indexed. Every match has one of them in common."""
-        return self.email, self.phone, self.name
-
-    @property
     def street_beside_name(self) -> Func:
         """The street, unless it is the fallback for a missing name."""
         return NullIf(self.street, self.name)
 
 
-def same_buyer(one: Identity, other: Identity) -> tuple[Q, Q, Q]:
-    """Return one condition for each indexed key; any of them is enough."""
+def same_buyer(one: Identity, other: Identity) -> Q:
+    """Return the condition that any of the rules holds."""
 
-    def equal(name: str) -> Q:
-        return Q(Exact(getattr(one, name), getattr(other, name)))
+    def holds(rule: Rule) -> Q:
+        equal = Q(*(Exact(getattr(one, name), getattr(other, name)) for name in rule.details))
+        return equal if rule.allows_other_email else equal & ~Q(_Differ(one.email, other.email))
 
-    def other_conditions(rule: Rule) -> Q:
-        emails = Q() if rule.allows_other_email else ~Q(_Differ(one.email, other.email))
-        return reduce(and_, map(equal, rule.details[1:]), emails)
-
-    email, phone, name = (
-        equal(key)
-        & reduce(or_, [other_conditions(rule) for rule in RULES if rule.details[0] == key])
-        for key in INDEXED_KEYS
-    )
-    return email, phone, name
+    return reduce(or_, map(holds, RULES))

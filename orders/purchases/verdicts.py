@@ -211,9 +211,9 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
             sentence="Sarvex cannot tell whether the customer also placed another order: this"
             " order's customer details are missing or were erased.",
         )
+    matches, may_have_more = similar_orders(order)
     # An earlier order of the same checkout was released before it could be paid again.
-    matches = similar_orders(order).exclude(checkout=order.checkout_id)
-    candidates = list(matches.select_related("checkout"))
+    candidates = list(matches.exclude(checkout=order.checkout_id).select_related("checkout"))
     separate = separate_purchases(order, [other.id for other in candidates])
     similar = [other for other in candidates if other.id not in separate][:MAX_ROWS]
     similar += [other for other in same_number if other not in similar]
@@ -231,12 +231,8 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
             f" {pending_message(waiting[0].waiting_for)}."
         )
         return BuyerVerdict(verdict=IN_PROGRESS, sentence=sentence, similar=similar)
-    if not similar and (erased := similar_erased_order(order)):
-        sentence = (
-            f"Sarvex cannot tell whether {buyer} also placed {order_names([erased])}: it has the"
-            f" same items for {money} within 24 hours, but its customer details were erased."
-        )
-        return BuyerVerdict(verdict=INCONCLUSIVE, sentence=sentence)
+    if not paid and (reason := _why_inconclusive(order, similar, may_have_more)):
+        return BuyerVerdict(verdict=INCONCLUSIVE, sentence=reason, similar=similar)
     if not similar and candidates:
         sentence = f"The matching {order_names(candidates[:1])} counts as a separate purchase."
         return BuyerVerdict(
@@ -273,3 +269,19 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
         is_reversed=True,
         similar=similar,
     )
+
+
+def _why_inconclusive(order: Order, similar: list[Order], may_have_more: bool) -> str:
+    """Explain why finding no duplicate proves nothing, or return ""."""
+    money, buyer = format_amount(order.amount_total, order.currency), buyer_name(order)
+    if may_have_more:
+        return (
+            f"Sarvex cannot tell whether {buyer} placed this order twice: too many of their orders"
+            f" have the same items for {money} within 24 hours to compare them all."
+        )
+    if not similar and (erased := similar_erased_order(order)):
+        return (
+            f"Sarvex cannot tell whether {buyer} also placed {order_names([erased])}: it has the"
+            f" same items for {money} within 24 hours, but its customer details were erased."
+        )
+    return ""

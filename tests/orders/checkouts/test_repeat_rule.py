@@ -7,7 +7,7 @@ import pytest
 from django.db import connection
 from django.utils import timezone
 
-from orders.anomalies import likely_duplicates, matching_orders
+from orders.anomalies import matching_orders
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.current_holds import current_holds, holds_of
 from orders.api.protocols import caches
@@ -318,7 +318,6 @@ class TestWhereRepeatsAreAllowed:
         assert [hold.code for hold in holds_of(order)] == ["likely_duplicate"]
 
     def test_gifts_are_held_only_if_their_address_repeats(self, acme, monkeypatch):
-        monkeypatch.setattr(likely_duplicates, "MAX_MATCHES", 1)
         monkeypatch.setattr(matching_orders, "MAX_NEIGHBOURS", 1)
 
         def send(number):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 import pytest
@@ -14,7 +14,8 @@ from django.utils import timezone
 from orders.anomalies import matching_orders, watch_anomalies
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
-from orders.anomalies.likely_duplicates import recent_repeats, unresolved_duplicates
+from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.anomalies.matching_orders import Matches, find
 from orders.base.inline import page_query_plan
 from orders.checkouts.repeats import AGENT, Repeat, find_repeat
 from orders.models import CheckoutSession, Finding, Operation, Order
@@ -70,6 +71,11 @@ def newest_first(shop: Shop) -> list[Order]:
     return list(Order.objects.filter(merchant=shop.id).order_by("-created_at"))
 
 
+def recent_repeats(shop: Shop, since: datetime) -> dict[str, str]:
+    repeats = find(Matches(since=since, merchant_id=shop.id), Matches.repeats)
+    return {order_id: earlier.order_id for order_id, earlier in repeats.items()}
+
+
 def with_rows_read(run_query: Callable[[], Any]) -> tuple[Any, int]:
     """Return the result, and how many orders and operations PostgreSQL fetched for it."""
     fetched = (
@@ -94,15 +100,24 @@ def test_each_order_is_read_a_few_times(acme: Shop, carts: int) -> None:
     weekly, read_weekly = with_rows_read(
         lambda: anomalies(acme.id, now=now, kinds=(LIKELY_DUPLICATE,), limit=ORDERS, rescan=True)
     )
-    recent, read_recent = with_rows_read(
-        lambda: list(recent_repeats(since=now - timedelta(hours=1), merchant_id=acme.id))
-    )
+    recent, read_recent = with_rows_read(lambda: recent_repeats(acme, now - timedelta(hours=1)))
     duplicates, read_duplicates = with_rows_read(lambda: unresolved_duplicates(orders))
 
     assert [tuple(anomaly.order_ids) for anomaly in weekly] == pairs
-    assert {(order.before_id, order.id) for order in recent} == set(pairs)
+    assert recent == {second: first for first, second in pairs}
     assert set(duplicates) == {order_id for pair in pairs for order_id in pair}
     assert max(read_weekly, read_recent, read_duplicates) < 20 * ORDERS
+
+
+def test_one_hold_reads_only_the_nearest_of_many_duplicates(acme: Shop, monkeypatch) -> None:
+    monkeypatch.setattr(matching_orders, "MAX_NEIGHBOURS", 2)
+    create_orders(acme, ORDERS, carts=1)
+    order = newest_first(acme)[ORDERS // 2]
+
+    duplicates, read = with_rows_read(lambda: unresolved_duplicates([order]))
+
+    assert len(duplicates[order.id]) == 4
+    assert read < ORDERS / 2
 
 
 def test_the_watcher_records_every_batch_and_the_tab_stops_counting(acme, monkeypatch):
@@ -116,19 +131,19 @@ def test_the_watcher_records_every_batch_and_the_tab_stops_counting(acme, monkey
     assert {finding.subject for finding in findings} == {o.id for o in newest_first(acme)[:-1]}
     with page_query_plan():
         tabs = purchase_tabs.tabs_of(PurchaseFilters(merchants=[acme.id]))
-    assert [tab.count.brief for tab in tabs if tab.words == "Likely duplicates"] == ["5+"]
+    assert [tab.count.brief for tab in tabs if tab.label == "Likely duplicates"] == ["5+"]
 
 
 @pytest.mark.parametrize(("carts", "repeats"), [(1, 6), (5, 6), (400, 0)])
 def test_many_new_orders_are_matched_with_the_whole_day(acme, monkeypatch, carts, repeats):
-    monkeypatch.setattr(matching_orders, "BUSY_THRESHOLD", 2)
+    monkeypatch.setattr(matching_orders, "MAX_NEIGHBOURS", 2)
     create_orders(acme, 20, carts=carts, interval="4 minutes")
     orders = newest_first(acme)
 
-    recent = recent_repeats(since=orders[6].created_at, merchant_id=acme.id)
+    recent = recent_repeats(acme, orders[6].created_at)
 
     expected = {orders[n].id: orders[n + carts].id for n in range(repeats)}
-    assert {order.id: order.before_id for order in recent} == expected
+    assert recent == expected
 
 
 def test_a_shared_phone_matches_only_an_order_without_another_email(acme: Shop) -> None:

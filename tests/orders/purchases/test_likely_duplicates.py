@@ -11,7 +11,8 @@ from django.utils import timezone
 
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.confirm_repeat import confirm_repeat
-from orders.anomalies.likely_duplicates import recent_repeats, unresolved_duplicates
+from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.anomalies.matching_orders import Matches, find
 from orders.models import Order
 from orders.purchases.charged_twice import DoubleChargeResult, was_charged_twice
 from orders.purchases.purchases import purchases_of
@@ -78,7 +79,7 @@ def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
     with CaptureQueriesContext(connection) as queries:
         duplicates = unresolved_duplicates(order for pair in pairs.values() for order in pair)
     listed = [anomaly.order_ids for anomaly in anomalies(acme.id, now=timezone.now())]
-    recent = list(recent_repeats(since=start).filter(merchant=acme.id))
+    recent = find(Matches(since=start), Matches.repeats)
 
     assert len(queries) == 4
     for name, (first, second) in pairs.items():
@@ -86,7 +87,7 @@ def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
             duplicates.get(first.id) == [second],
             duplicates.get(second.id) == [first],
             [first.id, second.id] in listed,
-            second in recent,
+            second.id in recent,
             double_charge_check(first).sentence.startswith("Possibly"),
         ]
         assert views == [name in SAME] * len(views), name
