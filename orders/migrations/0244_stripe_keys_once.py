@@ -18,6 +18,7 @@ ALTER TABLE orders_merchant
 DROP TRIGGER new_stripe_keys_are_copied ON orders_merchant;
 DROP TRIGGER changed_stripe_keys_are_copied ON orders_merchant;
 DROP TRIGGER stripe_keys_are_copied_back ON orders_providercredential;
+-- squawk-ignore ban-drop-function
 DROP FUNCTION copy_stripe_keys_to_row, copy_stripe_keys_to_merchant;
 UPDATE orders_merchant SET stripe_secret_key_sealed = '', stripe_webhook_secret_sealed = ''
 WHERE stripe_secret_key_sealed <> '' OR stripe_webhook_secret_sealed <> '';
