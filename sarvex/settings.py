@@ -27,6 +27,7 @@ from sarvex.installation import IMPORT_ROOT, RESOURCES
 from sarvex.metrics.files import store_metrics_in
 
 BASE_DIR = IMPORT_ROOT
+RELEASE = __version__
 
 variables.load_file()
 

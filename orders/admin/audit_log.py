@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from django import forms
 from django.db.models import Q, QuerySet
 from django.http import HttpRequest
 
-from audit.admin import AuditLogFilters as AuditFilters
 from audit.models import MutationAttempt
 from audit.queries import attempts
 from idempotency.models import IdempotencyRecord
@@ -37,16 +37,27 @@ ACTIONS = {
 }
 
 
-class AuditLogFilters(AuditFilters, Filters):
-    """The audit app's filters on a back-office list. The key may be the key as sent."""
+class AuditLogFilters(Filters):
+    """The idempotency key may be the stored one, or the key as it was sent."""
 
-    def with_key(self, key: str) -> Q:
-        uses = uses_of(key, merchants=self.merchant_ids)
-        stored = Q(
-            merchant_id__in={use.merchant for use in uses},
-            idempotency_key__in={use.key for use in uses},
-        )
-        return super().with_key(key) | stored
+    merchant = forms.CharField(label="Merchant", required=False, max_length=64)
+    order_id = forms.CharField(label="Order ID", required=False, max_length=64)
+    idempotency_key = forms.CharField(label="Idempotency key", required=False, max_length=255)
+    request_id = forms.CharField(label="Request ID", required=False, max_length=128)
+    mutation_type = forms.CharField(label="Action code", required=False, max_length=40)
+    actor = forms.CharField(label="Actor", required=False, max_length=255)
+
+    def condition(self, name: str, value: Any) -> Q:
+        condition = Q(("merchant_id" if name == "merchant" else name, value))
+        if name == "idempotency_key":
+            uses = uses_of(value, merchants=self.merchant_ids)
+            condition |= Q(
+                merchant_id__in={use.merchant for use in uses},
+                idempotency_key__in={use.key for use in uses},
+            )
+        # Repeat the condition of the partial indexes, so that the planner uses them.
+        has_partial_index = name in ("idempotency_key", "order_id", "request_id")
+        return ~Q((name, "")) & condition if has_partial_index else condition
 
 
 def action_name(mutation_type: str) -> str:

@@ -11,19 +11,16 @@ from typing import Any
 
 from django.conf import settings
 from django.http import Http404, HttpRequest, HttpResponse
-from django.shortcuts import redirect
 from django.urls import reverse
 from django.views.decorators.http import require_safe
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 
 from orders.admin.lists import admin_page
-from orders.admin.moved_pages import MOVED
 from orders.admin.site import BackOffice
 
 DOCS = settings.DOCS_DIR
 RUNBOOK = "runbook.md"
-DECISIONS = "decisions/README.md"
 MARKDOWN = MarkdownIt("commonmark", {"html": False}).enable("table")
 # Wide tables scroll on small screens. `tabindex` lets keyboard users scroll them too.
 TABLE_WRAPPER = '<div class="scroll" tabindex="0" role="region" aria-label="Table {}">'
@@ -66,7 +63,7 @@ def document_page(site: BackOffice) -> Any:
     @require_safe
     def document(request: HttpRequest, name: str) -> HttpResponse:
         if name not in _names():
-            return redirect("admin:document", _successor(name))
+            raise Http404("no such document")
         if not name.endswith(".md"):
             content_type = guess_type(name)[0] or "text/plain; charset=utf-8"
             return HttpResponse((DOCS / name).read_bytes(), content_type=content_type)
@@ -75,20 +72,6 @@ def document_page(site: BackOffice) -> Any:
         return admin_page(site, request, "admin/document.html", context)
 
     return document
-
-
-def _successor(name: str) -> str:
-    """Return the page that replaces a removed one, or raise `Http404`.
-
-    A renamed decision is found by its number. A removed one leads to the index.
-    """
-    if name in MOVED:
-        return MOVED[name]
-    if name.rstrip("/") == "decisions":
-        return DECISIONS
-    if match := re.fullmatch(r"(decisions/\d{4}-)[\w-]+\.md", name):
-        return next((page for page in _names() if page.startswith(match[1])), DECISIONS)
-    raise Http404("no such document")
 
 
 @lru_cache(maxsize=1)

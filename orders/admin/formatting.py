@@ -42,8 +42,7 @@ WARN = {"created", "accepted", "submitting", "open", "unresolved", "waiting", "p
 WARN |= {"authorized", "completing", "partially_refunded", "inquiry"}
 WARN |= {"waiting_for_buyer", "waiting_for_provider"}
 BAD = {"indeterminate", "failed", "parked", "lost", "contradicted", "refused", "disputed"}
-DIFFERS = "differs at the provider"
-BAD |= {"disabled", "failing", DIFFERS}
+BAD |= {"disabled", "failing"}
 
 
 def money(amount: int | None, currency: str) -> SafeString | str:
@@ -93,13 +92,6 @@ def outcome_badge(entry: MutationAttempt) -> SafeString:
     return state_badge(f"waiting_for_{waiting_for}" if is_waiting else entry.local_status)
 
 
-def payment_badge(order: Order) -> SafeString:
-    """Return an order's payment status badge, including disputes."""
-    if order.amount_disputed:
-        return state_badge("disputed")
-    return state_badge(DIFFERS if order.provider_differs else order.payment_status)
-
-
 def utc_time(at: datetime | None) -> SafeString | str:
     """Return a time in UTC, to the second."""
     if at is None:
@@ -130,14 +122,6 @@ def actor_of(actor: str) -> SafeString | str:
     """Return the raw actor, prefixed with a display name if it is only an id."""
     name = buyer_side_name(actor)
     return format_html("{} {}", name, code(actor)) if name else actor
-
-
-def wrappable(text: str | None) -> SafeString | str:
-    """Format a name or email address so that it can wrap after the @."""
-    if not text:
-        return EMPTY_VALUE
-    mailbox, at, host = text.partition("@")
-    return format_html('<span class="long">{}{}<wbr>{}</span>', mailbox, at, host)
 
 
 def as_json(value: Any) -> SafeString:

@@ -20,9 +20,8 @@ from django.core.exceptions import PermissionDenied
 from django.core.validators import MaxValueValidator, MinValueValidator
 from django.db.models import Field, ForeignKey, JSONField, Model, Q, QuerySet
 from django.http import Http404, HttpRequest, HttpResponse, HttpResponseNotAllowed
-from django.shortcuts import redirect
 from django.template.response import TemplateResponse
-from django.urls import NoReverseMatch, URLPattern, path, reverse
+from django.urls import URLPattern, path, reverse
 from django.utils.html import format_html
 from django.utils.text import capfirst
 
@@ -305,19 +304,8 @@ def _format_field(field: Field[Any, Any], value: Any) -> Any:
 class BasePurchaseAdmin(ReadOnlyModelAdmin):
     """A list whose rows link to the shared purchase page."""
 
-    def change_view(
-        self,
-        request: HttpRequest,
-        object_id: str,
-        form_url: str = "",
-        extra_context: dict[str, Any] | None = None,
-    ) -> HttpResponse:
-        """Redirect to the purchase page, even if the order was never created."""
-        if not self.has_view_permission(request):
-            raise PermissionDenied
-        if request.method not in {"GET", "HEAD"}:
-            return HttpResponseNotAllowed(["GET", "HEAD"])
-        try:
-            return redirect("admin:purchase", purchase_id=object_id)
-        except NoReverseMatch as error:
-            raise Http404 from error
+    def get_urls(self) -> list[URLPattern]:
+        return [path("", self.admin_site.admin_view(self.changelist_view), name=self.list_name)]
+
+    def detail_url(self, row: Any) -> str:
+        return reverse("admin:purchase", args=[row.pk])

@@ -15,9 +15,10 @@ from orders.admin.formatting import filter_link, utc_time
 from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, choice_field, merchant_field
 from orders.admin.merchant_actions import MEMBER_ACTIONS, MERCHANT_ACTIONS, limits_of
 from orders.admin.onboarding import invitations_context, onboarding_paths
-from orders.admin.provider_action import PERMISSION, SetProviderView
+from orders.admin.provider_action import SetProviderView
 from orders.merchants.providers import modes_of, providers_of
 from orders.models import ApiKey, Member, Merchant
+from orders.ui.forms.credentials_action import PERMISSION
 
 
 class MerchantFilters(Filters):

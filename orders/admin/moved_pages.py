@@ -1,4 +1,4 @@
-"""Redirects for the manual's old page paths. `docs/conf.py` also reads them, without Django."""
+"""Redirects for the manual's old page paths. `docs/conf.py` reads them, without Django."""
 
 from __future__ import annotations
 

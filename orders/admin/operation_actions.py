@@ -13,12 +13,7 @@ from orders.models import Operation
 from orders.payments.cancel_operation import cancel_operation
 from orders.ui.forms.end_authentication_action import EndAuthentication
 from orders.ui.forms.operation_form import OperationForm
-from orders.ui.forms.resolve_actions import CONSEQUENCES as CONSEQUENCES
-from orders.ui.forms.resolve_actions import OUTCOME_LABELS as OUTCOME_LABELS
-from orders.ui.forms.resolve_actions import OUTCOME_TEXTS as OUTCOME_TEXTS
-from orders.ui.forms.resolve_actions import WRITE_OUTCOME_TEXTS as WRITE_OUTCOME_TEXTS
 from orders.ui.forms.resolve_actions import CheckStatus, Resolve
-from orders.ui.forms.resolve_actions import ResolveForm as ResolveForm
 
 
 class OperationAction(RowAction[Operation], OperationForm):

@@ -1,28 +1,18 @@
-"""Legacy order URLs, which redirect to the shared purchase pages."""
+"""The staff's downloads of orders. The orders themselves are on the shared purchase pages."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from datetime import timedelta
-from typing import Any
-
 from django import forms
-from django.core.exceptions import PermissionDenied
 from django.db.models import QuerySet
-from django.http import HttpRequest, HttpResponse, HttpResponseNotAllowed, HttpResponseRedirect
-from django.shortcuts import redirect
-from django.urls import URLPattern, path, reverse
+from django.urls import URLPattern, path
 
 from orders.admin.evidence import evidence_view
 from orders.admin.formatting import day_before, midnight
-from orders.admin.lists import BasePurchaseAdmin, Filters, choice_field, day_field, merchant_field
+from orders.admin.lists import Filters, ReadOnlyModelAdmin, choice_field, day_field, merchant_field
 from orders.core.mode_filters import MODES
 from orders.models import Order
 from orders.search.order_lists import filtered_orders
 from orders.search.unindexed import is_index_behind
-from orders.ui.forms.available_actions import ORDER_ACTIONS
-
-RENAMED_FILTERS = {"payment_status": "payment", "created_after": "since", "text": "q"}
 
 
 class OrderFilters(Filters):
@@ -53,50 +43,14 @@ class OrderFilters(Filters):
     def is_search_incomplete(self) -> bool:
         return bool(self.cleaned_data["text"]) and is_index_behind(self.merchant_ids)
 
-    def purchase_query(self) -> dict[str, str]:
-        """Return the same filters under the names that the list of purchases uses."""
-        query = {RENAMED_FILTERS.get(name, name): text for name, text in self.data.items()}
-        if text := query.pop("created_before", ""):
-            day = None if self.has_error("created_before") else self.cleaned_data["created_before"]
-            query["until"] = f"{day - timedelta(days=1)}" if day else text
-        return query
 
-
-class OrderAdmin(BasePurchaseAdmin):
+class OrderAdmin(ReadOnlyModelAdmin):
     """Orders, which are shown in the shared purchase list."""
 
     filters = OrderFilters
     related_fields = ("merchant",)
+    list_name = "purchases"
 
-    def changelist_view(
-        self, request: HttpRequest, extra_context: dict[str, Any] | None = None
-    ) -> HttpResponse:
-        """Redirect to the purchase list with the same filters."""
-        if not self.has_view_permission(request):
-            raise PermissionDenied("orders.view_order")
-        if request.method not in {"GET", "HEAD"}:
-            return HttpResponseNotAllowed(["GET", "HEAD"])
-        query = OrderFilters(request.GET).purchase_query()
-        return redirect(reverse("admin:purchases", query=query))
-
-    def action_urls(self, name: str) -> list[URLPattern]:
-        """Return the evidence route and the legacy action routes."""
-        view = self.admin_site.admin_view
-        return [
-            *(
-                path(f"<str:object_id>/{action.slug}/", view(_redirect_to_action(action.slug)))
-                for action in ORDER_ACTIONS
-            ),
-            path("<str:object_id>/evidence/", view(evidence_view(self)), name=f"{name}_evidence"),
-        ]
-
-
-def _redirect_to_action(url_name: str) -> Callable[..., HttpResponse]:
-    """Return a view that redirects an action's legacy URL to its current one."""
-
-    def view(request: HttpRequest, object_id: str) -> HttpResponse:
-        url = reverse(f"admin:{url_name}", kwargs={"order_id": object_id})
-        query = request.GET.urlencode()
-        return HttpResponseRedirect(f"{url}?{query}" if query else url, preserve_request=True)
-
-    return view
+    def get_urls(self) -> list[URLPattern]:
+        view = self.admin_site.admin_view(evidence_view(self))
+        return [path("<str:object_id>/evidence/", view, name="orders_order_evidence")]

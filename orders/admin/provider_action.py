@@ -14,7 +14,6 @@ from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.staff import viewer_of
 from orders.models import Merchant
 from orders.ui.forms.actions import serve
-from orders.ui.forms.credentials_action import PERMISSION as PERMISSION
 from orders.ui.forms.credentials_action import CredentialsAction
 
 

@@ -22,7 +22,6 @@ from orders.admin.operations import OperationAdmin
 from orders.admin.orders import OrderAdmin
 from orders.admin.orphans import OrphanChargeAdmin
 from orders.admin.providers import ExternalMovementAdmin, ProviderEventAdmin
-from orders.admin.redirects import charged_twice, search
 from orders.admin.requests import RefundRequestAdmin
 from orders.admin.site import BackOffice
 from orders.admin.stores import StoreAdmin, StoreOrderAdmin
@@ -83,13 +82,6 @@ def build_site() -> BackOffice:
     site.add_page("anomalies/", "anomalies", anomalies_page(site))
     site.add_page("docs/<path:name>", "document", document_page(site))
     site.add_page("account/", "account", account_page(site))
-    site.add_page("search/", "former-search", search)
-    for opts in (Order._meta, CheckoutSession._meta, IdempotencyRecord._meta):
-        site.add_page(
-            f"{opts.app_label}/{opts.model_name}/<str:object_id>/charged-twice/",
-            f"{opts.db_table}_verdict",
-            charged_twice(site.get_model_admin(opts.model)),
-        )
     for name, model, rows in EXPORTS:
         model_admin = site.get_model_admin(model)
         assert isinstance(model_admin, ReadOnlyModelAdmin), "only read-only lists can be exported"

@@ -81,9 +81,6 @@ def basket_lines(checkout: CheckoutSession, order: Order | None = None) -> dict[
     }
 
 
-item_name = line_name  # the released name
-
-
 def _card_of(order: Order) -> str:
     """Describe the payment method, such as `Visa ending in 4242`; "" if not known."""
     name = local_method_name(payment_method(order))

@@ -17,8 +17,6 @@ from orders.errors import NotFound
 from orders.models import ApiKey, Member
 from orders.pages import errors
 from orders.pages.rendering import layout_context, page
-from orders.pages.roles import BASE_PERMISSIONS as BASE_PERMISSIONS
-from orders.pages.roles import MANAGERS as MANAGERS
 from orders.pages.roles import PERMISSIONS
 from orders.ui.sign_in import second_factor
 from orders.ui.snapshots import from_one_snapshot

@@ -15,7 +15,6 @@ from orders.pages import (
     password_reset,
     payment_links,
     public_keys,
-    redirects,
     settings,
     team,
     webhook_actions,
@@ -36,7 +35,6 @@ from orders.pages.sign_in import SetUpSecondFactor, SignIn, SignOut, VerifyCode
 from orders.pages.store.urls import STORE
 from orders.ui.email import own_email
 from orders.ui.forms.actions import Action, ActionView, Row
-from orders.ui.forms.claims import FORM_TOKEN_REGEX
 from orders.ui.forms.webhook_actions import Delete, RedeliverSince
 from orders.ui.spending.approvals import approval_page
 from orders.ui.urls import shared_paths
@@ -57,16 +55,6 @@ class WebhookDeliveryId(StringConverter):
     regex = "wd_[0-9a-f]{32}"
 
 
-class ActionName(StringConverter):
-    regex = "refund|capture|void|confirm|ship"
-
-
-class FormToken(StringConverter):
-    regex = FORM_TOKEN_REGEX
-
-
-register_converter(ActionName, "verb")
-register_converter(FormToken, "intent")
 register_converter(KeyPrefix, "key-prefix")
 register_converter(WebhookEndpointId, "endpoint-id")
 register_converter(WebhookDeliveryId, "delivery-id")
@@ -168,9 +156,4 @@ urlpatterns = [
     path("settings/password", settings.password, name="password"),
     path("settings/email", for_viewers(own_email), name="email"),
     path("<order-id:order_id>/evidence", evidence, name="evidence"),
-    path(
-        "<order-id:order_id>/<verb:verb>/<intent:intent>",
-        for_viewers(redirects.confirmation),
-        name="decide",
-    ),
 ]

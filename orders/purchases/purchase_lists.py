@@ -215,11 +215,6 @@ def _among_checkouts(_merchants: None) -> QuerySet[Any, Any]:
     return first.union(*others, all=True)
 
 
-def count_purchases(filters: PurchaseFilters, *, limit: int) -> Count:
-    """Count the purchases that meet the filters, up to a bound."""
-    return _count(purchase_queries(filters), limit=limit)
-
-
 def _count(queries: list[QuerySet[Any]], *, limit: int) -> Count:
     """Count as the first page does. Without an order, PostgreSQL may scan the whole table."""
     return _capped(len(_first_keys(queries, NEWEST_FIRST, limit=limit + 1, after=())), limit)

@@ -20,8 +20,6 @@ BEING_REFUNDED = "being_refunded"
 _HAS_MONEY_LEFT = Q(amount_captured=0) | Q(
     amount_captured__gt=F("amount_refunded") + F("amount_refund_pending")
 )
-# Counting stops here, so that its cost does not grow with the table.
-MAX_COUNT = 1_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,9 +98,3 @@ def shown_with_payment(payment: str) -> Q:
     if payment == DISPUTED:
         return Q(amount_disputed__gt=Inline(0))
     return Q(payment_status=Inline(payment), amount_disputed=0)
-
-
-def capped_count(rows: QuerySet[Order], *, limit: int = MAX_COUNT) -> Count:
-    """Count rows up to `limit`, which bounds the cost on large tables."""
-    number = rows.order_by()[: limit + 1].count()
-    return Count(min(number, limit), number <= limit)

@@ -22,12 +22,9 @@ from orders.search.text_matches import (
     SCAN_THRESHOLD,
     Scope,
     Selection,
-    matching,
     purchase_matches,
 )
 from orders.search.unindexed import is_index_behind
-
-__all__ = ["SearchResult", "matching", "search"]
 
 MAX_MERCHANTS = 50
 MAX_COUNTED = 1_000  # an exact count reads every matching order

@@ -7,7 +7,10 @@ from decimal import Decimal
 from functools import lru_cache
 
 from django import template
+from django.conf import settings
 from django.template.loader import render_to_string
+from django.utils.html import format_html
+from django.utils.safestring import SafeString
 
 from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
@@ -77,3 +80,9 @@ def percent(value: Decimal) -> str:
 def provider(handler: str) -> str:
     """Return a handler's display name."""
     return label_of(handler)
+
+
+@register.simple_tag
+def release_field() -> SafeString:
+    """Return the hidden field without which `orders.ui.forms.actions` refuses a form as expired."""
+    return format_html('<input type="hidden" name="release" value="{}">', settings.RELEASE)

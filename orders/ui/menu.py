@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,18 +34,14 @@ class MenuGroup:
 
 @dataclass(frozen=True, slots=True)
 class Menu:
-    """The header's links, followed by its groups. Both UIs build theirs with `grouped`.
-
-    `more` and `of` are unused, and kept for code that was written for earlier releases.
-    """
+    """The header's links, followed by its groups."""
 
     items: list[MenuItem]
-    more: list[MenuItem]
-    groups: list[MenuGroup] = field(default_factory=list)
+    groups: list[MenuGroup]
 
     @property
     def dropdowns(self) -> list[MenuGroup]:
-        return [group for group in (*self.groups, MenuGroup("More", self.more)) if group.items]
+        return [group for group in self.groups if group.items]
 
     @classmethod
     def grouped(cls, items: list[MenuItem], groups: Mapping[str, Sequence[str]]) -> Menu:
@@ -55,9 +51,4 @@ class Menu:
             MenuGroup(heading, [ungrouped.pop(label) for label in labels if label in ungrouped])
             for heading, labels in groups.items()
         ]
-        return cls(list(ungrouped.values()), [], dropdowns)
-
-    @classmethod
-    def of(cls, items: list[MenuItem], *, shown: int) -> Menu:
-        """Return a menu whose first items are `shown`."""
-        return cls(items[:shown], items[shown:])
+        return cls(list(ungrouped.values()), dropdowns)

@@ -14,7 +14,6 @@ import pytest
 from django.conf import settings
 from django.utils import timezone
 
-from audit.admin import AuditLogFilters
 from audit.carry_over import carried_spans
 from audit.chain import seal_audit_log
 from audit.evidence import export_entries
@@ -183,13 +182,6 @@ class TestAnIntactLog:
 
         assert [proof["link"] for proof in bundle["lines"]] == [1, 2]
         assert list(problems(bundle)) == []
-
-    def test_can_be_filtered_with_the_old_admin_form(self):
-        load()
-        form = AuditLogFilters({"order_id": "ord_6"})
-
-        assert form.is_valid()
-        assert list(form.filter_queryset(MutationAttempt.objects.all())) == [entry(6)]
 
 
 class TestALogThatBeganWithLinks:

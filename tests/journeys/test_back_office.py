@@ -15,7 +15,7 @@ from tests.journeys.goods import SampleOrder
 from tests.support.shops.shop import Shop, new_key
 from tests.support.shops.users import SignedInUser, staff_of
 
-ORDERS = "/admin/orders/order"
+ORDERS = "/admin/purchases"
 PURCHASES = "/admin/purchases"
 OPERATIONS = "/admin/orders/operation"
 

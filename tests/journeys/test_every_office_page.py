@@ -20,13 +20,13 @@ from tests.support.shops.users import staff_of
 
 # The lists share one template, so only a full run checks all of them.
 LISTS = (
-    "orders/order",
+    "purchases",
     "orders/operation",
     "idempotency/arrival",
     "audit/mutationattempt",
 )
 EVERY_LIST = (
-    "orders/order",
+    "purchases",
     "orders/operation",
     "orders/checkoutsession",
     "orders/refundrequest",
@@ -69,9 +69,9 @@ def page_paths(orders: dict[str, SampleOrder], shop_id: str) -> dict[str, str]:
         "account": "/admin/account/",
         "second-factor": "/admin/second-factor/",
         "password": "/admin/password/",
-        "nothing": "/admin/orders/order/000000000000000000000000/",
+        "nothing": "/admin/purchases/000000000000000000000000/",
         **{
-            f"list-{model.partition('/')[2]}": f"/admin/{model}/?merchant={shop_id}"
+            f"list-{model.rpartition('/')[2]}": f"/admin/{model}/?merchant={shop_id}"
             for model in (EVERY_LIST if proof.IS_FULL else LISTS)
         },
     }

@@ -42,7 +42,7 @@ class TestBackOffice:
 
         buy(acme, buyer={"email": "noor.haddad@example.com"})
         for path in (f"{order.id}/", f"?merchant={acme.id}"):
-            visitor.go(f"/admin/orders/order/{path}")
+            visitor.go(f"/admin/purchases/{path}")
             assert overflowing(visitor) == []
             visitor.examine()
             visitor.show(f"long-{'list' if '?' in path else 'order'}")
@@ -54,7 +54,7 @@ class TestBackOffice:
         order = buy(acme, buyer=buyer, shipping_address=ADDRESS)
         visitor.act_as(staff_of("support"))
 
-        visitor.go(f"/admin/orders/order/{order.id}/")
+        visitor.go(f"/admin/purchases/{order.id}/")
 
         customer = visitor.page.get_by_role("region", name="Customer", exact=True)
         assert "Södra Vägen 12" in customer.inner_text().splitlines()

@@ -15,6 +15,7 @@ import requests
 from django.conf import settings
 from django.http import HttpResponse
 from django.test import Client
+from django.urls import reverse
 
 from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.registry import back_office
@@ -93,7 +94,7 @@ class TestOddText:
 
         for admin in back_office._registry.values():
             assert isinstance(admin, ReadOnlyModelAdmin)
-            path = f"/admin/{admin.opts.app_label}/{admin.opts.model_name}/"
+            path = reverse(f"admin:{admin.list_name}")
             assert without_errors(
                 get_with_odd_values(office, path, [*admin.filters().fields, "after"])
             )
@@ -160,7 +161,7 @@ class TestOddText:
                 f"{merchant}/operations/{odd}",
                 f"{merchant}/idempotency-keys/{odd}",
                 f"/handlers/{odd}/{shared_shop.id}/events",
-                f"/admin/orders/order/{odd}/",
+                f"/admin/purchases/{odd}/",
                 f"/orders/{odd}",
             ):
                 assert client.get(path, **bearer).status_code < 500, path

@@ -39,8 +39,6 @@ class Recording:
     def __init__(self, sarvex, database, environment, *, release, current):
         self.database, self.environment = database, environment
         covered_routes = () if release == RELEASES[-1] else current["routes"]
-        handler = (sarvex.tree / "orders/handlers/stripe").glob("*.py")
-        self.stripe_handler = {module.name: module.read_text("utf-8") for module in handler}
         with redis.from_url(settings.REDIS_URL) as cache:
             cache.flushdb()
         if release.has_counter_features:

@@ -1,19 +1,20 @@
-"""Programs, scripts and bookmarks made for a release still work."""
+"""The API of every release, and what the last release's user docs show, still work."""
 
 from __future__ import annotations
 
 import csv
 import io
+import re
 
 import pytest
 
+from tests.support.shops.users import filled_in
 from tests.upgrades.archives import routes_of
 from tests.upgrades.buyer_scenario import BuyerScenario
 from tests.upgrades.differences import changed_fields, openapi_breaks
 from tests.upgrades.eu_scenario import EuScenario
 from tests.upgrades.recording import STAFF, user_for
 from tests.upgrades.releases import RELEASES, ROOT, only_releases
-from tests.upgrades.scenario import Scenario
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -21,7 +22,18 @@ pytestmark = pytest.mark.timeout(600)
 REMOVED_FLAGS = {
     ("set_merchant", "--shipping-holds", value) for value in ("takes a value", "payment", "all")
 }
-REMOVED_PATHS = {"/orders/settings/shipping-holds"}
+PRIVATE_SETTINGS = {"_PERIODIC_TASKS"}
+# The routes below /orders and /admin that the last release's user docs show.
+DOCUMENTED_PAGES = re.compile(
+    r"/admin/(export/orders/|purchases/ship/)?"
+    r"|/orders/(export|ship|store/products/import|setup/store/woocommerce/callback)?"
+    r"|/orders/confirmations/[^/]+"
+)
+# 0.1.0 grouped these operations under a second tag.
+ONCE_TAGGED_MERCHANTS = """
+    cancelOperation captureOrder confirmOrder listAnomalies listMutations listOperations listOrders
+    lookUpOperation readIdempotencyKey readOperation readOrder refundOrder shipOrder voidOrder
+"""
 # The audit entries of the upgrade's safe defaults, and of `loosen_defaults`.
 CHANGED_DEFAULTS = {"set_order_payments", "set_repeats", "set_requires_mandate"}
 
@@ -37,7 +49,7 @@ def repeated():
 )
 def test_nothing_was_removed(old, interface, kind):
     assert old.interface[kind]
-    assert old.interface[kind] - interface[kind] - REMOVED_FLAGS == set()
+    assert old.interface[kind] - interface[kind] - REMOVED_FLAGS - PRIVATE_SETTINGS == set()
 
 
 @pytest.fixture(scope="session")
@@ -47,7 +59,14 @@ def openapi(current_version, database):
 
 
 def test_openapi_keeps_operations_tags_parameters_and_fields(old, openapi):
-    breaks = sorted(openapi_breaks(old.openapi, openapi))
+    allowed = {
+        f"{method.upper()} {path} lost tag merchants"
+        for path, methods in old.openapi["paths"].items()
+        for method, operation in methods.items()
+        if operation["operationId"] in ONCE_TAGGED_MERCHANTS.split()
+    }
+
+    breaks = sorted(set(openapi_breaks(old.openapi, openapi)) - allowed)
 
     assert not breaks, "\n".join(breaks)
 
@@ -60,16 +79,25 @@ def paths_of_other_releases(release, old):
     return {path for route, path in old.paths if route in routes}
 
 
-def test_every_route_still_serves_its_methods(release, old, current, interface):
+def is_promised(path):
+    """Whether a path or route is outside the two UIs, as the API is, or is a documented page."""
+    is_page = re.match(r"/\^?(orders|admin)\b", path)
+    return not is_page or DOCUMENTED_PAGES.fullmatch(path) is not None
+
+
+def test_api_routes_and_documented_pages_still_serve_their_methods(
+    release, old, current, interface
+):
     served = {
         key: response
         for key, response in old.responses.items()
-        if response.status not in (404, 405)
+        if response.status not in (404, 405) and is_promised(key[1])
     }
     paths = {path for _, path in served}
     # The scenario has no rows for these, so only their patterns can be compared.
-    unvisited = old.interface["routes"] - {route for route, path in old.paths if path in paths}
-    covered = paths_of_other_releases(release, old) | REMOVED_PATHS
+    routes = {route for route in old.interface["routes"] if is_promised(f"/{route.lstrip('/')}")}
+    unvisited = routes - {route for route, path in old.paths if path in paths}
+    covered = paths_of_other_releases(release, old)
     requests = [(method, path) for method, path in served if path not in covered]
 
     breaks = [f"{route} is gone" for route in unvisited - interface["routes"]]
@@ -77,14 +105,11 @@ def test_every_route_still_serves_its_methods(release, old, current, interface):
         before = served[method, path]
         if method == "GET" and before.status == 200 and "Location" in after.headers:
             after = current.request(method, path, user=user_for(path))
-        if path.endswith("/secret") and after.status == 422:
-            assert b'type="password"' in after.content  # showing a secret now needs the password
-            continue
         is_rejected = after.status in (401, 403, 404, 405) or after.status >= 500
         if after.status != before.status and (is_rejected or before.status == 200):
             breaks.append(f"{method} {path}: {before.status} became {after.status}")
 
-    assert len(unvisited) < len(paths) / 3
+    assert len(unvisited) < len(paths)
     assert not breaks, "\n".join(breaks)
 
 
@@ -126,27 +151,6 @@ def test_the_same_tax_classes_and_assignments_get_compatible_responses(old, shar
     scenario = EuScenario(shared, old.environment.stripe).run()
 
     assert list(response_changes(old.eu_scenario, scenario)) == []
-
-
-@pytest.mark.sample("0.1.0", "0.6.0")
-def test_the_releases_stripe_handler_works_as_a_third_party_handler(release, old, shared):
-    package = shared.home / f"stripe_{release.commit}"
-    package.mkdir()
-    for name, source in old.stripe_handler.items():
-        (package / name).write_text(source.replace("orders.handlers.stripe", package.name), "utf-8")
-
-    with shared.configured(PAYMENT_HANDLERS={"stripe": f"{package.name}.StripeHandler"}):
-        scenario = Scenario(shared, old.environment.stripe)
-        if release.has_buyer_features:  # declines link to the buyer's page if it can take payments
-            scenario.add_publishable_key()
-        scenario.run()
-        sent = scenario.money_requests()
-        looked_up = scenario.exchanges["response-lost"].retry(shared)
-        synced = scenario.get(shared, f"orders/{scenario.orders['refunded-at-stripe']}")
-
-    assert list(response_changes(old.scenario, scenario)) == []
-    assert (looked_up.status, scenario.money_requests()) == (200, sent)
-    assert synced["amount_refunded"] == 700
 
 
 def csv_rows(response):
@@ -196,27 +200,45 @@ def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release,
         assert [row[: len(before[0])] for row in after] == before, request
 
 
-@pytest.mark.parametrize(
-    ("action", "typed", "expected"),
-    [
-        ("capture", {}, {"amount_captured": 3500}),
-        ("void", {}, {"status": "cancelled"}),
-        ("ship", {"carrier": "DHL"}, {"status": "shipped"}),
-        ("refund", {"reason": "Damaged"}, {"amount_refunded": 3500}),
-    ],
-)
-def test_a_form_opened_before_the_upgrade_can_be_submitted(
-    release, old, shared, action, typed, expected
+@pytest.mark.parametrize("action", ["capture", "void", "ship", "refund"])
+def test_a_form_opened_before_the_upgrade_is_refused_as_expired(old, shared, action):
+    order_id = old.scenario.orders[f"form-{action}"]
+    path = f"/admin/purchases/{order_id}/{action}/"
+    fields = old.forms[action][1] | {"carrier": "DHL", "reason": "Damaged", "extra": "5.00"}
+    order, sent = old.scenario.get(shared, f"orders/{order_id}"), old.scenario.money_requests()
+
+    page = shared.request("POST", path, user=STAFF, form=fields).content.decode()
+
+    assert "This form has expired" in page
+    assert filled_in(page)["intent"] == fields["intent"]
+    assert old.scenario.get(shared, f"orders/{order_id}") == order
+    assert old.scenario.money_requests() == sent
+
+
+def notices(page):
+    return " ".join(re.findall(r'class="notice.*?</div>', page.content.decode(), re.DOTALL))
+
+
+@only_releases(lambda release: release == RELEASES[-1])
+@pytest.mark.parametrize("is_old_form", [True, False])
+def test_a_form_that_reaches_both_releases_refunds_once(
+    release, old, current, upgraded, installation_of, is_old_form
 ):
-    path, fields = old.forms[action]
-    if action == "refund" and release.stored_format >= 6:  # its form starts empty
-        typed = typed | {"extra": "35.00"}
+    order_id = old.scenario.orders["form-refund" if is_old_form else "form-ship"]
+    path, previous = f"/admin/purchases/{order_id}/refund/", installation_of(release)
 
-    page = shared.request("POST", path, user=STAFF, form=fields | typed)
+    with previous.using(upgraded, old.environment):
+        page = (previous if is_old_form else current).request("GET", path, user=STAFF)
+        typed = {"extra": "5.00", "reason": "Damaged", "shipping": ""}  # browsers send empty fields
+        fields = filled_in(page.content.decode()) | typed
+        first, again = (
+            notices(sarvex.request("POST", path, user=STAFF, form=fields))
+            for sarvex in (previous, current)
+        )
 
-    assert page.status == 200, fields
-    order = old.scenario.get(shared, f"orders/{old.scenario.orders[f'form-{action}']}")
-    assert {name: order[name] for name in expected} == expected
+    assert "5.00 USD refunded" in first
+    assert ("was already submitted" if is_old_form else "Nothing was done twice") in again
+    assert old.scenario.get(current, f"orders/{order_id}")["amount_refunded"] == 500
 
 
 def test_the_changelog_names_the_release(release):

@@ -134,7 +134,7 @@ class TestOrders:
         assert refund["amount"] == 1500
         assert shipped["shipments"][0]["tracking_number"] == "00340434"
         assert 1000 < int(part_shipped["number"]) < int(shipped["number"]) < 1100
-        for page in ("packing-slip", "print-receipt", "refund-items?intent=" + "0" * 32):
+        for page in ("packing-slip", "print-receipt", "refund?intent=" + "0" * 32):
             path = f"/orders/{shipped['order_id']}/{page}"
             assert current.request("GET", path, user=MEMBER).status == 200, page
 

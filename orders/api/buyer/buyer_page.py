@@ -12,9 +12,8 @@ from audit.snapshot import consistent_snapshot
 from orders.accounting.shipments import removed_names
 from orders.accounting.store_lines import goods_notice
 from orders.api.buyer.budgets.budget_confirmation import budget_confirmation
-from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
 from orders.api.buyer.buyer_responses import failure_page, frame_end, page, redirect, shop_context
-from orders.api.buyer.error_messages import problem_text
+from orders.api.buyer.cart_problems import problem_text
 from orders.api.buyer.languages import choose_language, translated
 from orders.api.buyer.missing_page import missing_page
 from orders.api.buyer.order_requests.request_forms import FORM_POLICY, requests_context

@@ -11,7 +11,6 @@ from django.template.loader import render_to_string
 from orders.api.buyer.branding import Branding
 from orders.api.problems import response_for
 from orders.api.protocols.shops import shop_of
-from orders.base.legal_links import LINK_NAMES as LINK_NAMES
 from orders.base.legal_links import labelled_links
 from orders.models import Merchant
 

@@ -8,8 +8,6 @@ from django.utils.translation import gettext_noop
 from rest_framework.exceptions import ValidationError
 
 from orders.api.buyer.budgets.budget_box import BudgetInvalid
-from orders.api.buyer.cart_problems import FIELD_NAMES as FIELD_NAMES
-from orders.api.buyer.cart_problems import problem_text as problem_text
 from orders.api.buyer.cart_problems import translate_message
 from orders.checkouts.guest_holds import GuestHoldExceeded
 from orders.errors import ServiceError
@@ -40,7 +38,6 @@ CANNOT_SAVE = gettext_noop(
 MAY_BE_PAID = gettext_noop(
     "Another payment for this purchase may have gone through. Do not pay again."
 )
-EXPIRED = gettext_noop("The page had expired, so your payment was not sent. Try again.")
 NOT_AVAILABLE = gettext_noop(
     "The shop can no longer sell this order as it is. Your payment was not sent."
 )

@@ -85,7 +85,7 @@ class OptionsField(forms.CharField):
 
 
 class OnByDefaultField(forms.BooleanField):
-    """A checkbox that stays on if it is missing from a form that an earlier release rendered."""
+    """A ticked checkbox. Its hidden initial value lets `raw_input` see that it was cleared."""
 
     def __init__(self, *, label: str, help_text: str) -> None:
         super().__init__(
@@ -109,10 +109,6 @@ class EntryForm(ActionForm):
         """Read times in the merchant's time zone, and drop the fields that were not edited."""
         with timezone.override(self.action.viewer.clock.zone):
             super().full_clean()
-            for name, field in self.fields.items():
-                was_shown = name in self.data or self.add_initial_prefix(name) in self.data
-                if self.is_bound and isinstance(field, OnByDefaultField) and not was_shown:
-                    del self.cleaned_data[name]
             if self.is_bound and self.action.entry is not None:
                 kept = {"intent", *self.changed_data}
                 values = self.cleaned_data.items()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
@@ -70,8 +69,6 @@ class AcceptForm(MessageForm, RefundForm):
     field_order = ("shipping", "refund_shipping", "extra", "amount", "restock", REPLACED, "deduct")
 
     def __init__(self, data: Any = None, *, action: AcceptRequest, **kwargs: Any) -> None:
-        if data and "seen_action" in data:
-            data = _from_earlier_release(data.dict(), action)
         super().__init__(data, action=action, **kwargs)
         self.fields.pop("despite_unassigned", None)  # `deduct` asks instead
         self.fields.pop(REPEATED, None)  # a request has one refund
@@ -290,20 +287,3 @@ class AcceptRequest(RequestAction):
             f"The {self.result.noun} is accepted. The money may have gone back; it is being"
             " checked. Do not refund it again."
         )
-
-
-def _from_earlier_release(data: dict[str, str], action: AcceptRequest) -> dict[str, Any]:
-    """Turn the options of a form from 0.4.0 or 0.5.0 into the lines that they stand for."""
-    requested = requested_units(action.request)
-    typed = {i: data.get(f"received_{i}", str(count)) for i, count in requested.items()}
-    options = Options(
-        received={i: int(text) for i, text in typed.items() if re.fullmatch(r"[1-9]\d{0,6}", text)},
-        refund_shipping=bool(data.get("refund_shipping")),
-        keeps_shipping=bool(data.get("keep_shipping")),
-    )
-    items = plan_acceptance(action.request, options).items
-    lines = initial_items(action.row, items) if items and (options.received or not typed) else {}
-    is_unchanged = data.get("seen_amount") == str(action.plan.amount)
-    is_unchanged &= data["seen_action"] == action.plan.action
-    shown = {"seen_type": data["seen_action"], "seen_lines": is_unchanged, "restock": ""}
-    return lines | shown | data

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar, Generic, TypeVar
 
+from django.conf import settings
 from django.contrib import messages
 from django.core.exceptions import PermissionDenied
 from django.db.models import Model
@@ -35,6 +36,10 @@ from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.viewer import Viewer
 
 SEE_OTHER, UNPROCESSABLE, UNAVAILABLE = 303, 422, 503
+EXPIRED = (
+    "This form has expired because Sarvex was upgraded. Check what has been done already before you"
+    " fill it in again."
+)
 
 Row = TypeVar("Row", bound=Model)
 
@@ -46,23 +51,16 @@ class Button:
     If the label depends on an input, `field` names it and `pattern` has `{}` for its value. A
     script keeps the label current. Without the script, the server asks for confirmation and also
     shows `explanation`.
-
-    `any_amount` is a second label that counts as a confirmation. `limit` and `pattern_above` are
-    unused, and kept for code that was written for 0.3.0.
     """
 
     label: str
     explanation: str = ""
     field: str = ""
     pattern: str = ""
-    limit: str = ""
-    pattern_above: str = ""
-    any_amount: str = ""
-    is_ambiguous: bool = False  # the typed amount can be read in two ways
 
     def is_described_by(self, label: str) -> bool:
         """Whether the label that the user clicked matches the form's effect."""
-        return label in ("", self.label) or (label == self.any_amount and not self.is_ambiguous)
+        return label in ("", self.label)
 
 
 class Action(Generic[Row]):
@@ -198,22 +196,38 @@ def serve(request: HttpRequest, action: Action[Any]) -> HttpResponse:
         lacks_permission = not action.viewer.has_permission(action.permission)
         raise PermissionDenied(action.permission if lacks_permission else "")
     is_post = request.method == "POST"
+    if is_post and request.POST.get("release") != settings.RELEASE:
+        return _expire(request, action)
     if is_post and "preview" in request.POST:  # a script asks for the button's label
         return _render_form(request, action, form=action.form_class(request.POST, action=action))
     if is_post and "intent" in request.POST:
         return _submit(request, action)
     form_token = request.GET.get("intent", "")
     if not is_form_token(form_token):
-        origin = "from=setup&" if action.viewer.setup_url else ""
-        return HttpResponseRedirect(
-            f"{request.path}?{origin}intent={new_form_token()}", preserve_request=is_post
-        )
+        return HttpResponseRedirect(_form_url(request, action), preserve_request=is_post)
     earlier = earlier_request(action.viewer, action.merchant_id, form_token)
-    # As in version 0.1.0, a post without a form token only fills in the form.
+    # A post without a form token, such as a mandate's New card button, only fills in the form.
     raw_input = action.form_class(request.POST, action=action).raw_input() if is_post else {}
     return _render_form(
         request, action, initial={**raw_input, "intent": form_token}, earlier=earlier
     )
+
+
+def _form_url(request: HttpRequest, action: Action[Any], form_token: str = "") -> str:
+    origin = "from=setup&" if action.viewer.setup_url else ""
+    return f"{request.path}?{origin}intent={form_token or new_form_token()}"
+
+
+def _expire(request: HttpRequest, action: Action[Any]) -> HttpResponse:
+    """Refuse a form that another release rendered. Its fields may have had other meanings.
+
+    The new form keeps the form token, so it cannot repeat an action that the old form started.
+    """
+    form_token = request.POST.get("intent") or request.GET.get("intent", "")
+    if "preview" not in request.POST:
+        messages.warning(request, EXPIRED)
+    url = _form_url(request, action, form_token if is_form_token(form_token) else "")
+    return HttpResponseRedirect(url, status=SEE_OTHER)
 
 
 def _submit(request: HttpRequest, action: Action[Any]) -> HttpResponse:

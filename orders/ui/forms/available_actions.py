@@ -11,7 +11,7 @@ from orders.ui.forms.assign_action import Assign
 from orders.ui.forms.capture_items_action import CaptureItems
 from orders.ui.forms.order_actions import Capture, Confirm, OrderAction, Void
 from orders.ui.forms.receipt_action import SendReceipt
-from orders.ui.forms.refund_action import CancelOrder, Refund, RefundEverything, RefundItems
+from orders.ui.forms.refund_action import CancelOrder, Refund, RefundEverything
 from orders.ui.forms.restock_action import Restock
 from orders.ui.forms.ship_action import Ship
 from orders.ui.forms.shipping_action import EditShipping
@@ -30,13 +30,7 @@ OFFERED: list[type[OrderAction]] = [
     SendReceipt,
 ]
 # The others are reached from the form of a similar action.
-ORDER_ACTIONS: list[type[OrderAction]] = [
-    *OFFERED,
-    CaptureItems,
-    RefundEverything,
-    RefundItems,
-    EditShipping,
-]
+ORDER_ACTIONS: list[type[OrderAction]] = [*OFFERED, CaptureItems, RefundEverything, EditShipping]
 
 # The actions that advance fulfilment.
 FULFILMENT_ACTIONS = {"capture", "confirm", "ship"}

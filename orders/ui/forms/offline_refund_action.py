@@ -34,8 +34,6 @@ class OfflineRefundForm(RefundForm):
     note = reason_field("Note", "How and when the buyer was paid, such as a transfer's reference.")
     seen_owed = AmountSnapshotField()
 
-    newer_fields = (*RefundForm.newer_fields, "seen_refunded", "seen_pending")
-
 
 class RecordOfflineRefund(Refund):
     """Record that the buyer got a refund outside Sarvex."""

@@ -124,13 +124,6 @@ class OrderAction(Action[Order]):
 
 
 class CaptureForm(AmountForm):
-    """Forms from before 0.3.0 have no `amount` and capture everything. A blank one is an error."""
-
-    def __init__(self, *args: Any, **kwargs: Any) -> None:
-        super().__init__(*args, **kwargs)
-        if self.is_bound and "amount" not in self.data:
-            del self.fields["amount"]
-
     def clean_amount(self) -> int:
         amount = super().clean_amount()
         if amount < self.action.row.amount_total and not self.action.may_release:
@@ -166,11 +159,9 @@ class Capture(OrderAction):
         return {"amount": decimal_text(amount or self.row.amount_total, self.row.currency)}
 
     def amount(self, form_data: dict[str, Any]) -> int:
-        return int(form_data.get("amount", self.row.amount_total))
+        return int(form_data["amount"])
 
     def button(self, form: ActionForm) -> Button:
-        if "amount" not in form.fields:
-            return Button(label=f"Capture {self.money}")
         raw_input, currency = str(form["amount"].value() or "").strip(), self.row.currency
         label = f"Capture {amount_on_button(raw_input, currency)}"
         return Button(label=label, field="amount", pattern=f"Capture {{}} {currency.upper()}")
@@ -188,7 +179,7 @@ class Capture(OrderAction):
         ]
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
-        amount = form_data.get("amount") if self.may_release else None
+        amount = form_data["amount"] if self.may_release else None
         return capture_order(claim=claim, amount=amount, now=timezone.now())
 
     def get_success_message(self, form_data: dict[str, Any]) -> str:

@@ -31,7 +31,6 @@ from orders.refunds.request_refund import refund_or_request
 from orders.refunds.support_limit import left_within_limit
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
-from orders.ui.forms.fields import amount_on_button
 from orders.ui.forms.item_fields import initial_items
 from orders.ui.forms.order_actions import OrderAction
 from orders.ui.forms.refund_form import (
@@ -192,19 +191,7 @@ class Refund(OrderAction):
             return Button(label=CALCULATE, explanation=error.detail)
         items = plan.items or replaced_by(plan.amount, self.row)
         text = " ".join([explain(self.row, plan.amount, items), *plan.warnings.values()])
-        label = self.label_for(plan.amount)
-        return Button(
-            label=label, explanation=text, any_amount=self._earlier_label(form, plan.amount)
-        )
-
-    def _earlier_label(self, form: ActionForm, amount: int) -> str:
-        """An earlier release's button repeats an unambiguous amount as typed, or states a limit."""
-        typed, currency = form.data.get("amount", "").strip(), self.row.currency
-        if (shown := amount_on_button(typed, currency)) != f"{typed} {currency.upper()}":
-            return ""
-        either = f"Refund, or ask finance if above {format_amount(self.alone, currency)}"
-        as_typed = self.label_for(amount).replace(format_amount(amount, currency), shown)
-        return either if form.data.get("says") == either else as_typed
+        return Button(label=self.label_for(plan.amount), explanation=text)
 
     def label_for(self, amount: int) -> str:
         verb = REQUEST_REFUND if amount > self.alone else REFUND
@@ -248,12 +235,6 @@ class Refund(OrderAction):
         )
 
 
-class RefundItems(Refund):
-    """The same form under the URL that earlier releases had for a refund by item."""
-
-    slug = "refund-items"
-
-
 class RefundEverything(Refund):
     slug = "refund-all"
 
@@ -267,27 +248,10 @@ class RefundEverything(Refund):
         return initial_items(order, everything) | values
 
 
-class CancelForm(RefundForm):
-    """An earlier release's form has no lines, and is for everything."""
-
-    newer_fields = ("shipping", "fee_", "amount")
-
-    def check_choice(self, values: dict[str, Any]) -> None:
-        if values.keys() & {"shipping", "amount"}:
-            super().check_choice(values)
-
-
 class CancelOrder(RefundEverything):
     """Refund all that is left of an order that has not shipped."""
 
-    slug, title, links, form_class = "cancel-order", "Cancel order", {}, CancelForm
-
-    def command(self, form_data: dict[str, Any]) -> RefundCommand:
-        command = super().command(form_data)
-        if command.items or command.amount:
-            return command
-        everything = ItemChoice(restock=form_data["restock"], cancels=True)
-        return replace(command, amount=None, items=everything)
+    slug, title, links = "cancel-order", "Cancel order", {}
 
     def get_violations(self) -> list[str]:
         if self.row.status == Order.Status.REFUNDED:

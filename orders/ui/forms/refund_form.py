@@ -73,8 +73,6 @@ class RefundForm(ItemFields):
     seen_offline = AmountSnapshotField()
 
     field_order: Iterable[str] = ("shipping", "extra", "amount", "restock")
-    # Dropped from a form of an earlier release, so that it stays valid and keeps its fingerprint.
-    newer_fields: tuple[str, ...] = ("shipping", "fee_", "restock", "seen_offline")
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -97,10 +95,6 @@ class RefundForm(ItemFields):
         if "reason" in self.fields and not self.action.viewer.is_staff:
             self.fields["reason"].required = False
             self.fields["reason"].label = "Reason (optional)"
-        if self.is_bound and "shipping" not in self.data:
-            for name in self.fields.keys() - self.data.keys():
-                if name.startswith(self.newer_fields):
-                    del self.fields[name]
 
     def line_fields(self, units: Units) -> list[forms.BoundField]:
         added, name = super().line_fields(units), f"off_{units.index}"
@@ -136,7 +130,7 @@ class RefundForm(ItemFields):
         return None if form.errors.keys() - TEXT_FIELDS - {"deduct"} else form.cleaned_data
 
     def body(self) -> dict[str, Any]:
-        """An earlier release's form has neither field, and must keep its fingerprint."""
+        """Match the fingerprint that 0.6.0, which has neither field, gives the same form."""
         omitted = {REPEATED} if self.cleaned_data.get("message") else {REPEATED, "message"}
         return {name: value for name, value in super().body().items() if name not in omitted}
 
@@ -162,9 +156,9 @@ def command_of(order: Order, values: dict[str, Any]) -> RefundCommand:
         reason=values.get("reason") or values.get("note", ""),
         message=values.get("message", ""),
         snapshot=RefundTotalsSnapshot(
-            refunded=values.get("seen_refunded", order.amount_refunded),
-            pending=values.get("seen_pending", order.amount_refund_pending),
-            offline=values.get("seen_offline", 0),
+            refunded=values["seen_refunded"],
+            pending=values["seen_pending"],
+            offline=values["seen_offline"],
         ),
         despite_replacement=values.get(REPLACED, False),
         despite_repeat=values.get(REPEATED, False),

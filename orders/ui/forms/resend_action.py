@@ -107,7 +107,7 @@ class ResendForm(ParcelForm):
         return self.cleaned_data
 
     def body(self) -> dict[str, Any]:
-        newer = ("restock", SKU.format(""))  # a form of an earlier release keeps its fingerprint
+        newer = ("restock", SKU.format(""))  # match the fingerprint that 0.6.0 gives the form
         fields = (
             (n, value) for n, value in super().body().items() if value or not n.startswith(newer)
         )

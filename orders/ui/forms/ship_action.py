@@ -27,7 +27,7 @@ from orders.ui.purchases.advice import adapt_advice
 
 QUANTITY = "quantity_{}"
 MAX_QUANTITY = 1_000_000
-# Each hold's checkbox. Some keep the names that released forms send.
+# Each hold's checkbox. The names are part of the form's fingerprint.
 CHECKBOXES = {code: f"despite_{code}" for code in Code if code not in NOT_OVERRIDABLE} | {
     Code.DISPUTED: "despite_dispute",
     Code.REFUND_PENDING: "despite_refund",
@@ -73,17 +73,14 @@ def hold_checkbox(hold: Hold) -> forms.BooleanField:
 
 
 class ShipForm(ParcelForm):
-    """The parcel, and a checkbox for each reason not to ship.
-
-    A form without quantities, such as one from an earlier release, ships all remaining units.
-    """
+    """The parcel, and a checkbox for each reason not to ship."""
 
     tracking_url = link_field()
     # Always in the form, so that sending it again has the same fingerprint.
     despite_dispute = despite_refund = despite_failed_capture = _HIDDEN
     despite_fraud_warning = despite_duplicate = _HIDDEN
     seen_disputed = AmountSnapshotField()
-    seen_units = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
+    seen_units = forms.CharField(widget=forms.HiddenInput, max_length=32)
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -98,28 +95,22 @@ class ShipForm(ParcelForm):
             if code in held or optional.get(code):
                 self.fields[name] = hold_checkbox(HOLDS[code])
                 self.fields[name].required = code in held
-        self.fields["seen_disputed"].required = False
         names = [QUANTITY.format(line.index) for line in lines]
-        if not self.is_bound or any(name in self.data for name in names):
-            for name, line in zip(names, lines, strict=True):
-                self.fields[name] = _quantity_field(order, line)
-                self.fields[name].widget.attrs["max"] = line.unshipped
-                self.show_only_if(name, condition=bool(line.unshipped))
-            self.order_fields(names)
+        for name, line in zip(names, lines, strict=True):
+            self.fields[name] = _quantity_field(order, line)
+            self.fields[name].widget.attrs["max"] = line.unshipped
+            self.show_only_if(name, condition=bool(line.unshipped))
+        self.order_fields(names)
 
     def body(self) -> dict[str, Any]:
-        """Keep the fingerprint of forms that were sent before these fields existed."""
+        """Omit the checkboxes that come and go. 0.6.0 gives the form the same fingerprint."""
         body = super().body()
         for code in CHECKBOXES.keys() - FINGERPRINTED:
             body.pop(CHECKBOXES[code], None)
-        for name in ("despite_failed_capture", "tracking_url", "seen_units"):
+        for name in ("despite_failed_capture", "tracking_url"):
             if not body[name]:
                 del body[name]
         return body
-
-    def clean_seen_disputed(self) -> int:
-        """Forms of version 0.1.0 lack this field; they showed no dispute."""
-        return self.cleaned_data["seen_disputed"] or 0
 
 
 class Ship(OrderAction):
@@ -140,11 +131,6 @@ class Ship(OrderAction):
     @cached_property
     def holds(self) -> list[Hold]:
         return holds_of(self.row)
-
-    @property
-    def duplicate_notice(self) -> str:
-        """Kept for backwards compatibility."""
-        return "".join(hold.detail for hold in self.holds if hold.code == Code.LIKELY_DUPLICATE)
 
     def summary_rows(self) -> list[tuple[str, Any]]:
         rows = [*super().summary_rows(), *self.shipping_rows()]
@@ -172,15 +158,15 @@ class Ship(OrderAction):
         return adapt_advice(" ".join(map(str, self.holds)), self.viewer)
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
-        shown_version = form_data["seen_units"]
+        counts = (form_data[QUANTITY.format(index)] for index in range(len(self.row.line_items)))
         del self.holds  # an error shows the form again, with fresh holds
         return ship_order(
             claim=claim,
             carrier=form_data["carrier"] or None,
             tracking_number=form_data["tracking_number"] or None,
             tracking_url=form_data["tracking_url"] or None,
-            quantities=self._quantities(form_data),
-            is_unchanged=lambda order: shown_version in ("", units_version(order)),
+            quantities={index: count for index, count in enumerate(counts) if count},
+            is_unchanged=lambda order: units_version(order) == form_data["seen_units"],
             expected_amount_disputed=form_data["seen_disputed"],
             despite_holds=[code for code, name in CHECKBOXES.items() if form_data.get(name)],
             is_by_user=True,
@@ -192,9 +178,3 @@ class Ship(OrderAction):
         if self.row.status == Order.Status.SHIPPED:
             return f"The order is {shipped_label(self.row)}."
         return f"The parcel is {shipped_label(self.row)}. The order stays open for the other items."
-
-    def _quantities(self, form_data: dict[str, Any]) -> dict[int, int] | None:
-        if QUANTITY.format(0) not in form_data:
-            return None
-        counts = (form_data[QUANTITY.format(index)] for index in range(len(self.row.line_items)))
-        return {index: count for index, count in enumerate(counts) if count}

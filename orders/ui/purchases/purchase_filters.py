@@ -45,7 +45,7 @@ FIRST_DAY, LAST_DAY = (
 # Checkouts without a payment attempt are not listed.
 NOT_LISTED = {StatusFlag.CANCELED, StatusFlag.EXPIRED, StatusFlag.UNPAID}
 DATES_BY_NAME = {each.name: each for each in DATE_FILTERS}
-# Values of `state` in bookmarks and saved views, and the filters that have replaced them.
+# Values of `state` in saved views, and the filters that have replaced them.
 MOVED_STATES = {
     StatusFlag.SHIPPED.value: "fulfilment",
     StatusFlag.PARTIALLY_REFUNDED.value: "payment_status",
@@ -111,8 +111,8 @@ class Chip(NamedTuple):
 class PurchaseFilterForm(forms.Form):
     """The filters of a list of purchases. Days are in the viewer's time zone.
 
-    `status` and `payment` support legacy URLs and have no visible field. Links for staff can set
-    `zone=merchant` to use the chosen merchant's days.
+    `status` and `payment` filter the short orders file and have no visible field. Links for staff
+    can set `zone=merchant` to use the chosen merchant's days.
     """
 
     queue = forms.ChoiceField(

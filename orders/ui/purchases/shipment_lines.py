@@ -210,18 +210,6 @@ def workbook_text(content: bytes, *, max_size: int) -> tuple[str, int]:
     return text, hidden_count
 
 
-def parse_lines(text: str) -> list[ParsedLine]:
-    """Read rows by their headings, or as order, tracking number and carrier, without prompting.
-
-    Raises:
-        UnreadableFile, UnclearColumns
-    """
-    if not text.strip():
-        return []
-    table = read_table(text)
-    return table.lines(table.columns(lambda names: {}) if table.headings else Columns())
-
-
 def plain_number(tracking_number: str | None) -> str:
     """Return a number for comparison. Saving a file in a spreadsheet drops its leading zeros."""
     number = "".join((tracking_number or "").split()).upper()

@@ -191,11 +191,9 @@ class MandateForm(LimitsForm):
         return str(self.cleaned_data["time_zone"] or self.action.row.time_zone)
 
     def body(self) -> dict[str, Any]:
-        """Leave out newer fields that were not sent, so that a form from 0.3.0 still replays."""
         return {
             name: value.isoformat() if isinstance(value, datetime) else value
             for name, value in super().body().items()
-            if name in self.data or name not in ("seen", "approval_above", "time_zone", "enforce")
         }
 
 

@@ -38,9 +38,7 @@ def order_of(shop: Shop, **changes: Any) -> str:
 
 def page(order_id: str, action: str = "") -> str:
     """Return the path of an order, or of one of its action forms."""
-    return (
-        f"/admin/purchases/{order_id}/{action}/" if action else f"/admin/orders/order/{order_id}/"
-    )
+    return f"/admin/purchases/{order_id}/{action}/" if action else f"/admin/purchases/{order_id}/"
 
 
 def set_support_limit(shop: Shop, amount: int) -> None:

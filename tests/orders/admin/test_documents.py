@@ -59,26 +59,6 @@ class TestDocument:
         for path in paths:
             assert support.client.get(path, follow=True).status_code == 200, path
 
-    @pytest.mark.parametrize(
-        ("old", "new"),
-        [
-            ("operations.md", "operators/deployment.md"),
-            ("connectors.md", "providers/writing-a-handler.md"),
-            ("back-office.md", "merchants/ui.md"),
-            ("pages.md", "merchants/ui.md"),
-            ("python-client.md", "agents/python-client.md"),
-            ("payment-methods.md", "providers/overview.md"),
-            ("decisions/0080-what-an-absence-proves.md", "decisions/0080-proof-of-absence.md"),
-            ("decisions/0072-doors.md", "decisions/README.md"),
-            ("decisions/", "decisions/README.md"),
-        ],
-    )
-    def test_redirects_to_its_successor(self, support: SignedInUser, old: str, new: str) -> None:
-        response = support.client.get(f"/admin/docs/{old}", follow=True)
-
-        assert response.redirect_chain == [(f"/admin/docs/{new}", 302)]
-        assert response.status_code == 200
-
     @pytest.mark.parametrize("name", ["none.md", "../README.md", "%2e%2e/manage.py", "/etc/passwd"])
     def test_returns_404_outside_the_manual(self, support: SignedInUser, name: str) -> None:
         assert support.client.get(f"/admin/docs/{name}").status_code == 404

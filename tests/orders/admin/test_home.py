@@ -303,7 +303,7 @@ class TestSearch:
     ) -> None:
         order_id = acme.complete(acme.checkout(), new_key()).json()["order_id"]
 
-        missing = finance.see(f"/admin/orders/order/{order_id[:-1]}/", status=404)
+        missing = finance.see(f"/admin/purchases/{order_id[:-1]}/", status=404)
 
         assert "of yours" not in missing
         assert "search for the first eight characters" in missing

@@ -10,7 +10,7 @@ import pytest
 from django.contrib.auth.models import User
 from django.db import connection
 from django.test import Client
-from django.urls import URLPattern, URLResolver
+from django.urls import URLPattern, URLResolver, reverse
 
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.admin.registry import back_office
@@ -35,7 +35,6 @@ ALLOWED_GROUPS: dict[str, set[str]] = {
     "refund": {"support", "finance"},
     "capture-items": {"finance"},
     "assign": {"finance"},
-    "refund-items": {"support", "finance"},
     "cancel-order": {"support", "finance"},
     "capture": {"finance"},
     "void": {"finance"},
@@ -113,7 +112,6 @@ def targets(acme: Shop, stripe: SandboxControl) -> Iterator[dict[str, str]]:
         "cancel-payment": f"{payment}/end-authentication/",
         "check-payment": f"{payment}/check/",
         "resolve-payment": f"{payment}/resolve/",
-        "orders_order": f"/admin/orders/order/{order_id}/",
         "": f"/admin/purchases/{order_id}/",
         "orders_operation": f"/admin/orders/operation/{acme.operations()[0]['id']}/",
         "orders_refundrequest": f"/admin/orders/refundrequest/{request.id}/",
@@ -155,7 +153,7 @@ class TestStaffGroup:
         for action, groups in ALLOWED_GROUPS.items():
             path = action_path(action, targets)
             get_status = user.client.get(path, follow=True).status_code
-            post_status = user.client.post(path, {"intent": secrets.token_hex(16)}).status_code
+            post_status = user.send(path, {"intent": secrets.token_hex(16)}).status_code
             if group in groups:
                 assert get_status == 200, f"{group} cannot see {path}"
                 assert post_status != 403, f"{group} cannot do {path}"
@@ -219,8 +217,9 @@ class TestReadOnlyAdmin:
 
     def assert_read_only(self, root, model):
         list_path = f"/admin/{model._meta.app_label}/{model._meta.model_name}/"
-        assert root.get(list_path, follow=True).status_code == 200
-        assert root.post(list_path, {"action": "delete_selected"}).status_code == 405
+        shown_at = reverse(f"admin:{back_office.get_model_admin(model).list_name}")
+        assert root.get(shown_at).status_code == 200
+        assert root.post(shown_at, {"action": "delete_selected"}).status_code == 405
         row = model.objects.first()
         if row is not None:
             assert root.post(f"{list_path}{row.pk}/", {"status": "refunded"}).status_code in {

@@ -29,23 +29,6 @@ class TestARefundWithinTheLimit:
         assert "10.00 USD refunded." in page_text
         assert stripe.summary(acme.account).refunds == 1
 
-    @pytest.mark.sample("20.00-2000-0")
-    @pytest.mark.parametrize(
-        ("amount_text", "refunded", "requests"),
-        [("20.00", 2000, 0), ("25", 2500, 0), ("25,01", 0, 1), ("1.000", 0, 0)],
-    )
-    def test_an_earlier_releases_form_needs_one_submit_unless_the_amount_is_ambiguous(
-        self, acme: Shop, support: SignedInUser, amount_text: str, refunded: int, requests: int
-    ) -> None:
-        set_support_limit(acme, 2500)
-        order_id = order_of(acme)
-        path, label = page(order_id, "refund"), "Refund, or ask finance if above 25.00 USD"
-
-        support.do(path, amount=amount_text, reason="Late", says=label)
-
-        assert acme.order(order_id)["amount_refunded"] == refunded
-        assert RefundRequest.objects.filter(order_id=order_id).count() == requests
-
     @pytest.mark.fast
     def test_counts_every_earlier_refund_even_if_its_outcome_is_unknown(self, acme, support):
         set_support_limit(acme, 2500)

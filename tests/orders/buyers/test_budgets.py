@@ -381,3 +381,11 @@ class TestChanging:
         assert not assistant.buyer_pays(cart)["error"]
         assert charges(shop) == [1500, 4500]
         assert spent_and_held(shop, enforced) == spent_and_held(shop, budget) == (0, 0)
+
+
+def test_a_page_that_does_not_send_its_wording_has_expired(assistant):
+    tab = assistant.tab(assistant.cart())
+    token = tab.text.partition('id="form-token" value="')[2].partition(":")[0]
+
+    assert "had expired" in tab.pay(tab.card(), budget="100", form_token=token)["error"]
+    assert (charges(assistant.shop), assistant.connection.consents.count()) == ([], 0)

@@ -57,7 +57,7 @@ def test_pages_documents_and_forms_show_them(acme, checkout_id):
     manager = member_of(acme, "manager")
 
     assert TITLE in manager.see("/orders/")
-    for page in ("", "/packing-slip", "/print-receipt", "/ship", "/refund-items"):
+    for page in ("", "/packing-slip", "/print-receipt", "/ship", "/refund"):
         assert TITLE in manager.see(f"/orders/{order_id}{page}"), page
 
 

@@ -143,7 +143,7 @@ class TestShip:
         ship(acme, order_id, 1)
         Order.objects.filter(id=order_id).update(status="shipped")
 
-        page = member_of(acme, "manager").see(f"/orders/{order_id}/refund-items")
+        page = member_of(acme, "manager").see(f"/orders/{order_id}/refund")
 
         assert ("Returned (up to 3)" in page, "Not shipped" in page) == (True, False)
 

@@ -40,7 +40,7 @@ def test_a_pickup_is_collected(acme, mails, client):  # noqa: F811
     ship(acme, order_id, 1)
     assert "Partially collected" in manager.see("/orders/")
     new_mails(acme, mails)
-    assert "Not collected" in manager.see(f"{path}/refund-items")
+    assert "Not collected" in manager.see(f"{path}/refund")
     assert "uncollected items" in buyer_page(client, order_id)
     assert "Mark as collected" in manager.see(f"{path}/ship")
 

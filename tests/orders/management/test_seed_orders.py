@@ -30,7 +30,7 @@ from orders.models import CheckoutSession, Operation, Order
 from orders.purchases.purchase_lists import (
     OLDEST_FIRST,
     PurchaseFilters,
-    count_purchases,
+    purchase_queries,
     purchases_page,
 )
 from orders.purchases.request_status import get_request_status
@@ -38,7 +38,7 @@ from orders.purchases.timeline import purchase_timeline
 from orders.purchases.verdicts import buyer_verdict, checkout_verdict, key_verdict
 from orders.purchases.work_queues import QUEUES
 from orders.reports.period_totals import period_totals
-from orders.search.order_lists import NEWEST_FIRST, capped_count, filtered_orders
+from orders.search.order_lists import NEWEST_FIRST, filtered_orders
 from orders.search.search import search
 from orders.ui.purchases.purchase_tabs import tabs_of
 from tests.support.shops.shop import Shop, open_shop
@@ -218,7 +218,7 @@ def page_queries(shop: Shop) -> dict[str, Callable[[], Any]]:
         scope = rows if merchant_id else Order.objects.all()
         found = filtered_orders(scope, merchant_id=merchant_id, **filters)
         queries[name] = lambda: list(found.order_by(*NEWEST_FIRST)[:51])
-        queries[f"{name}, counted"] = lambda: capped_count(found)
+        queries[f"{name}, counted"] = lambda: found.order_by()[:1_001].count()
 
     add_list("list")
     add_list("list of all merchants", None)
@@ -283,7 +283,8 @@ def add_purchases(
 
     @page_query_plan()
     def count() -> None:
-        count_purchases(filters, limit=200)
+        for rows in purchase_queries(filters):
+            rows.order_by()[:201].count()
 
     queries |= {name: page, f"{name}, counted": count}
 

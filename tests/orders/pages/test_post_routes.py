@@ -34,10 +34,10 @@ NEEDS_NO_SESSION = """
 """
 # These grant no access, and move money only between the parties of an existing payment.
 ROUTINE_ACTIONS = """
-    capture void refund refund-items cancel-order capture-items assign
+    capture void refund cancel-order capture-items assign
     refund-all restock waive-refund
     store-refund store-refund-paid store-refund-mistake store-payment
-    paid-another-way confirm decide ship shipping ship-many shipment receipt
+    paid-another-way confirm ship shipping ship-many shipment receipt
     accept-order-request decline-order-request
     approve-return
     restore

@@ -4,6 +4,7 @@ import re
 from io import StringIO
 
 import pytest
+from django.conf import settings
 from django.core.management import call_command
 from django.utils import timezone
 
@@ -60,10 +61,8 @@ class Team:
     def change_without_password(self, path, **fields):
         """Check that a form works without the password, and mails nobody."""
         before = self.notices.count()
-        assert self.manager.client.post(path, {"intent": intent(), **fields}).status_code in (
-            302,
-            303,
-        )
+        form = {"intent": intent(), "release": settings.RELEASE, **fields}
+        assert self.manager.client.post(path, form).status_code in (302, 303)
         assert self.notices.count() == before
 
 

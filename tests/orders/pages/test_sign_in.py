@@ -81,7 +81,6 @@ SHIPPERS |= {"restock", "restore"}
 # Routes that viewers cannot use.
 MANAGERS = (POST_ONLY - {"export"}) | {
     "comments",
-    "decide",
     "ship-many",
     "shipment",
     "confirm-repeat",
@@ -90,7 +89,6 @@ MANAGERS = (POST_ONLY - {"export"}) | {
     "store-refund",
     "store-refund-paid",
     "store-refund-mistake",
-    "refund-items",
     "refund-all",
     "restock",
     "restore",
@@ -143,7 +141,6 @@ def page_paths(shop: Shop, order_id: str) -> dict[str, str]:
         "<checkout-id:checkout_id>": _checkout_of(order_id),
         "<checkout-id:other_id>": _checkout_of(order_id),
         "<comment-id:comment_id>": f"com_{'0' * 32}",
-        "<verb:verb>/<intent:intent>": f"refund/{'a' * 32}",
         "<int:view_id>": "0",
         "<int:position>": "1",
         "<request-id:request_id>": request.id if request else f"orq_{'0' * 32}",

@@ -223,44 +223,6 @@ class TestTheForm:
         assert [amount for amount, _ in refunds(order_id)] == [800, 2990]
 
 
-class TestAFormOfAnEarlierRelease:
-    TOTALS = {"seen_refunded": 0, "seen_pending": 0, "seen_offline": 0}
-
-    def send_twice(self, shop, path, **fields):
-        manager, form = member_of(shop, "manager"), {"intent": "0" * 32, **fields}
-        assert [bool(manager.send(path, form).redirect_chain) for _ in range(2)] == [True, True]
-
-    def test_cancels_the_order(self, acme):
-        order_id, says = buy(acme), "Cancel order and refund 44.70 EUR"
-
-        self.send_twice(
-            acme, f"/orders/{order_id}/cancel-order", restock="on", says=says, **self.TOTALS
-        )
-
-        assert (acme.order(order_id)["amount_refunded"], sold(acme)) == (4470, {})
-
-    def test_records_a_failed_refund_as_paid(self, acme, stripe):
-        order_id = buy(acme)
-        fail(
-            acme, stripe, acme.order_action(order_id, "refund", {"amount": 500}).json()["reference"]
-        )
-
-        self.send_twice(
-            acme, f"/orders/{order_id}/paid-another-way", amount="5", note="Cash", seen_owed=500
-        )
-
-        assert acme.order(order_id)["amount_refunded_offline"] == 500
-
-    def test_accepts_the_units_that_arrived(self, acme):
-        order_id = buy(acme, ships=True)
-        shown = self.TOTALS | {"seen_action": "refund", "seen_amount": 1980}
-        entered = {"received_0": 0, "received_1": 1, "says": "Accept and refund 9.10 EUR"}
-
-        self.send_twice(acme, accept_path(requested(acme, order_id, 1, 1)), **shown, **entered)
-
-        assert (refunds(order_id), sold(acme)["MUG"]) == ([(910, 145)], 1)
-
-
 class TestAfterAReplacement:
     @pytest.fixture
     def request_to_return(self, acme):

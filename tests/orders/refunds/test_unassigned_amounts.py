@@ -295,7 +295,7 @@ def test_taking_off_a_free_sample_completes_the_order(acme):
 def test_a_manager_takes_off_a_free_sample(acme):
     order_id = buy(acme, SAMPLE=1)
 
-    page = member_of(acme, "manager").do(f"/orders/{order_id}/refund-items", unshipped_2="1")
+    page = member_of(acme, "manager").do(f"/orders/{order_id}/refund", unshipped_2="1")
 
     assert "1 taken off" in page
     assert ship(acme, order_id) == [2, 2, 0]
@@ -310,7 +310,7 @@ def test_a_free_order_offers_to_take_off_items(acme):
     )
     assert "Take off items" in manager.see(f"/orders/{order_id}")
 
-    manager.do(f"/orders/{order_id}/refund-items", unshipped_0="1")
+    manager.do(f"/orders/{order_id}/refund", unshipped_0="1")
 
     assert ship(acme, order_id) == [1]
 
@@ -334,7 +334,7 @@ def test_a_manager_is_warned_before_refunding_items_and_assigns_instead(acme, st
     order_id, manager = buy(acme), member_of(acme, "manager")
     reference = refund_outside(acme, stripe, order_id, 1850)
 
-    page = manager.do(f"/orders/{order_id}/refund-items", unshipped_1="2")
+    page = manager.do(f"/orders/{order_id}/refund", unshipped_1="2")
     assert "may have been for these" in page
     fields = {"refund": reference, "unshipped_1": "2", "goodwill": "on"}
     form = manager.opens(f"/orders/{order_id}/assign", **fields)
@@ -346,7 +346,7 @@ def test_a_manager_is_warned_before_refunding_items_and_assigns_instead(acme, st
 def test_a_manager_confirms_a_refund_in_the_same_form(acme, stripe):
     order_id = buy(acme)
     refund_outside(acme, stripe, order_id, 1000)
-    form = member_of(acme, "manager").opens(f"/orders/{order_id}/refund-items", unshipped_1="2")
+    form = member_of(acme, "manager").opens(f"/orders/{order_id}/refund", unshipped_1="2")
 
     assert form.send().status_code == 422
     form.fields["despite_unassigned"] = "on"

@@ -9,7 +9,8 @@ import pytest
 from idempotency.models import OutboxEvent
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order
 from orders.sandbox.client import SandboxControl
-from orders.search.search import matching, search
+from orders.search.search import search
+from orders.search.text_matches import matching
 from tests.orders.models.rows import a_provider_event
 from tests.support.shops.shop import Shop, new_key
 

@@ -10,8 +10,9 @@ from orders.models import ExternalMovement, Operation, Order
 from orders.sandbox.client import SandboxControl
 from orders.search.labels import amounts_with_currency_names, without_id_label, without_titles
 from orders.search.phones import split_phone
-from orders.search.search import matching, search
+from orders.search.search import search
 from orders.search.similar_names import write_names
+from orders.search.text_matches import matching
 from orders.search_words import vector
 from tests.orders.search.test_search import found
 from tests.support.shops.shop import Shop, new_key

@@ -209,7 +209,7 @@ class TestHttpStore:
         assert (writes(old_store), parcels(acme, order_id)) == (["create", "pay"], [units(2, 2)])
         manager, order = member_of(acme, "manager"), Order.objects.get(id=order_id)
         mail = str(refund_failed(order.operations.get(type="refund"), order))
-        pages = [manager.see(f"/orders/{order_id}{p}") for p in ("", "/refund", "/refund-items")]
+        pages = [manager.see(f"/orders/{order_id}{p}") for p in ("", "/refund")]
         for text in (mail, *pages):
             assert CHECK in text
             assert "Refund it again" not in text

@@ -43,7 +43,7 @@ def sign_in_to(ui: str, shop: Shop, role: str = "") -> UiUser:
     if ui == "pages":
         return UiUser(member_of(shop, role or "manager"), "/orders/{}/{}", "/orders/{}")
     staff = staff_of(role or "finance")
-    return UiUser(staff, "/admin/purchases/{}/{}/", "/admin/orders/order/{}/")
+    return UiUser(staff, "/admin/purchases/{}/{}/", "/admin/purchases/{}/")
 
 
 @pytest.fixture

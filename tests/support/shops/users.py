@@ -101,7 +101,8 @@ class SignedInUser:
         return self.send(path, {**form, PASSWORD_FIELD: self.password})
 
     def send(self, path: str, form: dict[str, str]) -> Page:
-        """Send a form and return the page that it leads to."""
+        """Send a form and return the page that it leads to. It counts as this release's form."""
+        form = {"release": settings.RELEASE, **form}
         if self.url:
             return self.session.post(self.url + path, data=form, timeout=TIMEOUT)
         return self.client.post(path, form, follow=True)

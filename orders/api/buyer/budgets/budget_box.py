@@ -13,12 +13,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from orders.api.buyer.account import sessions
-from orders.api.buyer.budgets.budget_limits import (
-    limit_text,
-    read_terms,
-    shown_terms,
-    sign_terms,
-)
+from orders.api.buyer.budgets.budget_limits import limit_text, read_terms, shown_terms
 from orders.api.buyer.budgets.budget_summaries import summaries_of
 from orders.api.buyer.payment.open_purchases import OpenPurchase
 from orders.api.buyer.payment.tickets import Ticket
@@ -32,6 +27,7 @@ from orders.currencies import InvalidAmount, local_amount
 from orders.handlers.registry import handler_for, label_of
 from orders.models import CheckoutSession, Connection, Consent, Operation
 
+EXPIRED = gettext_noop("The page had expired, so your payment was not sent. Try again.")
 SIGN_IN_AGAIN = gettext_noop(
     "You are no longer signed in. Reload the page. Your payment was not sent."
 )
@@ -87,13 +83,10 @@ def read_consent(
         raise BudgetInvalid(
             _("%(provider)s cannot save this payment method.") % {"provider": label_of(handler)}
         )
-    if not shown:  # the pages of earlier releases send no wording, and were in English
-        names = {"assistant": connection.label, "merchant": purchase.checkout.merchant.name}
-        shown = sign_terms(connection, "en", WORDING.format(**names, limit="\0"))
     try:
         return read_terms(connection, shown, attempt["budget"], purchase.checkout.currency)
     except signing.BadSignature as error:
-        raise BudgetInvalid(_(SIGN_IN_AGAIN)) from error
+        raise BudgetInvalid(_(EXPIRED)) from error
     except InvalidAmount as error:
         raise BudgetInvalid(str(error)) from error
 

@@ -53,11 +53,8 @@ def shown_terms(connection: Connection, merchant: Merchant, text: str) -> tuple[
     The language or a name may change before the form is sent.
     """
     wording = wording_of(connection, merchant, "\0", text)  # no name can contain NUL
-    return wording.split("\0"), sign_terms(connection, active_locale(), wording)
-
-
-def sign_terms(connection: Connection, locale: str, wording: str) -> str:
-    return _signer(connection).sign_object([locale, wording], compress=True)
+    signed = _signer(connection).sign_object([active_locale(), wording], compress=True)
+    return wording.split("\0"), signed
 
 
 def read_terms(connection: Connection, signed: str, typed: str, currency: str) -> tuple[int, str]:

@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop
 
 from orders.api.buyer.budgets.budget_box import budget_context
 from orders.api.buyer.buyer_responses import page, shop_context
-from orders.api.buyer.error_messages import problem_text
+from orders.api.buyer.cart_problems import problem_text
 from orders.api.buyer.payment.address_fields import address_fields_context
 from orders.api.buyer.payment.buy_again import repeat_context
 from orders.api.buyer.payment.delivery import AddressForm

@@ -16,6 +16,7 @@ from django.utils.translation import gettext as _
 from django.views.decorators.http import require_GET, require_http_methods, require_POST
 
 from orders.api.bodies import read_body
+from orders.api.buyer.budgets.budget_box import EXPIRED
 from orders.api.buyer.buyer_responses import (
     FETCH_DESTINATION,
     HEADERS,
@@ -23,7 +24,7 @@ from orders.api.buyer.buyer_responses import (
     page,
     redirect,
 )
-from orders.api.buyer.error_messages import EXPECTED_ERRORS, EXPIRED, UNAVAILABLE, message_for
+from orders.api.buyer.error_messages import EXPECTED_ERRORS, UNAVAILABLE, message_for
 from orders.api.buyer.languages import choose_language
 from orders.api.buyer.payment import attempts
 from orders.api.buyer.payment.buy_again import opened_carts, remember_carts

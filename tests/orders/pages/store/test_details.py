@@ -69,16 +69,6 @@ class TestProduct:
         assert not product.get().requires_shipping
 
 
-def test_a_form_of_the_previous_release_keeps_the_defaults(acme, manager):
-    for tab, fields in (("products", TEE), ("discount-codes", {"code": "X", "percent_off": "5"})):
-        url = f"{BASE}/{tab}/new"
-        manager.send(url, {"intent": form_of(manager.see(url))["intent"], **fields})
-
-    product = stored(Product, acme)
-    assert (product.requires_shipping, product.taxable, product.is_active) == (True, True, False)
-    assert not stored(DiscountCode, acme).combinable
-
-
 def test_only_the_product_list_and_form_load_pictures(acme, manager):
     rows = entries(acme)
     details = dict.fromkeys(("group", "category", "brand"), MARKUP) | {"options": {MARKUP: MARKUP}}

@@ -231,7 +231,7 @@ class TestLists:
         assert self.listed(auditor, f"{url}&state=not_synced", orders) == {"differs", "pending"}
         assert self.listed(auditor, f"{url}&state=synced", orders) == {"synced"}
         assert self.listed(auditor, url.replace(acme.id, rival.id), orders) == set()
-        assert "Another total." in auditor.see(f"/admin/orders/storeorder/{orders['differs']}/")
+        assert "Another total." in auditor.see(f"/admin/purchases/{orders['differs']}/")
         assert "disconnected" in auditor.see(stores)
         assert "disconnected" not in auditor.see(f"{stores}&state=failing")
 

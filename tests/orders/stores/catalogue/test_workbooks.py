@@ -7,7 +7,8 @@ import pytest
 from orders.base.spreadsheets.spreadsheet import UnreadableFile
 from orders.stores.catalogue.product_import.product_file import read_products
 from orders.stores.catalogue.product_import.questions import Questions
-from orders.ui.purchases.shipment_lines import parse_lines, workbook_text
+from orders.ui.purchases.shipment_lines import workbook_text
+from tests.orders.ui.purchases.test_shipment_lines import parse_lines
 from tests.support.shops.workbooks import edited, workbook
 
 HEADER = ["sku", "name", "price"]

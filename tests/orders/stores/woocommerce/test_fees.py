@@ -179,8 +179,8 @@ def test_the_checkouts_shipping_amount_refunds_the_fees_too(acme, sell):
 def test_the_refund_form_has_a_field_for_each(acme, woo, sell):
     order_id, manager = sell().id, member_of(acme, "manager")
 
-    assert "Cool box in USD" in manager.see(f"/orders/{order_id}/refund-items")
-    assert "2.14 USD of Cool box" in manager.do(f"/orders/{order_id}/refund-items", fee_0="2.14")
+    assert "Cool box in USD" in manager.see(f"/orders/{order_id}/refund")
+    assert "2.14 USD of Cool box" in manager.do(f"/orders/{order_id}/refund", fee_0="2.14")
     sync_due()
 
     order = Order.objects.get(id=order_id)

@@ -17,7 +17,7 @@ def test_shows_the_amount_first_and_refunds_once(acme, ui_user):
     order_id = buy_items(acme)
     fields = {"unshipped_0": "3", "shipping": "4.95", "restock": "on", "reason": "Broken"}
     form = ui_user.session.opens(
-        ui_user.path(order_id, "refund-items"), says="Calculate refund", **fields
+        ui_user.path(order_id, "refund"), says="Calculate refund", **fields
     )
 
     assert "3 × The mug and shipping comes to 34.92 USD" in form.send().text
@@ -32,7 +32,7 @@ def test_shows_the_amount_first_and_refunds_once(acme, ui_user):
 def test_an_empty_form_refunds_nothing(acme):
     order_id = buy_items(acme)
 
-    page = member_of(acme, "manager").do(f"/orders/{order_id}/refund-items", restock="on")
+    page = member_of(acme, "manager").do(f"/orders/{order_id}/refund", restock="on")
 
     assert "Enter a quantity or an amount." in page
     assert acme.order(order_id)["amount_refunded"] == 0
@@ -41,7 +41,7 @@ def test_an_empty_form_refunds_nothing(acme):
 def test_a_returned_unit_does_not_cancel_one_that_is_still_to_ship(acme):
     order_id = buy_items(acme, MUG=2)
     acme.order_action(order_id, "ship", {"line_items": [{"index": 0, "quantity": 1}]})
-    path, manager = f"/orders/{order_id}/refund-items", member_of(acme, "manager")
+    path, manager = f"/orders/{order_id}/refund", member_of(acme, "manager")
 
     manager.do(path, returned_0="1")
     assert acme.order(order_id)["status"] == "confirmed"
@@ -70,7 +70,7 @@ def test_an_order_that_shipped_while_the_form_was_open_is_not_cancelled(acme):
 
 def test_support_needs_approval_for_items_above_its_limit(acme):
     order_id = buy_items(acme)
-    path = f"/admin/purchases/{order_id}/refund-items/"
+    path = f"/admin/purchases/{order_id}/refund/"
 
     page = staff_of("support").do(path, unshipped_1="1", restock="on", reason="Wrong size")
     assert "You have asked finance to refund 20.00 USD" in page
@@ -84,7 +84,7 @@ def test_support_needs_approval_for_items_above_its_limit(acme):
 
 def test_a_unit_that_shipped_before_the_approval_is_not_refunded_as_unshipped(acme):
     order_id = buy_items(acme)
-    path = f"/admin/purchases/{order_id}/refund-items/"
+    path = f"/admin/purchases/{order_id}/refund/"
     staff_of("support").do(path, unshipped_1="1", restock="on", reason="Changed her mind")
     acme.ship_anyway(order_id)
 
@@ -96,7 +96,7 @@ def test_a_unit_that_shipped_before_the_approval_is_not_refunded_as_unshipped(ac
 
 
 def test_points_out_the_shipping_of_an_order_that_will_never_ship(acme):
-    path, manager = f"/orders/{buy_items(acme, MUG=2)}/refund-items", member_of(acme, "manager")
+    path, manager = f"/orders/{buy_items(acme, MUG=2)}/refund", member_of(acme, "manager")
 
     one_unit, all_units = (manager.do(path, says="Calculate refund", unshipped_0=n) for n in "12")
 
@@ -107,7 +107,7 @@ def test_points_out_the_shipping_of_an_order_that_will_never_ship(acme):
 def test_a_download_has_a_plain_quantity(acme):
     add_download(acme)
 
-    page = member_of(acme, "manager").see(f"/orders/{buy_items(acme, EBOOK=2)}/refund-items")
+    page = member_of(acme, "manager").see(f"/orders/{buy_items(acme, EBOOK=2)}/refund")
 
     assert ("Quantity (up to 2)" in page, "Not shipped" in page) == (True, False)
 

@@ -60,13 +60,6 @@ def test_the_form_ships_only_the_units_that_it_showed(acme):
 
     assert "changed after you" in stale.send().text
     assert contents(acme, order_id) == [units(1)]
-    older = {
-        name: value
-        for name, value in manager.form(path).items()
-        if not re.match("quantity|seen_units", name)
-    }
-    manager.send(path, older)
-    assert contents(acme, order_id) == [units(1), units(2, 1)]
 
 
 def test_the_form_leaves_out_units_in_a_pending_refund(acme):

@@ -21,7 +21,7 @@ BUYER = "b@example.com"
 def pages(user: SignedInUser, order_id: str) -> tuple[str, str]:
     """Return the paths of an order's page and its receipt form."""
     if user.actor.startswith("staff:"):
-        return f"/admin/orders/order/{order_id}/", f"/admin/purchases/{order_id}/receipt/"
+        return f"/admin/purchases/{order_id}/", f"/admin/purchases/{order_id}/receipt/"
     return f"/orders/{order_id}", f"/orders/{order_id}/receipt"
 
 

@@ -90,12 +90,12 @@ class TestARefund:
         assert f">Refund {formatted} USD</button>" in page
         assert stripe.summary(acme.account).refunds == 0
 
-    def test_decimal_comma_needs_no_confirmation(
+    def test_accepts_a_decimal_comma(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
         path = ui_user.path(acme.bought(), "refund")
 
-        page = ui_user.session.do(path, amount="10,50", reason="Late", says="Refund 10,50 USD")
+        page = ui_user.session.do(path, amount="10,50", reason="Late", says="Refund 10.50 USD")
 
         assert "10.50 USD refunded." in page
 

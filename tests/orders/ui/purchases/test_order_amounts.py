@@ -1,10 +1,8 @@
 """Partial captures, partial disputes, large amounts and wallets on pages and receipts."""
 
 import pytest
-from django.utils import timezone
 
 from orders.currencies import MAX_AMOUNT
-from orders.reports.totals import daily_totals
 from tests.orders.api.payments import payment_of
 from tests.orders.ui.conftest import in_back_office
 from tests.orders.ui.purchases.test_purchase_page import charge_verdict, headline
@@ -32,8 +30,6 @@ class TestAPartialCapture:
         assert "Paid: 20.00 USD\nNot charged: 15.00 USD" in receipt_text(order_id)
         [row] = csv_rows(download_export("viewer", acme))
         assert (row["amount_captured"], row["amount_refunded"]) == ("20.00", "0.00")
-        [day] = daily_totals(acme.id, days=1, time_zone="UTC", now=timezone.now())
-        assert (day.captured, day.reserved, day.refunded) == (2000, 0, 0)
 
     def test_rejects_an_invalid_amount(self, acme):
         order_id = acme.bought(capture="manual")

@@ -9,10 +9,10 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 
 from orders.models import Order, ShipmentLine
 from orders.sandbox.client import SandboxControl
-from orders.ui.purchases.shipment_lines import parse_lines
 from orders.ui.purchases.shipment_plans import plan_parcels
 from tests.orders.admin.conftest import order_of, refund_request_by
 from tests.orders.reconciliation.test_lagging_reads import lagging
+from tests.orders.ui.purchases.test_shipment_lines import parse_lines
 from tests.support.database.threads import at_once
 from tests.support.shops.shop import Shop
 from tests.support.shops.users import SignedInUser, member_of, staff_of

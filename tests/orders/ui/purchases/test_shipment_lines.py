@@ -7,10 +7,16 @@ import pytest
 from orders.base.spreadsheets.spreadsheet import UnreadableFile
 from orders.base.spreadsheets.spreadsheet_damage import restored_number
 from orders.ui.purchases.shipment_columns import UnclearColumns
-from orders.ui.purchases.shipment_lines import ParsedLine, parse_lines, read_table
+from orders.ui.purchases.shipment_lines import Columns, ParsedLine, read_table
 
 ORDERS = {"A-1001": ["first"], "a" * 24: ["first"], "1002": ["second"]}
 NUMBER = "AB123456785GB"
+
+
+def parse_lines(text):
+    """Read rows by their headings, or as order, tracking number and carrier."""
+    table = read_table(text)
+    return table.lines(table.columns(lambda names: {}) if table.headings else Columns())
 
 
 def read(text: str) -> list[ParsedLine]:
