@@ -89,7 +89,7 @@ STAFF_PAGES = [
     f"/admin/purchases/totals/?merchant={MERCHANT}",
     f"/admin/orders/merchant/{MERCHANT}/",
     "/admin/orders/operation/{operation}/",
-    "/admin/orders/checkoutsession/{checkout}/",
+    "/admin/purchases/{checkout}/",
     "/admin/idempotency/idempotencyrecord/{record}/",
 ]
 SHIPPING_PAGE = "/orders/ship"

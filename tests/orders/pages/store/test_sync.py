@@ -46,7 +46,7 @@ def test_sync_status(row, store, expected):
     status = sync_status(StoreOrder(store=Store(**store), **{"due_at": NOW, **row}), now=NOW)
 
     label, phrase, cause, next_attempt_at = expected
-    assert (status.state.word, status.cause) == (label, cause)
+    assert (status.state.label, status.cause) == (label, cause)
     assert phrase in status.summary
     assert status.next_attempt_at == next_attempt_at
 
