@@ -25,6 +25,7 @@ MOVED = {
     "payment-methods.md": "providers/overview.md",
     "performance.md": "contributors/performance.md",
     "providers.md": "providers/overview.md",
+    "providers/assumptions.md": "reference/assumptions.md",
     "python-client.md": "agents/python-client.md",
     "python.md": "reference/python.md",
     "rate-limits.md": "operators/rate-limits.md",
