@@ -233,7 +233,7 @@ class TestRestore:
 
     def test_copies_and_replaces_data_that_is_too_new_to_serve(self, database_url, file):
         command("backup", file)
-        sql(f"INSERT INTO django_migrations (app, name, applied) VALUES ('{LABEL}', '99', now())")
+        sql("INSERT INTO django_migrations (app, name, applied) VALUES (%s, '99', now())", LABEL)
 
         for arguments in (
             ("backup", file.with_name("newer.dump")),
