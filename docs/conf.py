@@ -5,8 +5,6 @@ The pages also render on GitHub and in the back office, so they contain no Sphin
 
 import posixpath
 import re
-import runpy
-from pathlib import Path
 
 from docutils import nodes
 
@@ -20,17 +18,9 @@ suppress_warnings = ["misc.highlighting_failure"]
 html_theme = "furo"
 html_copy_source = html_show_copyright = html_use_index = False
 
-MOVED = runpy.run_path(str(Path(__file__).parents[1] / "orders/admin/moved_pages.py"))["MOVED"]
 # These pages belong to a section but are outside its folder.
 PARENTS = {"runbook": "operators/index", "decisions/README": "contributors/index"}
 PAGE_LINK = re.compile(r"\]\(([\w./-]+)\.md[#)]")
-REDIRECT = """<!doctype html>
-<html lang="en">
-<title>Page moved</title>
-<script>location.replace("{url}" + location.hash)</script>
-<a href="{url}">This page has moved.</a>
-</html>
-"""
 
 
 def parent_of(page):
@@ -61,17 +51,6 @@ def add_github_anchors(app, doctree):
             section["ids"].append(slug)
 
 
-def write_redirects(app, error):
-    if error:
-        return
-    for old, new in MOVED.items():
-        url = app.builder.get_relative_uri(old.removesuffix(".md"), new.removesuffix(".md"))
-        path = Path(app.outdir, old).with_suffix(".html")
-        path.parent.mkdir(exist_ok=True)
-        path.write_text(REDIRECT.format(url=url), "utf-8")
-
-
 def setup(app):
     app.connect("source-read", add_navigation)
     app.connect("doctree-read", add_github_anchors)
-    app.connect("build-finished", write_redirects)

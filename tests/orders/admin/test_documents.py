@@ -9,7 +9,6 @@ import pytest
 from django.utils import timezone
 
 from orders.admin.documents import DOCS
-from orders.admin.moved_pages import MOVED
 from sarvex.dev.doclint.checks import anchors
 from tests.idempotency.rows import a_saved_event
 from tests.support.shops.shop import Shop
@@ -33,11 +32,6 @@ class TestFrontPage:
         for link in links:
             if link.startswith(RUNBOOK):
                 assert f'id="{urlsplit(link).fragment}"' in page
-
-
-def test_redirects_lead_from_removed_pages_to_existing_ones() -> None:
-    assert [old for old in MOVED if (DOCS / old).exists()] == []
-    assert [new for new in MOVED.values() if not (DOCS / new).exists()] == []
 
 
 class TestDocument:
