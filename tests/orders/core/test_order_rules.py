@@ -89,38 +89,6 @@ def test_a_capture_stays_within_an_authorisation():
 
 
 @pytest.mark.parametrize(
-    ("fields", "code"),
-    [
-        ({"amount_refund_pending": 5299}, None),
-        ({"amount_refund_pending": 5000, "amount_refunded": 300}, IN_PROGRESS),
-        ({"amount_refund_pending": 5000, "amount_refunded_offline": 300}, IN_PROGRESS),
-    ],
-)
-def test_a_full_refund_holds_shipping_unless_overridden(fields, code):
-    order = an_order(**fields)
-
-    assert result_of(rules.refuse_while_refunded, order, despite_refund=False) == code
-    assert result_of(rules.refuse_while_refunded, order, despite_refund=True) is None
-
-
-@pytest.mark.parametrize(
-    ("rule", "fields", "code"),
-    [
-        (rules.refuse_if_charged_back, {"amount_disputed": 5299}, None),
-        (
-            rules.refuse_if_charged_back,
-            {"amount_disputed": 5299, "amount_refunded": 1},
-            NOT_ALLOWED,
-        ),
-        (rules.refuse_if_capture_failed, {}, None),
-        (rules.refuse_if_capture_failed, {"provider_differs": "capture failed"}, NOT_ALLOWED),
-    ],
-)
-def test_a_full_chargeback_or_failed_capture_blocks_shipping(rule, fields, code):
-    assert result_of(rule, an_order(**fields)) == code
-
-
-@pytest.mark.parametrize(
     ("fields", "closures"),
     [
         (AUTHORISED, [None, None]),

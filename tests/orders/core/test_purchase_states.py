@@ -106,7 +106,7 @@ class TestPurchaseState:
 
         state = state_of(replace(PAID, flags=frozenset({flag})))
 
-        assert (state.code, state.word) == (flag.value, label)
+        assert (state.code, state.label) == (flag.value, label)
         assert headline.casefold() in state.headline.casefold()
         assert advice in state.advice
         assert bool(advice) == bool(state.advice)
@@ -139,5 +139,5 @@ class TestPurchaseState:
 
         state = state_of(shipped)
 
-        assert "do not ship" not in state.word
+        assert "do not ship" not in state.label
         assert "ship" not in state.advice
