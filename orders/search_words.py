@@ -185,6 +185,7 @@ def _term(piece: str, is_alone: bool, whole: bool) -> str:
             " & ".join([_exact_query(word) for word in words]),
             _exact_query("".join(words)),
         ]
+        # Whole words, because a prefix query scans the postings of every matching term.
         domain_terms = [_exact_query(word) for word in _words(host)] if "." in host else []
         return " & ".join([_any(alternatives), *domain_terms])
     last = _exact_query(words[-1]) if whole else _prefix_query(words[-1])

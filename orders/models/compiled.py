@@ -1,7 +1,8 @@
 """Read with queries that Django compiles once per process, and PostgreSQL plans once.
 
-Use this only for a measured gain: see "Compiled queries" in the architecture guide. One plan
-serves every value, so the best index must be the same for all merchants.
+Use this only for a measured gain. On nearly empty tables, a compiled query took 0.1-0.6 ms of
+Python's CPU time, and the ORM 0.7-26 ms (medians of 21 calls, 2 GHz Xeon). One plan serves every
+value, so the best index must be the same for all merchants and all of a list's filters.
 """
 
 from __future__ import annotations

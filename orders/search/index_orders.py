@@ -3,6 +3,8 @@
 Terms are built without locks. One statement then writes them to the rows that are unchanged and
 not locked. So the indexer never waits for a payment, never writes the terms of an address that was
 changed or erased meanwhile, and can run twice at once. A skipped row stays in the backlog.
+
+The terms are in the order's row, because a separate table would add a join to every search.
 """
 
 from __future__ import annotations

@@ -39,7 +39,7 @@ def owned_by(merchants: Merchants) -> Q:
 def probing(merchants: Merchants) -> Q:
     """Return the condition for a query whose index starts with the merchant.
 
-    Across all merchants it costs one index probe for each.
+    Across all merchants it costs one index probe for each, but it saves five indexes on each write.
     """
     if merchants is None:
         return Q(IsAnyOf(F("merchant"), ArraySubquery(Merchant.objects.order_by().values("id"))))

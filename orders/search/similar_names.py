@@ -1,6 +1,7 @@
 """Spelling suggestions for buyers' names.
 
-The words of all buyers' names are in a small table, which `index_orders` fills.
+The words of all buyers' names are in a small table, which `index_orders` fills. A match within one
+letter is more precise than trigrams, and needs no extension.
 """
 
 from __future__ import annotations

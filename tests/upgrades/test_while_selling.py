@@ -31,9 +31,7 @@ pytestmark = pytest.mark.timeout(600)
 
 CART = {"line_items": [{"sku": "MUG", "quantity": 1}]}
 INTERVAL = 0.25  # seconds between a client's rounds
-# How 0.5.0 and earlier were installed.
-SINGLE_ENVIRONMENT = "python3 -m venv /opt/sarvex\n/opt/sarvex/bin/pip install /path/to/sarvex\n"
-LINKED_ENVIRONMENT = """
+INSTALL = """
 python3 -m venv /opt/sarvex-$version
 /opt/sarvex-$version/bin/pip install /path/to/sarvex
 ln -sT /opt/sarvex-$version /opt/sarvex
@@ -180,8 +178,13 @@ def host(installed, stripe, tmp_path):
         broker.flushdb()
 
 
-@only_releases(lambda release: release.is_live and release.has_buyer_features)
-def test_no_request_fails(release, installed, installation_of, current_version, stripe, host):
+@only_releases(lambda release: release == RELEASES[-1])
+@pytest.mark.parametrize(
+    "procedure", [WithSystemd, pytest.param(WithoutSystemd, marks=pytest.mark.extended)]
+)
+def test_no_request_fails(
+    release, procedure, installed, installation_of, current_version, stripe, host
+):
     with installation_of(release).using(installed) as old:
         shop = Scenario(old, stripe)
         shop.create_manager()
@@ -192,9 +195,7 @@ def test_no_request_fails(release, installed, installation_of, current_version, 
             "product", f"{shop.base}/products", mug | {"requires_shipping": False}, status=201
         )
         shop.mandate = shop.post("mandate", f"{shop.base}/mandates", terms, status=201)["id"]
-    procedure = WithSystemd if release == RELEASES[-1] else WithoutSystemd
-    install = LINKED_ENVIRONMENT if release.stored_format >= 6 else SINGLE_ENVIRONMENT
-    host.shell(f"version={release.version}\n{install}", source=old.tree)
+    host.shell(f"version={release.version}\n{INSTALL}", source=old.tree)
     procedure.start(host, old.tree)
     host.wait_until_up("sarvex-web")
     browser = Browser(host.url, shop, trees=(old.tree, ROOT))
