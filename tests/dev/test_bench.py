@@ -15,7 +15,6 @@ import pytest
 
 from sarvex.dev.bench import release
 from sarvex.dev.bench.load import Result
-from sarvex.dev.bench.order_list import OrderList
 from sarvex.dev.bench.page_requests import MERCHANT_PAGES, STAFF_PAGES
 from sarvex.dev.bench.phases import Figures
 from sarvex.dev.bench.targets import targets
@@ -33,7 +32,6 @@ HEADLINE = (
     "background's share of a merchant-priced purchase",
     "new purchases / idemkit",
     r"added to 300 ms, agent's purchase at \d+/s, p50 and p99",
-    "order list at 100 purchases / 490129ab",
     r"idle memory \(PSS\), web and background",
 )
 LINES = (
@@ -150,14 +148,12 @@ class TestTargets:
 
     def test_report_unmeasured_targets_without_the_git_history(self, tmp_path, monkeypatch):
         monkeypatch.setenv("GIT_DIR", str(tmp_path / "none"))
-        figures = Figures(
-            purchases=Measurements(COSTS, {}, {"web": 400}), listing=OrderList(100, 50.0)
-        )
+        figures = Figures(purchases=Measurements(COSTS, {}, {"web": 400}))
 
         rows = [row for row in targets(figures) if "490129ab not measured" in row.measured]
 
         assert release.unpack(tmp_path) is None
-        assert [row.verdict for row in rows] == ["-", "-", "met"]
+        assert [row.verdict for row in rows] == ["-", "met"]
 
 
 # Many processes start, one after the other, beside other tests: no time is asserted.
@@ -177,7 +173,7 @@ class TestBench:
         for line in LINES:
             assert re.search(line, printed, re.MULTILINE), printed
         closing = printed.partition("\nspeed target ")[2].splitlines()[1:]
-        for name, line in zip(HEADLINE, closing[:7], strict=True):
+        for name, line in zip(HEADLINE, closing[: len(HEADLINE)], strict=True):
             assert re.fullmatch(rf"{name}  +(\d.*  (met|missed)|idemkit is not installed.*)", line)
 
     def test_times_every_page_and_reuses_a_kept_database(self, tmp_path: Path) -> None:

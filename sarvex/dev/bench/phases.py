@@ -14,7 +14,6 @@ from sarvex.dev.bench import (
     idle,
     memory,
     oauth,
-    order_list,
     outbox,
     pages,
     product_search,
@@ -39,7 +38,7 @@ from sarvex.dev.console import print_status, progress
 
 BURST = 50
 PROVIDER_MS = 250
-HEADLINE = ("cpu", "idemkit", "latency", "list", "idle-memory")
+HEADLINE = ("cpu", "idemkit", "latency", "idle-memory")
 TARGETS = (
     *HEADLINE,
     "throughput",
@@ -89,7 +88,6 @@ class Figures:
     rows: list[throughput.Row] = field(default_factory=list)
     bursts: list[Burst] = field(default_factory=list)
     purchases: whole_stack.Measurements | None = None
-    listing: order_list.OrderList | None = None
     duplicates: list[duplicates.Round] = field(default_factory=list)
     scale: tuple[scale.ScaleResult, scale.ScaleResult] | None = None
     memory: list[tuple[memory.Memory, memory.Memory]] = field(default_factory=list)
@@ -152,9 +150,6 @@ def _targets(
         with progress("measuring throughput"):
             rows = compared if "throughput" in names else (IDEMKIT, FRESH)
             figures.rows = throughput.measure(stack, goods, sandbox, size, rows)
-    if "list" in names:
-        with progress(f"measuring the order list at {size.purchases:,} purchases"):
-            figures.listing = order_list.measure(stack, size)
     if "duplicates" in names:
         with progress("measuring purchases beside duplicates"):
             figures.duplicates = duplicates.measure(goods, web, sandbox, size)

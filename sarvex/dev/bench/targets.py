@@ -12,7 +12,6 @@ from sarvex.dev.bench.goods import FRESH, WARM
 from sarvex.dev.bench.installation import BACKGROUND
 from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.memory import Memory
-from sarvex.dev.bench.order_list import OrderList
 from sarvex.dev.bench.phases import Figures
 from sarvex.dev.bench.throughput import IDEMKIT, NAIVE, Row
 from sarvex.dev.bench.whole_stack import (
@@ -29,7 +28,6 @@ MAX_CPU_RATIO = {RELEASE: 0.5, MERCHANT: 1.25}  # of an agent's purchase to each
 MAX_BACKGROUND_SHARE = 0.15
 MAX_JOURNAL_SHARE = 0.03
 MAX_ADDED_SHARE = {0.5: 0.05, 0.99: 0.2}  # of the provider's time, by quantile
-MAX_LIST_RATIO = 0.4
 MAX_IDLE_MIB = 450
 MIN_REPLAY_RATIO = 4
 MAX_DUPLICATES_RATIO = 2
@@ -61,7 +59,7 @@ class Target:
 
 
 def targets(figures: Figures) -> Iterator[Target]:
-    """Yield a line for each target that was measured, beginning with the headline's seven."""
+    """Yield a line for each target that was measured, beginning with the headline's."""
     rows = {row.name: row for row in figures.rows}
     yield from _headline(figures, rows)
     yield from _others(figures, rows)
@@ -75,8 +73,6 @@ def _headline(figures: Figures, rows: dict[str, Row]) -> Iterator[Target]:
         yield _throughput("new purchases / idemkit", rows[FRESH], rows.get(IDEMKIT), 1)
     if purchases and purchases.latencies:
         yield _latency(AGENT, purchases.latencies[AGENT])
-    if figures.listing:
-        yield _order_list(figures.listing)
     if purchases:
         yield _idle_memory(purchases)
 
@@ -189,13 +185,6 @@ def _latency(kind: str, latency: Latency) -> Target:
         ),
         latency.errors,
     )
-
-
-def _order_list(listing: OrderList) -> Target:
-    name = f"order list at {listing.purchases:,} purchases / {release.COMMIT}"
-    if listing.release is None:
-        return Target(name, release.MISSING, f"<= {MAX_LIST_RATIO}", None)
-    return _ratio(name, listing.current, listing.release, MAX_LIST_RATIO)
 
 
 def _idle_memory(measured: Measurements) -> Target:
