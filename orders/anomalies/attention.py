@@ -52,23 +52,8 @@ class Attention:
     dead_lettered: Queue
     overdue: Queue
     unreconciled: Queue
-    outbox_lag_seconds: float
     anomalies: dict[str, int]
     misconfigured: Queue = EMPTY
-
-    @property
-    def is_clear(self) -> bool:
-        """Whether nothing needs attention."""
-        queues = (
-            self.indeterminate,
-            self.accepted,
-            self.dead_lettered,
-            self.overdue,
-            self.unreconciled,
-        )
-        return not self.anomalies and not any(
-            queue.count for queue in (*queues, self.misconfigured)
-        )
 
 
 def needs_attention(merchant_id: str | None = None, *, now: datetime) -> Attention:
@@ -90,7 +75,6 @@ def needs_attention(merchant_id: str | None = None, *, now: datetime) -> Attenti
         dead_lettered=queue_of(events.filter(parked_at__isnull=False), "parked_at"),
         overdue=waiting,
         unreconciled=queue_of(overdue_reconciliations(merchant_id, now=now), "compared_until"),
-        outbox_lag_seconds=(now - waiting.oldest_at).total_seconds() if waiting.oldest_at else 0.0,
         anomalies=count_anomalies(merchant_id, now=now),
         misconfigured=queue_of(operations & misconfigured_operations(), "settled_at"),
     )

@@ -169,16 +169,6 @@ class Merchant(models.Model):
     def __str__(self) -> str:
         return self.id
 
-    @property
-    def support_refund_limit(self) -> int:
-        """The limit in the merchant's own currency."""
-        return self.support_refund_limits.get(self.currency, 0)
-
-    @support_refund_limit.setter
-    def support_refund_limit(self, amount: int) -> None:
-        limits = self.support_refund_limits | {self.currency: amount}
-        self.support_refund_limits = {code: limit for code, limit in limits.items() if limit}
-
     def excludes(self, livemode: bool | None) -> bool:
         """Whether money of this mode stays out of its totals, stock, mandates and store."""
         return livemode is False and self.is_live

@@ -58,7 +58,6 @@ class Source:
     handler: str = "handler"
     fee: Any = None
     rollup: str = ""
-    bounds: tuple[str, str] | None = None  # a released hint, which no source needs now
 
     def between(self, merchant: Merchant, begin: datetime | None, end: datetime) -> QuerySet[Any]:
         rows = self.rows(merchant.id)

@@ -98,11 +98,6 @@ class Period:
         return entry.handler in self.read_until and entry.last_at <= self.read_until[entry.handler]
 
 
-def period_totals(merchant: Merchant, *, first: date, last: date) -> list[CurrencyTotals]:
-    """Return the totals from `first` to `last` inclusive, the merchant's own currency first."""
-    return totals_of(read_period(merchant, first=first, last=last))
-
-
 def read_period(merchant: Merchant, *, first: date, last: date) -> Period:
     """Read the days from `first` to `last` inclusive, in the merchant's time zone."""
     with reading_period(merchant, first=first, last=last) as period:

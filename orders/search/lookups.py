@@ -99,13 +99,6 @@ class _Trace:
     keys: set[str]
 
 
-def scope(merchant_id: str | None) -> list[str]:
-    """Return this merchant's id, or all merchant ids for None."""
-    if merchant_id is not None:
-        return [merchant_id]
-    return list(Merchant.objects.values_list("id", flat=True))
-
-
 def find_by_id(text: str, *, merchants: Merchants, order_numbers: Sequence[str] = ()) -> IdMatches:
     """Return these merchants' rows that match an id of any kind.
 
@@ -260,7 +253,8 @@ def _by_id_format(text: str, merchants: Merchants) -> IdMatches:
 def _expanded(key: str, merchants: Merchants) -> list[str]:
     if aliased_checkout(key) is None:
         return [key]
-    return expand_alias(key, merchants=scope(None) if merchants is None else list(merchants))
+    ids = Merchant.objects.values_list("id", flat=True) if merchants is None else merchants
+    return expand_alias(key, merchants=list(ids))
 
 
 def _may_be_provider_id(text: str) -> bool:

@@ -46,32 +46,26 @@ def filtered_orders(
     payment_status: str | None = None,
     created_after: datetime | None = None,
     created_before: datetime | None = None,
-    amount_min: int | None = None,
-    amount_max: int | None = None,
     email: str | None = None,
     text: str | None = None,
-    time_zone: str = "UTC",
 ) -> QuerySet[Order]:
     """Apply the given filters. The caller sorts and paginates.
 
-    Time bounds are exclusive. Amount bounds are inclusive and in minor units. `text` is a `search`
-    query, whose dates are in `time_zone`. `merchant_id` names the owner of `rows`, if they have
-    only one. It never widens `rows`.
+    Time bounds are exclusive. `text` is a `search` query, whose dates are in UTC. `merchant_id`
+    names the owner of `rows`, if they have only one. It never widens `rows`.
     """
     filters = {
         "status": status or None,
         "payment_status": Inline(payment_status) if payment_status else None,
         "created_at__gt": created_after,
         "created_at__lt": created_before,
-        "amount_total__gte": None if amount_min is None else Inline(amount_min),
-        "amount_total__lte": None if amount_max is None else Inline(amount_max),
     }
     rows = rows.filter(**{name: value for name, value in filters.items() if value is not None})
     merchants = None if merchant_id is None else [merchant_id]
     if email:
         rows = rows.filter(has_email(email, merchants=merchants))
     if text:
-        rows = matching(rows, text, merchants=merchants, time_zone=time_zone)
+        rows = matching(rows, text, merchants=merchants, time_zone="UTC")
     return rows
 
 

@@ -14,7 +14,7 @@ from orders.models import Connection, Merchant, Order
 from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.read_balances import read_balance
 from orders.reconciliation.record_reconciliation import record_reconciliation
-from orders.reports.period_totals import period_totals
+from orders.reports.period_totals import read_period, totals_of
 from orders.sandbox.client import SandboxControl, SandboxError
 from orders.sandbox.faults import SAMPLE_ACCOUNT
 from orders.stores.connect import set_store
@@ -79,7 +79,7 @@ def test_has_sales_and_fees_on_every_day(shop):
     merchant = Merchant.objects.get(id=shop.id)
     first = merchant.created_at.date()
 
-    [usd] = period_totals(merchant, first=first, last=first + timedelta(days=29))
+    [usd] = totals_of(read_period(merchant, first=first, last=first + timedelta(days=29)))
 
     assert sum(bool(day.gross and day.fees) for day in usd.days.values()) == 30
     assert usd.total.fees_complete

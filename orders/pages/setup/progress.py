@@ -39,7 +39,6 @@ class SetupProgress:
     has_provider: bool  # one can take payments and deliver its events
     has_store: bool  # a remote store, or a product for sale in the catalogue
     has_key: bool
-    has_order: bool
 
     @property
     def steps(self) -> tuple[bool, ...]:
@@ -107,7 +106,6 @@ def setup_progress(merchant: Merchant, *, assistants: Assistants | None = None) 
         has_provider=any(has_events),
         has_store=has_store,
         has_key=merchant.api_keys.filter(revoked_at=None).exclude(role=ApiKey.Role.STORE).exists(),
-        has_order=done["trial"],
     )
 
 

@@ -138,20 +138,12 @@ class Client:
         return as_list(self.get(route, query))
 
     def get_pages(
-        self,
-        route: str,
-        fields: str,
-        *,
-        size: int,
-        max_pages: int,
-        allow: str = "",
-        **params: object,
+        self, route: str, fields: str, *, size: int, max_pages: int, **params: object
     ) -> Iterator[dict[str, Any]]:
-        """Yield the records of up to `max_pages` pages. The error code `allow` ends the list."""
+        """Yield the records of up to `max_pages` pages."""
         for page in range(1, max_pages + 1):
             query = {"page": page, "per_page": size, "_fields": fields, **params}
-            reply = self.get(route, query, allow=allow)
-            records = [] if allow and reply.error else as_list(reply)
+            records = self.get_list(route, query)
             yield from records
             if len(records) < size:
                 return

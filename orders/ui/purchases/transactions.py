@@ -176,7 +176,7 @@ def _operation_transaction(operation: Operation) -> Transaction:
         trace_reference=operation.trace_reference,
         handler=operation.handler,
         payment=order.payment_reference if order else operation.reference,
-        card=card_of(operation.payment_method),
+        card=payment_method_name(operation.payment_method),
         id=operation.id,
     )
 
@@ -320,8 +320,3 @@ def lost_payment(charge: OrphanCharge) -> Transaction:
         handler=charge.handler,
         payment=charge.reference,
     )
-
-
-def card_of(payment_method: dict[str, Any]) -> str:
-    """Describe a payment method, such as "Visa •••• 4242, Apple Pay"."""
-    return payment_method_name(payment_method)

@@ -37,7 +37,7 @@ from orders.purchases.request_status import get_request_status
 from orders.purchases.timeline import purchase_timeline
 from orders.purchases.verdicts import buyer_verdict, checkout_verdict, key_verdict
 from orders.purchases.work_queues import QUEUES
-from orders.reports.period_totals import period_totals
+from orders.reports.period_totals import read_period, totals_of
 from orders.search.order_lists import NEWEST_FIRST, filtered_orders
 from orders.search.search import search
 from orders.ui.purchases.purchase_tabs import tabs_of
@@ -224,11 +224,7 @@ def page_queries(shop: Shop) -> dict[str, Callable[[], Any]]:
     add_list("list of all merchants", None)
     add_list("list by status", status="refunded")
     add_list("list by payment status", payment_status="voided")
-    add_list(
-        "list by a payment status that none has", payment_status="authorized", amount_min=10**7
-    )
     add_list("list by time", created_after=order.created_at)
-    add_list("list by total", amount_min=order.amount_total, amount_max=order.amount_total)
     add_list("list by whole email", email=order.buyer["email"])
     for name, text in searches(order).items():
         queries[f"search: {name}"] = partial(search, text, merchants=[shop.id])
@@ -262,8 +258,8 @@ def page_queries(shop: Shop) -> dict[str, Callable[[], Any]]:
     queries["attention"] = lambda: needs_attention(shop.id, now=timezone.now())
     queries["attention everywhere"] = lambda: needs_attention(now=timezone.now())
     today = timezone.now().date()
-    queries["totals"] = lambda: period_totals(
-        order.merchant, first=today - timedelta(days=29), last=today
+    queries["totals"] = lambda: totals_of(
+        read_period(order.merchant, first=today - timedelta(days=29), last=today)
     )
     return queries
 

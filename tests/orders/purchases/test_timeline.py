@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from idempotency import request_log
 from idempotency.models import OutboxEvent
-from orders.anomalies.attention import needs_attention
+from orders.anomalies.attention import EMPTY, Attention, needs_attention
 from orders.core.money import money_position
 from orders.models import CheckoutSession, Order
 from orders.purchases.timeline import HistoryEntry, purchase_timeline
@@ -201,13 +201,21 @@ class TestMoney:
 
 
 class TestAttention:
+    CLEAR = Attention(
+        indeterminate=EMPTY,
+        accepted=EMPTY,
+        dead_lettered=EMPTY,
+        overdue=EMPTY,
+        unreconciled=EMPTY,
+        anomalies={},
+    )
+
     def test_is_empty_for_a_healthy_merchant(self, acme: Shop, stripe: SandboxControl) -> None:
         acme.complete(acme.checkout(), new_key())
 
         attention = needs_attention(acme.id, now=timezone.now())
 
-        assert attention.is_clear
-        assert (attention.indeterminate.count, attention.outbox_lag_seconds) == (0, 0.0)
+        assert attention == self.CLEAR
 
     def test_reports_the_size_and_age_of_each_backlog(self, acme: Shop, rival: Shop) -> None:
         now = timezone.now()
@@ -223,7 +231,6 @@ class TestAttention:
 
         attention = needs_attention(acme.id, now=now)
 
-        assert not attention.is_clear
         assert (attention.indeterminate.count, attention.indeterminate.oldest_at) == (
             1,
             unknown.submitted_at,
@@ -233,8 +240,8 @@ class TestAttention:
             1,
             now - 2 * hour,
         )
-        assert (attention.overdue.count, attention.outbox_lag_seconds) == (1, 3 * 3600.0)
-        assert needs_attention(rival.id, now=now).is_clear
+        assert (attention.overdue.count, attention.overdue.oldest_at) == (1, now - 3 * hour)
+        assert needs_attention(rival.id, now=now) == self.CLEAR
         overall = needs_attention(now=now)
         assert overall.indeterminate.count >= 1
         assert overall.dead_lettered.count >= 1

@@ -15,7 +15,7 @@ from orders.handlers.balance import BalanceCoverage
 from orders.handlers.stripe import StripeHandler
 from orders.models import BalanceReading, DailyRollup, Merchant, Order, Product
 from orders.reports.month_report import month_report
-from orders.reports.period_totals import period_totals
+from orders.reports.period_totals import read_period, totals_of
 from orders.reports.rollups import roll_up
 from tests.orders.models.balances import a_balance_transaction
 from tests.orders.models.rows import a_checkout, an_order
@@ -141,7 +141,7 @@ def test_marks_estimated_fees_in_every_report(acme, merchant, settings):
     assert "Fees 1.31 USD incomplete" in text
     assert text.count("Interchange is estimated.") == 1
     assert note["date"] == "Not complete: Stripe: Interchange is estimated."
-    assert not period_totals(merchant, **JUNE)[0].total.fees_complete
+    assert not totals_of(read_period(merchant, **JUNE))[0].total.fees_complete
 
 
 def test_a_live_merchants_test_orders_have_no_tax(merchant):

@@ -25,7 +25,7 @@ from orders.models import (
 from orders.reconciliation.read_balances import read_balance
 from orders.reports import reconcile_totals
 from orders.reports.money_movements import overdue_balances
-from orders.reports.period_totals import period_totals, read_period, totals_of
+from orders.reports.period_totals import read_period, totals_of
 from orders.reports.rollups import roll_up
 from tests.orders.api.payments import payment_of, stripe_client
 from tests.orders.models.balances import a_balance_transaction
@@ -100,7 +100,7 @@ class TestAMovement:
         refund(order, 500, june(3, 18, 29))
         refund(order, 700, june(3, 18, 30)).update(reversed_at=june(9))
 
-        [usd] = period_totals(merchant, **JUNE)
+        [usd] = totals_of(read_period(merchant, **JUNE))
 
         days = {day.day: (sums.gross, sums.refunds) for day, sums in usd.days.items()}
         assert days == {2: (3500, 0), 3: (0, 500), 4: (0, 700), 9: (0, -700)}
@@ -136,7 +136,7 @@ class TestAWonDispute:
         an_external_movement(order=order, withdrawn_at=june(4), **won)
         an_external_movement(order=order, **won)  # a closed inquiry
 
-        [usd] = period_totals(order.merchant, **JUNE)
+        [usd] = totals_of(read_period(order.merchant, **JUNE))
 
         days = {day.day: sums.disputes for day, sums in usd.days.items()}
         assert days == {1: 0, 4: 1000, 9: -1000}
@@ -165,7 +165,7 @@ def test_an_overdue_balance_leaves_fees_and_payouts_incomplete():
     read_until(merchant, june(10))
     BalanceReading.objects.filter(merchant=merchant).update(begins_at=june(1))
 
-    [usd] = period_totals(merchant, **JUNE)
+    [usd] = totals_of(read_period(merchant, **JUNE))
 
     assert (usd.total.fees_complete, usd.days[date(2025, 6, 2)].fees_complete) == (False, True)
     for end, now, overdue in [
@@ -226,12 +226,17 @@ class TestRollups:
             ("UTC", JULY),
         ]:
             merchant.time_zone = zone
-            before = period_totals(merchant, **JUNE), reconciled(merchant, **JUNE)
+            before = totals_of(read_period(merchant, **JUNE)), reconciled(merchant, **JUNE)
             roll_up(merchant, now=now)
-            assert (period_totals(merchant, **JUNE), reconciled(merchant, **JUNE)) == before
+            assert (
+                totals_of(read_period(merchant, **JUNE)),
+                reconciled(merchant, **JUNE),
+            ) == before
 
         DailyRollup.objects.filter(merchant=merchant, kind="refund").update(amount=-1)
-        assert period_totals(merchant, **JUNE)[0].total.refunds == 1, "the rollup is not used"
+        assert totals_of(read_period(merchant, **JUNE))[0].total.refunds == 1, (
+            "the rollup is not used"
+        )
 
     def test_include_a_refund_that_succeeds_later_in_its_month(self):
         merchant = a_merchant()
@@ -243,7 +248,7 @@ class TestRollups:
         refund(order, 500, june(2))
         UnbookedOrder.objects.create(order=order, merchant=merchant, changed_at=june(20))
 
-        [usd] = period_totals(merchant, **JUNE)
+        [usd] = totals_of(read_period(merchant, **JUNE))
         assert (usd.total.refunds, usd.days[date(2025, 6, 2)].refunds) == (1200, 500)
 
 

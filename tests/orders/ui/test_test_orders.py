@@ -15,7 +15,7 @@ from orders.models import DailyRollup, Merchant, Order, ProviderCredential
 from orders.purchases.purchase_lists import PurchaseFilters
 from orders.reports import attempt_rollups
 from orders.reports.attempt_counts import Attempts, attempt_counts
-from orders.reports.period_totals import period_totals
+from orders.reports.period_totals import read_period, totals_of
 from orders.reports.rollups import roll_up
 from orders.ui.purchases.purchase_tabs import tabs_of
 from tests.orders.api.payments import payment_of
@@ -185,10 +185,10 @@ class TestRollups:
             sold(merchant, june(2), livemode=livemode)
 
         for merchant.is_live, payments in [(False, 3), (True, 2), (False, 3)]:
-            assert period_totals(merchant, **JUNE)[0].total.payments == payments
+            assert totals_of(read_period(merchant, **JUNE))[0].total.payments == payments
             roll_up(merchant, now=JULY)
             assert DailyRollup.objects.get(merchant=merchant).count == payments
-            assert period_totals(merchant, **JUNE)[0].total.payments == payments
+            assert totals_of(read_period(merchant, **JUNE))[0].total.payments == payments
 
     def test_of_attempts_follow_the_merchants_mode(self, acme):
         checkout, key = acme.checkout(), new_key()
