@@ -7,8 +7,8 @@
         note: str = OPTIONAL                      # the same, but omitted unless it is passed
 
 `orders.api.openapi.document_schemas` builds the OpenAPI schemas from these declarations.
-`Annotated[int, "In minor units."]` gives a field its description. DRF's serializers would dominate a
-purchase's CPU time.
+`Annotated[int, "In minor units."]` gives a field its description. DRF's serializers would dominate
+a purchase's CPU time.
 """
 
 from __future__ import annotations
