@@ -31,23 +31,6 @@ class Requests:
         """The idempotency keys, in order of first use."""
         return list(dict.fromkeys(request.key for request in self.shown if request.key))
 
-    def differences(self, request: Arrival) -> list[str]:
-        """Return the parts of a mismatched request that differ from the key's first request.
-
-        Requests are stored as fingerprints, so "body" is inferred when the actor and the subject
-        both match. It covers the method, the route and the body.
-        """
-        key_records = [record for record in self.records if record.key == request.key]
-        earlier_records = [
-            record for record in key_records if record.first_seen_at <= request.arrived_at
-        ]
-        if request.outcome != "mismatch" or not key_records:
-            return []
-        first = (earlier_records or key_records)[-1]
-        differences = ["actor"] if request.actor != first.actor else []
-        differences += ["subject"] if request.subject != first.subject else []
-        return differences or ["body"]
-
 
 def requests_about(merchant_id: str, **filters: str) -> Requests:
     """Return the requests with a `key`, or about a `subject`, oldest first."""

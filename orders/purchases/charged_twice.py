@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from orders.anomalies import double_charge_rules as rules
 from orders.core.error_charges import ErrorCharge, error_charges_among
 from orders.core.purchase_status.labels import FREE_ORDER, NO_MONEY_TAKEN
-from orders.core.request_log import Requests
 from orders.currencies import format_amount
 from orders.models import Order
 from orders.purchases.purchase_facts import pending_elsewhere
@@ -43,7 +42,6 @@ class DoubleChargeResult:
     sentence: str
     more_details: str
     similar: list[Order]
-    requests: Requests
     is_incomplete: bool = False
 
     @property
@@ -72,7 +70,6 @@ def was_charged_twice(purchase: Purchase) -> DoubleChargeResult:
         sentence=sentences[0],
         more_details=" ".join(filter(None, sentences[1:])),
         similar=buyer_result.similar if buyer_result else [],
-        requests=verdict.requests,
         is_incomplete=buyer_result is not None and buyer_result.verdict == INCONCLUSIVE,
     )
 

@@ -45,14 +45,11 @@ TOO_MANY_MATCHES = (
 class RequestStatus:
     """A request's outcome. `headline` summarises it, and `sentences` give the details."""
 
-    is_known: bool
     headline: str
     sentences: list[str] = field(default_factory=list)
     verdict: str = ""
     order: Order | None = None
-    operation: Operation | None = None
     checkout: CheckoutSession | None = None
-    key: str | None = None
     others: list[CheckoutSession] = field(default_factory=list)
 
 
@@ -65,13 +62,13 @@ def get_request_status(text: str, *, merchant_id: str) -> RequestStatus:
     text = unquoted(text.replace("\0", ""))
     purchases, is_complete = _purchases(text, merchant_id) if text else ([], True)
     if not purchases and Merchant.objects.get(id=merchant_id).restored_since is not None:
-        return RequestStatus(is_known=False, headline=NOT_FOUND, sentences=[STILL_RECONCILING])
+        return RequestStatus(headline=NOT_FOUND, sentences=[STILL_RECONCILING])
     if not purchases:
         is_key = KEY.fullmatch(text) and not EMAIL.fullmatch(text)
         sentences = [UNUSED_KEY_ADVICE, SEARCH_ADVICE] if is_key else [SEARCH_ADVICE]
         if is_key and (warning := lost_sent_key_warning(merchant_id)):
             sentences = [NOT_ON_RECORD, warning, SEARCH_ADVICE]
-        return RequestStatus(is_known=False, headline=NOT_FOUND, sentences=sentences)
+        return RequestStatus(headline=NOT_FOUND, sentences=sentences)
     most_severe = max(purchases, key=lambda purchase: SEVERITY.get(purchase.verdict, 0))
     others = [
         purchase.checkout
@@ -132,7 +129,7 @@ def _best_key_status(merchant_id: str, text: str, matches: IdMatches) -> list[Re
 def _spending_status(row: Spending) -> RequestStatus:
     """Return a pointer to a mandate, card, beneficiary, payout or confirmation intent."""
     headline = f"This matches the {row._meta.verbose_name} {row.id}, not a purchase."
-    return RequestStatus(is_known=True, headline=headline, sentences=["Search for it for details."])
+    return RequestStatus(headline=headline, sentences=["Search for it for details."])
 
 
 def _key_status(merchant_id: str, key: str) -> RequestStatus:
@@ -143,14 +140,11 @@ def _key_status(merchant_id: str, key: str) -> RequestStatus:
     free_orders = Order.objects.filter(merchant_id=merchant_id, id=record.result_id, amount_total=0)
     order = operation.order if operation else free_orders.first()
     status = RequestStatus(
-        is_known=True,
         headline=verdict.sentence,
         verdict=verdict.verdict,
         sentences=[_requested(record), *_status_and_advice(order)],
         order=order,
-        operation=operation,
         checkout=operation.checkout if operation else _checkout(merchant_id, record),
-        key=key,
     )
     is_purchase = operation is not None and operation.type == Operation.Type.CHARGE
     return _with_other_keys(status) if is_purchase else status
@@ -179,10 +173,8 @@ def _checkout(merchant_id: str, record: IdempotencyRecord) -> CheckoutSession | 
 def _checkout_status(checkout: CheckoutSession, *, order: Order | None) -> RequestStatus:
     verdict = checkout_verdict(checkout)
     order = order or checkout.orders.order_by("-created_at", "-id").first()
-    charge = checkout.operations.select_related("order").order_by("-id").first()
     price = format_amount(checkout.amount_total, checkout.currency)
     return RequestStatus(
-        is_known=True,
         headline=verdict.sentence,
         verdict=verdict.verdict,
         sentences=[
@@ -190,9 +182,7 @@ def _checkout_status(checkout: CheckoutSession, *, order: Order | None) -> Reque
             *_status_and_advice(order),
         ],
         order=order,
-        operation=charge,
         checkout=checkout,
-        key=order.idempotency_key if order else None,
     )
 
 
@@ -200,9 +190,9 @@ def _orphan_status(charge: OrphanCharge) -> RequestStatus:
     """Return the status of a lost purchase, based on the provider's charge."""
     verdict, sentence = with_lost_charge(NO_MONEY, "", charge)
     if charge.released_at is None:
-        return RequestStatus(is_known=True, headline=sentence, verdict=verdict)
+        return RequestStatus(headline=sentence, verdict=verdict)
     note = "That purchase was released. A new purchase needs a new key."
-    return RequestStatus(is_known=True, headline=sentence, verdict=verdict, sentences=[note])
+    return RequestStatus(headline=sentence, verdict=verdict, sentences=[note])
 
 
 def _requested(record: IdempotencyRecord) -> str:

@@ -53,10 +53,6 @@ class SearchResult:
     named: IdMatches = field(default_factory=IdMatches)
     spending: list[Spending] = field(default_factory=list)
 
-    @property
-    def is_empty(self) -> bool:
-        return not (self.purchases or self.merchants or self.named or self.spending)
-
 
 def search(
     text: str, *, merchants: Sequence[str] | None, time_zone: str = "UTC", limit: int = 50

@@ -60,18 +60,8 @@ class UnreadableFile(Exception):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Sheet:
-    """The header and the rows below it that are not blank. Cells are trimmed."""
-
-    header: Row
-    rows: list[Row]
-    delimiter: str
-    notes: list[str]
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
 class Table:
-    """A `Sheet` whose rows are parsed on demand, so that they are never all in memory."""
+    """A header, and rows that are parsed on demand to save memory. Cells are trimmed."""
 
     header: Row
     delimiter: str
@@ -86,15 +76,6 @@ class Table:
         """Yield the rows below the header that are not blank. Raises `UnreadableFile`."""
         rows = _rows(_lines(self.content), self.delimiter)
         return (row for row in rows if row[0] > self.header[0])
-
-
-def read_sheet(
-    content: bytes, *, score: Callable[[list[str]], int], delimiters: str = DELIMITERS
-) -> Sheet:
-    """Return all of a file's table, as `open_table` finds it. Raises `UnreadableFile`."""
-    table = open_table(content, score=score, delimiters=delimiters)
-    rows = list(table.rows())
-    return Sheet(header=table.header, rows=rows, delimiter=table.delimiter, notes=table.notes)
 
 
 def open_table(

@@ -14,7 +14,7 @@ from orders.base.spreadsheets.spreadsheet import (
     UNDECODABLE,
     Row,
     UnreadableFile,
-    read_sheet,
+    open_table,
 )
 from orders.base.spreadsheets.spreadsheet_damage import formula_error, restored_number
 from orders.base.spreadsheets.workbook import open_worksheet
@@ -168,12 +168,12 @@ def read_table(text: str) -> ShipmentTable:
     # Cells copied from a spreadsheet are separated by tabs, and their commas are not quoted.
     first_line = text.lstrip("\r\n").partition("\n")[0]
     delimiters = "\t" if "\t" in first_line.strip() else DELIMITERS
-    sheet = read_sheet(text.encode(), score=_heading_score, delimiters=delimiters)
+    sheet = open_table(text.encode(), score=_heading_score, delimiters=delimiters)
     first = sheet.header[1]
     if _heading_score(first) or (known_headings(first) and not re.search(r"\d", "".join(first))):
-        table = ShipmentTable(headings=first, rows=sheet.rows)
+        table = ShipmentTable(headings=first, rows=list(sheet.rows()))
     else:
-        rows = [(number, _split_again(cells)) for number, cells in (sheet.header, *sheet.rows)]
+        rows = [(number, _split_again(cells)) for number, cells in (sheet.header, *sheet.rows())]
         table = ShipmentTable(headings=[], rows=rows)
     if not table.rows:
         raise UnreadableFile("There are no rows below the headings.")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from orders.models import Operation
-from orders.purchases.request_status import get_request_status
+from orders.purchases.request_status import NOT_FOUND, get_request_status
 from orders.sandbox.client import SandboxControl
 from tests.orders.purchases.orders import order_of
 from tests.support.shops.shop import Shop, new_key
@@ -23,23 +23,20 @@ class TestRequestLookUp:
 
         for text in (key, order.id, order.checkout_id, order.payment_reference, operation.id):
             verdict = get_request_status(f" {text} ", merchant_id=acme.id)
-            assert verdict.is_known
             assert verdict.headline.startswith(
                 f"Charged once: 35.00 USD as {order.payment_reference}"
             )
             assert verdict.order == order
-            assert verdict.operation == operation
             assert verdict.checkout is not None
-            assert (verdict.checkout.id, verdict.key) == (order.checkout_id, key)
+            assert verdict.checkout.id == order.checkout_id
             assert verdict.sentences[-2:] == ["Paid: 35.00 USD.", "Ship the order."]
-            assert not get_request_status(text, merchant_id=rival.id).is_known
+            assert get_request_status(text, merchant_id=rival.id).headline == NOT_FOUND
 
     def test_reports_an_unpaid_checkout(self, acme: Shop) -> None:
         checkout = acme.checkout()
 
         verdict = get_request_status(checkout, merchant_id=acme.id)
 
-        assert verdict.is_known
         assert verdict.headline == "No payment was attempted."
         assert verdict.sentences == ["The checkout of 35.00 USD is open."]
 
@@ -79,7 +76,7 @@ class TestRequestLookUp:
     def test_no_match_is_not_proof_that_no_money_moved(self, acme: Shop, text: str) -> None:
         purchase = get_request_status(text, merchant_id=acme.id)
 
-        assert not purchase.is_known
+        assert purchase.headline == NOT_FOUND
         assert "money may have moved under a different ID" in purchase.sentences[-1]
         is_a_key = text == "never-seen"
         assert is_a_key == any("idempotency key" in sentence for sentence in purchase.sentences)

@@ -19,6 +19,10 @@ pytestmark = pytest.mark.slow
 BUYER = {"email": "Zoe.100%_Sure@Example.com", "name": "Zoë van O'Hara"}
 
 
+def matches_in(result):
+    return result.purchases or result.merchants or result.named or result.spending
+
+
 def found(text: str, shop: Shop | None) -> list[str]:
     """Return the checkout IDs of the search results."""
     result = search(text, merchants=[shop.id] if shop else None)
@@ -106,10 +110,10 @@ class TestAnId:
             result = search(text, merchants=[acme.id])
             assert [purchase.id for purchase in result.purchases] == [checkout], text
             assert [record.key for record in result.named.keys if record.key] == [key], text
-            assert search(text, merchants=[rival.id]).is_empty
+            assert not matches_in(search(text, merchants=[rival.id]))
         assert found(checkout, acme) == [checkout]
         assert found(BUYER["email"].upper(), acme) == [checkout]
-        assert search(BUYER["email"], merchants=[rival.id]).is_empty
+        assert not matches_in(search(BUYER["email"], merchants=[rival.id]))
 
     def test_merchant_order_number_finds_a_charge_without_an_order(
         self, acme: Shop, stripe: SandboxControl
@@ -135,7 +139,7 @@ class TestAnId:
 
     @pytest.mark.parametrize("text", ["pi_doesnotexist", "0" * 24, f"op_{'0' * 32}"])
     def test_unknown_id_finds_nothing(self, acme: Shop, text: str) -> None:
-        assert search(text, merchants=[acme.id]).is_empty
+        assert not matches_in(search(text, merchants=[acme.id]))
 
     def test_is_found_by_its_last_characters(self, acme: Shop, stripe: SandboxControl) -> None:
         order = Order.objects.get(id=acme.bought(metadata={"merchant_order_id": "W-2026/1047"}))
@@ -245,13 +249,13 @@ class TestABuyer:
     def test_is_not_matched_by_substrings_or_wildcards(
         self, acme: Shop, order: Order, text: str
     ) -> None:
-        assert search(text, merchants=[acme.id]).is_empty
+        assert not matches_in(search(text, merchants=[acme.id]))
 
     @pytest.mark.parametrize(
         "text", ["", " ", "\0", "x" * 10_000, "漢字", "\ud800".encode("utf-8", "replace").decode()]
     )
     def test_unusual_queries_return_no_results(self, acme: Shop, text: str) -> None:
-        assert search(text, merchants=[acme.id]).is_empty
+        assert not matches_in(search(text, merchants=[acme.id]))
 
     def test_is_found_with_a_maximum_length_name_and_email(
         self, acme: Shop, stripe: SandboxControl

@@ -10,6 +10,7 @@ from orders.sandbox.client import SandboxControl
 from orders.search.search import search
 from orders.search.similar_names import write_names
 from orders.search_words import is_one_letter_off, names_in, neighbours
+from tests.orders.search.test_search import matches_in
 from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -78,7 +79,7 @@ class TestAName:
 
         assert [purchase.id for purchase in result.purchases] == [checkout]
         assert result.are_similar
-        assert search(typo, merchants=[rival.id]).is_empty
+        assert not matches_in(search(typo, merchants=[rival.id]))
 
     def test_given_at_payment_finds_a_checkout_without_an_order(
         self, acme: Shop, stripe: SandboxControl
