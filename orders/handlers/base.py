@@ -125,6 +125,19 @@ class Outcome(Storable):
     was_challenged: bool = False
 
 
+def misconfigured(
+    message: str, response: dict[str, Any] | None = None, *, code: str = "misconfigured"
+) -> Outcome:
+    """Return the outcome of a request that the merchant's setup prevented."""
+    return Outcome(
+        result=Result.NOT_SENT,
+        code=code,
+        message=message,
+        misconfigured=True,
+        response=response or {},
+    )
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChargeRequest:
     """A charge to send. Only `begin_within` changes between attempts."""

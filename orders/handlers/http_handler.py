@@ -10,7 +10,13 @@ import orjson
 import structlog
 
 from orders.handlers import transport
-from orders.handlers.base import ForgedEvent, Handler, Outcome, ProviderEventData, Result
+from orders.handlers.base import (
+    ForgedEvent,
+    Handler,
+    Outcome,
+    ProviderEventData,
+    misconfigured,
+)
 from orders.handlers.credentials import CredentialSchema
 from orders.handlers.history import EventHistory
 from orders.models import Merchant, ProviderCredential
@@ -55,9 +61,7 @@ class HttpHandler(Handler):
     def no_credentials(self) -> Outcome:
         """The outcome of a request that is not sent because `secrets` is empty."""
         message = f"The merchant has no usable {self.capabilities.label} credentials."
-        return Outcome(
-            result=Result.NOT_SENT, code="misconfigured", message=message, misconfigured=True
-        )
+        return misconfigured(message)
 
     def ask_time(self) -> None:
         """Request the provider's time, without credentials."""

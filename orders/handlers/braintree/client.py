@@ -7,8 +7,9 @@ from datetime import datetime
 from typing import Any
 
 from orders.handlers import transport
+from orders.handlers.base import misconfigured
 from orders.handlers.braintree import queries
-from orders.handlers.braintree.errors import UNREADABLE, Failure, Reply, misconfigured
+from orders.handlers.braintree.errors import UNREADABLE, Failure, Reply
 from orders.handlers.braintree.transactions import Transaction
 
 Node = dict[str, Any]

@@ -14,6 +14,7 @@ from orders.handlers.base import (
     PAYMENT_METHOD_UNUSABLE,
     Outcome,
     Result,
+    misconfigured,
 )
 
 # Raised by a response that lacks a field or has one of the wrong type.
@@ -48,13 +49,6 @@ def unknown(code: str, message: str, *, may_complete_late: bool = False) -> Outc
 def declined(code: str, message: str) -> Outcome:
     """Return a final rejection."""
     return Outcome(result=Result.DECLINED, code=code, decline_code=code, message=message)
-
-
-def misconfigured(message: str) -> Outcome:
-    """Return a rejection that the merchant must fix before a retry."""
-    return Outcome(
-        result=Result.NOT_SENT, code="misconfigured", message=message, misconfigured=True
-    )
 
 
 def _unusable(message: str) -> Outcome:

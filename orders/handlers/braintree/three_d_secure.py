@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from orders.handlers.base import ChargeRequest
+from orders.handlers.base import ChargeRequest, misconfigured
 from orders.handlers.braintree import queries
 from orders.handlers.braintree.client import Client, Node
-from orders.handlers.braintree.errors import Failure, misconfigured
+from orders.handlers.braintree.errors import Failure
 from orders.handlers.braintree.nonces import read_card_nonce
 from orders.handlers.braintree.outcomes import WALLETS
 

@@ -13,6 +13,7 @@ from orders.handlers.base import (
     PAYMENT_METHOD_UNUSABLE,
     Outcome,
     Result,
+    misconfigured,
 )
 from orders.handlers.paypal.fields import items, text
 
@@ -169,13 +170,6 @@ def declined(decline_code: str) -> Outcome:
         code="card_declined",
         decline_code=decline_code,
         message=DECLINE_MESSAGE,
-    )
-
-
-def misconfigured(message: str) -> Outcome:
-    """Return the outcome of a request that the merchant's setup prevented."""
-    return Outcome(
-        result=Result.NOT_SENT, code="misconfigured", message=message, misconfigured=True
     )
 
 

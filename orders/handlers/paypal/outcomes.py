@@ -14,6 +14,7 @@ from orders.handlers.base import (
     REFUND_PENDING,
     Outcome,
     Result,
+    misconfigured,
 )
 from orders.handlers.paypal import errors
 from orders.handlers.paypal.custom_ids import Metadata
@@ -113,7 +114,7 @@ def look_up_failed(error: PayPalError) -> Outcome:
 def preliminary_read_failed(error: PayPalError) -> Outcome:
     """Return the outcome of a capture, void or refund whose order could not be read."""
     if error.is_not_found:
-        return errors.misconfigured(
+        return misconfigured(
             "PayPal cannot find the order or its capture. The credentials may belong to another"
             " account, or the app may lack the Transaction search feature."
         )

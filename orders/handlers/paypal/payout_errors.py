@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 from http import HTTPStatus
 
-from orders.handlers.base import Outcome, Result
+from orders.handlers.base import Outcome, Result, misconfigured
 from orders.handlers.paypal import batches, errors
 from orders.handlers.paypal.errors import PayPalError
 from orders.handlers.paypal.fields import items, text
@@ -57,7 +57,7 @@ def _classify(error: PayPalError, name: str) -> Outcome:
     if is_decided and error.status == HTTPStatus.UNAUTHORIZED:
         return error.outcome
     if is_decided and error.status == HTTPStatus.FORBIDDEN:
-        return errors.misconfigured(f"{message} Check that the account has Payouts enabled.")
+        return misconfigured(f"{message} Check that the account has Payouts enabled.")
     if is_decided and error.status in REJECTIONS:
         code = name.lower()
         return Outcome(result=Result.DECLINED, code=code, decline_code=code, message=message)

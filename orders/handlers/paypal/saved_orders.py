@@ -12,7 +12,7 @@ from hashlib import sha256
 from http import HTTPStatus
 from typing import Any
 
-from orders.handlers.base import ChargeRequest, Outcome, Result
+from orders.handlers.base import ChargeRequest, Outcome, Result, misconfigured
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.paypal import errors, updates, vault
 from orders.handlers.paypal.client import Client
@@ -120,7 +120,7 @@ def explain(client: Client, request: ChargeRequest, error: PayPalError) -> Outco
 
 
 def not_enabled(error: PayPalError) -> Outcome:
-    outcome = errors.misconfigured(
+    outcome = misconfigured(
         f"PayPal does not let the shop charge saved wallets ({error.issue}). Its account needs"
         " reference transactions and the Vault feature, which `sarvex check_provider` tests."
     )

@@ -9,10 +9,10 @@ from functools import cache, partial
 from typing import Any
 
 from orders.handlers.balance import PAYOUT_REVERSAL, BalanceCoverage, BalanceTransactionData
-from orders.handlers.base import Outcome, Result
+from orders.handlers.base import Outcome, Result, misconfigured
 from orders.handlers.shop_pay import documents, labels, receipts
 from orders.handlers.shop_pay.client import Client
-from orders.handlers.shop_pay.errors import UNREADABLE, ShopifyError, misconfigured, parsing
+from orders.handlers.shop_pay.errors import UNREADABLE, ShopifyError, parsing
 from orders.handlers.shop_pay.receipts import quoted
 from orders.handlers.shop_pay.records import Order, money, text, timestamp
 

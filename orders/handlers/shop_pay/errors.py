@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any
 
-from orders.handlers.base import KEY_TAKEN, Outcome, Result
+from orders.handlers.base import KEY_TAKEN, Outcome, Result, misconfigured
 
 INVALID_INPUT = "invalid_input"
 REJECTIONS = {
@@ -55,11 +55,6 @@ def parsing() -> Iterator[None]:
         yield
     except (LookupError, TypeError, ValueError, AttributeError) as error:
         raise ShopifyError(UNREADABLE) from error
-
-
-def misconfigured(message: str, *, code: str = "misconfigured") -> Outcome:
-    """Return the outcome of a request that the merchant's setup prevented."""
-    return Outcome(result=Result.NOT_SENT, code=code, message=message, misconfigured=True)
 
 
 def outcome_of_status(status: int) -> Outcome:

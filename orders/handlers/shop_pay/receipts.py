@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from itertools import islice
 
-from orders.handlers.base import Outcome, Result
+from orders.handlers.base import Outcome, Result, misconfigured
 from orders.handlers.shop_pay import documents, labels
 from orders.handlers.shop_pay.client import Client
-from orders.handlers.shop_pay.errors import UNREADABLE, ShopifyError, misconfigured, parsing
+from orders.handlers.shop_pay.errors import UNREADABLE, ShopifyError, parsing
 from orders.handlers.shop_pay.records import Order, Receipt
 
 # Shopify does not say how late its searches are. This is a margin, never a proof.

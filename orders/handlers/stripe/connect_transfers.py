@@ -11,7 +11,14 @@ import stripe
 import structlog
 
 from orders.base.id_formats import OPERATION_ID
-from orders.handlers.base import AMOUNT_NOT_ALLOWED, NO_SUCH_ID, Outcome, ProviderUnreadable, Result
+from orders.handlers.base import (
+    AMOUNT_NOT_ALLOWED,
+    NO_SUCH_ID,
+    Outcome,
+    ProviderUnreadable,
+    Result,
+    misconfigured,
+)
 from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payouts import PayoutRequest, PayoutState, ProviderPayout
@@ -28,7 +35,7 @@ from orders.handlers.stripe.documents import (
 )
 from orders.handlers.stripe.errors import missing_permissions, query, sending
 from orders.handlers.stripe.lists import Listing, wrap_read_errors
-from orders.handlers.stripe.rejections import AMOUNT_CODES, misconfigured
+from orders.handlers.stripe.rejections import AMOUNT_CODES
 
 log = structlog.get_logger(__name__)
 

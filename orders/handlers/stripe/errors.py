@@ -15,9 +15,9 @@ from typing import Any
 import stripe
 import structlog
 
-from orders.handlers.base import KEY_SPENT, KEY_TAKEN, Outcome, Result
+from orders.handlers.base import KEY_SPENT, KEY_TAKEN, Outcome, Result, misconfigured
 from orders.handlers.stripe.documents import declined, nested
-from orders.handlers.stripe.rejections import misconfigured, modification_rejection
+from orders.handlers.stripe.rejections import modification_rejection
 from orders.handlers.transport import no_response_outcome
 
 log = structlog.get_logger(__name__)

@@ -27,6 +27,7 @@ from orders.handlers.base import (
     ProviderPayment,
     ProviderUnreadable,
     Result,
+    misconfigured,
 )
 from orders.handlers.credentials import CredentialField, CredentialSchema, WebhookSetup
 from orders.handlers.declarations import Capabilities
@@ -34,7 +35,6 @@ from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.stripe import lazy
 from orders.handlers.stripe.documents import CHARGE_IDS, REFUND_IDS
 from orders.handlers.stripe.form import StripeForm
-from orders.handlers.stripe.rejections import misconfigured
 from orders.handlers.transport import clock_at
 from orders.handlers.vaults import Vault
 from orders.models import Merchant, ProviderCredential

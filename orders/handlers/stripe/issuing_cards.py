@@ -9,7 +9,7 @@ from typing import Any
 
 import stripe
 
-from orders.handlers.base import NO_SUCH_ID, Outcome, Result
+from orders.handlers.base import NO_SUCH_ID, Outcome, Result, misconfigured
 from orders.handlers.connections import send_deadline
 from orders.handlers.issuing import (
     CARD_CANCELED,
@@ -33,7 +33,7 @@ from orders.handlers.stripe.documents import (
 from orders.handlers.stripe.errors import body_of, is_rejection, query, sending
 from orders.handlers.stripe.issuing_documents import card_of
 from orders.handlers.stripe.lists import Listing, wrap_read_errors
-from orders.handlers.stripe.rejections import SETUP_CODES, SETUP_MESSAGE, misconfigured
+from orders.handlers.stripe.rejections import SETUP_CODES, SETUP_MESSAGE
 from orders.handlers.transport import response_date
 
 NOT_ENABLED = re.compile(r"not (set up|enabled) (to use|for) Issuing", re.IGNORECASE)

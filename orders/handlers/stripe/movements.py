@@ -13,7 +13,7 @@ from typing import Any
 
 import stripe
 
-from orders.handlers.base import ModificationRequest, Outcome, Result
+from orders.handlers.base import ModificationRequest, Outcome, Result, misconfigured
 from orders.handlers.connections import send_deadline
 from orders.handlers.stripe.documents import (
     WRONG_PAYMENT,
@@ -35,7 +35,6 @@ from orders.handlers.stripe.errors import (
     sending,
 )
 from orders.handlers.stripe.look_ups import read_intent, refunds_of
-from orders.handlers.stripe.rejections import misconfigured
 
 # Terminal PaymentIntent statuses, which are reliable even in a replayed response.
 FINAL_STATUSES = frozenset({"succeeded", "canceled"})

@@ -15,7 +15,7 @@ from orders.handlers.base import (
     PAYMENT_METHOD_UNKNOWN,
     PAYMENT_METHOD_UNUSABLE,
     Outcome,
-    Result,
+    misconfigured,
 )
 from orders.handlers.stripe.documents import declined, error_message
 
@@ -74,17 +74,6 @@ STATE_CODE = re.compile(
 )
 STATE_MESSAGE = re.compile(r"refund|captur|cancel|disput|charged back", re.IGNORECASE)
 SAVED_CARD_GONE = "The saved card is no longer available. Ask the buyer to pay."
-
-
-def misconfigured(message: str, response: dict[str, Any] | None = None) -> Outcome:
-    """Return the outcome of a request that the merchant's setup prevented."""
-    return Outcome(
-        result=Result.NOT_SENT,
-        code="misconfigured",
-        message=message,
-        misconfigured=True,
-        response=response or {},
-    )
 
 
 def unusable(message: str) -> Outcome:
