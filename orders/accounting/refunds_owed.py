@@ -79,6 +79,12 @@ class UncoveredRefunds(Func):
     )"""
 
 
+IS_REFUNDED_OR_PENDING = Q(
+    amount_captured__gt=0,
+    amount_captured__lte=F("amount_refunded")
+    + F("amount_refund_pending")
+    + F("amount_refunded_offline"),
+)
 AMOUNT_KEPT = (
     F("amount_captured")
     - F("amount_refunded")

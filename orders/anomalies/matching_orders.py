@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, TypeVar
 from django.db.models import Case, F, Func, Q, TextField, When
 from django.db.models.functions import Coalesce
 
+from orders.accounting.refunds_owed import IS_REFUNDED_OR_PENDING
 from orders.anomalies.same_buyer import INDEXED_KEYS, RULES, Identity, PaymentMethod
 from orders.base.inline import sql_of
 from orders.core.buyers.compared_purchases import read_compared
@@ -31,12 +32,7 @@ REVERSED_STATUSES = (Order.Status.CANCELLED, Order.Status.REFUNDED)
 ACTIVE_ORDERS = (
     Order.objects.filter(IS_COUNTED)
     .exclude(status__in=REVERSED_STATUSES)
-    .exclude(
-        amount_captured__gt=0,
-        amount_captured__lte=F("amount_refunded")
-        + F("amount_refund_pending")
-        + F("amount_refunded_offline"),
-    )
+    .exclude(IS_REFUNDED_OR_PENDING)
     .exclude(amount_total=0)
 )
 # A store numbers a new order, so such an order never pays for an earlier one. A merchant's own

@@ -70,7 +70,7 @@ def placed_in_store(order: Order) -> MailContent:
     """Return the email that carries the links of an order whose store sends the receipt."""
     subject = _fill(_("Your order %(number)s from %(shop)s"), order)
     summary = _("Keep this email. Its links let you view your order or withdraw from the contract.")
-    return _content(Mail.Kind.ORDER_PLACED, order, subject, summary=summary)
+    return update_content(Mail.Kind.ORDER_PLACED, order, subject, summary=summary)
 
 
 def cancelled(order: Order) -> MailContent:
@@ -79,7 +79,7 @@ def cancelled(order: Order) -> MailContent:
     summary = f"{subject}."
     if order.operations.filter(reversal_reason=Operation.EXPIRED).exists():
         summary += " " + _("The payment's authorisation expired before the shop charged it.")
-    return _content(
+    return update_content(
         Mail.Kind.ORDER_CANCELLED,
         order,
         subject,
@@ -129,7 +129,7 @@ def new_tracking(order: Order, parcel: Parcel) -> MailContent:
 
 def _parcel_email(order: Order, parcel: Parcel, subject: str, summary: str) -> MailContent:
     details = {_("Carrier"): parcel["carrier"], _("Tracking number"): parcel["tracking_number"]}
-    return _content(
+    return update_content(
         Mail.Kind.SHIPMENT,
         order,
         subject,
@@ -145,7 +145,7 @@ def refunded(
 ) -> MailContent:
     """Return the notice of a refund. It has the merchant's `message`, and never their reason."""
     money = local_amount(amount, currency)
-    return _content(
+    return update_content(
         Mail.Kind.REFUND,
         order,
         _fill(_("Refund of %(amount)s for your order %(number)s from %(shop)s"), order, money),
@@ -163,7 +163,7 @@ def refunded(
 def refund_reversed(order: Order, amount: int, currency: str) -> MailContent:
     """Return the notice of a failed refund. Its reason can mention the merchant's balance."""
     money = local_amount(amount, currency)
-    return _content(
+    return update_content(
         Mail.Kind.REFUND_REVERSED,
         order,
         _fill(
@@ -191,7 +191,7 @@ def items_removed(order: Order, items: ItemRefund) -> MailContent:
         if items["status"] == RELEASED
         else _("%(amount)s has already been refunded for this. There is no new refund.")
     )
-    return _content(
+    return update_content(
         Mail.Kind.ITEMS_REMOVED,
         order,
         _fill(_("A change to your order %(number)s from %(shop)s"), order),
@@ -219,7 +219,7 @@ def _fill(message: str, order: Order, amount: str = "") -> str:
     return message % {"number": order.public_name, "shop": order.merchant.name, "amount": amount}
 
 
-def _content(kind: Mail.Kind, order: Order, subject: str, **context: Any) -> MailContent:
+def update_content(kind: Mail.Kind, order: Order, subject: str, **context: Any) -> MailContent:
     return MailContent(
         kind=kind,
         subject=subject,

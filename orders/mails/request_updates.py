@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any
-
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
 from orders.core.buyers.address_confirmations import can_email_link, confirmation_path
 from orders.core.request_results import RequestResult
+from orders.mails.order_updates import update_content
 from orders.mails.write import MailContent, link
 from orders.models import Mail, OrderRequest
 
@@ -32,8 +31,9 @@ def address_to_confirm(request: OrderRequest) -> MailContent | None:
     if result.waiting_for != "buyer" or not can_email_link(order):
         return None
     names = {"shop": order.merchant.name, "order": order.public_name}
-    return _content(
-        request,
+    return update_content(
+        Mail.Kind.REQUEST_DECIDED,
+        request.order,
         _("Confirm the new address for your order %(order)s") % names,
         summary=_("%(shop)s was asked to send your order %(order)s to this address:") % names,
         paragraphs=[
@@ -60,20 +60,11 @@ def decided(request: OrderRequest, *, payment_message: str = "") -> MailContent:
         payment_message,
         f"{heading}\n{request.message}" if request.message else "",
     ]
-    return _content(
-        request,
+    return update_content(
+        Mail.Kind.REQUEST_DECIDED,
+        request.order,
         subject % names,
         summary=f"{summary} {result.closure_message}".strip(),
         items=result.items,
         paragraphs=list(filter(None, paragraphs)),
-    )
-
-
-def _content(request: OrderRequest, subject: str, **context: Any) -> MailContent:
-    return MailContent(
-        kind=Mail.Kind.REQUEST_DECIDED,
-        subject=subject,
-        template="order_update",
-        is_test=request.order.livemode is False,
-        context={"buyer": request.order.buyer.get("name") or "", **context},
     )

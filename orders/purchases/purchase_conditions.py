@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
-from django.db.models import Exists, F, OuterRef, Q, QuerySet
+from django.db.models import Exists, OuterRef, Q, QuerySet
 from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan, GreaterThanOrEqual
 
-from orders.accounting.refunds_owed import AMOUNT_KEPT, AMOUNT_OWED, UncoveredRefunds
+from orders.accounting.refunds_owed import (
+    AMOUNT_KEPT,
+    AMOUNT_OWED,
+    IS_REFUNDED_OR_PENDING,
+    UncoveredRefunds,
+)
 from orders.base.inline import Inline
 from orders.core.mode_filters import IS_TEST
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
@@ -26,12 +31,6 @@ Status, Type = Operation.Status, Operation.Type
 IS_RESTORING = Q(merchant__restored_since__isnull=False)
 # A cancelled purchase may have been paid again during the period lost in a restore.
 MAY_HAVE_CHANGED = (*Order.UNSHIPPED, Order.Status.CANCELLED)
-IS_REFUNDED_OR_PENDING = Q(
-    amount_captured__gt=0,
-    amount_captured__lte=F("amount_refunded")
-    + F("amount_refund_pending")
-    + F("amount_refunded_offline"),
-)
 OWES_REFUND = Q(GreaterThan(AMOUNT_OWED, 0))
 # A refund of less than this leaves items that are paid for.
 OWES_EVERYTHING = OWES_REFUND & Q(GreaterThanOrEqual(AMOUNT_OWED, AMOUNT_KEPT))
