@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any
 from zoneinfo import ZoneInfo
 
 from django.utils.translation import gettext as _
 
 from orders.accounting.charged_prices import charged_prices
-from orders.accounting.fees import charged, credited, fees_of
-from orders.accounting.line_items import line_name, line_subtotal
 from orders.base.locales import local_date
 from orders.core.messages.destinations import destinations
 from orders.core.messages.operation_messages import local_method_name
@@ -18,7 +15,7 @@ from orders.core.purchase_status.labels import FREE_ORDER
 from orders.currencies import local_amount
 from orders.mails.order_facts import payment_method
 from orders.mails.write import MailContent
-from orders.models import CheckoutSession, Mail, Order
+from orders.models import Mail, Order
 
 
 def receipt(order: Order) -> MailContent:
@@ -49,36 +46,12 @@ def receipt(order: Order) -> MailContent:
             "bought_on": local_date(bought_at),
             "destinations": destinations(order.checkout.pricing, order.shipping_address),
             "buyer": order.buyer.get("name") or "",
-            **basket_lines(order.checkout, order),
+            "total": money(order.amount_total),
             "prices": charged_prices(order, with_rates=True),
             "paid": [(label, money(amount)) for label, amount in paid if amount],
             "card": _(FREE_ORDER) if order.is_free else _card_of(order),
         },
     )
-
-
-def basket_lines(checkout: CheckoutSession, order: Order | None = None) -> dict[str, Any]:
-    """Return the formatted `items`, `extras` and `total`."""
-    purchase = order or checkout
-    currency, fees = purchase.currency, fees_of(checkout)
-    extras = [
-        (_("Shipping"), checkout.shipping_amount - charged(fees)),
-        *((fee.name, fee.amount) for fee in fees),
-        (_("Tax"), checkout.tax_amount),
-        (_("Discount"), credited(fees) - checkout.discount_amount),
-    ]
-    return {
-        "items": [
-            {
-                "name": line_name(item),
-                "quantity": item["quantity"],
-                "amount": local_amount(line_subtotal(item), currency),
-            }
-            for item in purchase.line_items
-        ],
-        "extras": [(label, local_amount(amount, currency)) for label, amount in extras if amount],
-        "total": local_amount(purchase.amount_total, currency),
-    }
 
 
 def _card_of(order: Order) -> str:

@@ -52,12 +52,12 @@ def test_exports_have_the_number(acme, order, file):
     assert row["merchant_order_id"] == order.merchant_order_id
 
 
-def test_the_receipt_and_the_evidence_have_the_number_and_the_stores_subtotal(acme, order):
+def test_the_receipt_and_the_evidence_have_the_stores_number_and_prices(acme, order):
     mail = receipt(order)
     with ZipFile(BytesIO(test_evidence.download_evidence(acme, order.id))) as archive:
         page = archive.read("evidence.html").decode()
 
     assert mail.subject.endswith(f"order {order.merchant_order_id}")
-    assert "25.21" in mail.context["items"][0]["amount"]
+    assert mail.context["prices"].lines[0].total == "30.00 USD"
     assert order.merchant_order_id in page
     assert "<td>10.00 USD</td><td>3</td><td>30.00 USD</td>" in page
