@@ -1,7 +1,8 @@
 """Sync the open orders that releases before 0.5.0 left without a hold or a refund request.
 
 SQL cannot tell which holds an order has, so this selects every order that could have one. A sync
-changes nothing in a copy that is up to date. Each batch is its own transaction.
+changes nothing in a copy that is up to date. A former store counts only while it is reconciled,
+because it may have been shut down. Each batch is its own transaction.
 """
 
 from __future__ import annotations
@@ -22,6 +23,10 @@ WITH batch AS (
     WHERE stored.order_id = batch.order_id AND stored.due_at IS NULL
         AND stored.created_at >= now() - interval '180 days'
         AND o.status IN ('created', 'confirmed')
+        AND (merchant.store_id = stored.store_id OR stored.store_id IN (
+            SELECT id FROM orders_store AS store WHERE EXISTS (
+                SELECT FROM orders_storeorder AS recent
+                WHERE recent.store_id = store.id AND created_at >= now() - interval '30 days')))
         AND CASE stored.state
         WHEN 'differs' THEN stored.shipping_digest = '' AND NOT EXISTS (
             SELECT FROM orders_finding AS finding

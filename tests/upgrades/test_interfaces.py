@@ -8,13 +8,14 @@ import re
 
 import pytest
 
-from tests.support.shops.users import filled_in
+from tests.support.shops.users import PASSWORD_FIELD, filled_in
 from tests.upgrades.archives import routes_of
 from tests.upgrades.buyer_scenario import BuyerScenario
 from tests.upgrades.differences import changed_fields, openapi_breaks
 from tests.upgrades.eu_scenario import EuScenario
-from tests.upgrades.recording import STAFF, user_for
+from tests.upgrades.recording import MEMBER, STAFF, user_for
 from tests.upgrades.releases import RELEASES, ROOT, only_releases
+from tests.upgrades.scenario import PASSWORD
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -239,6 +240,24 @@ def test_a_form_that_reaches_both_releases_refunds_once(
     assert "5.00 USD refunded" in first
     assert ("was already submitted" if is_old_form else "Nothing was done twice") in again
     assert old.scenario.get(current, f"orders/{order_id}")["amount_refunded"] == 500
+
+
+@only_releases(lambda release: release == RELEASES[-1])
+def test_a_mandate_form_that_reaches_both_releases_is_reported_as_done(
+    release, old, current, upgraded, installation_of
+):
+    path, previous = "/orders/spending/mandates/create", installation_of(release)
+    before = old.scenario.get(current, "mandates")["data"]
+    page = current.request("GET", path, user=MEMBER).content.decode()
+    fields = filled_in(page) | {"agent": "default", "currency": "usd", "max_total": "50"}
+    fields |= {"says": "", PASSWORD_FIELD: PASSWORD}
+
+    with previous.using(upgraded, old.environment):
+        for sarvex in (previous, current):
+            response = sarvex.request("POST", path, user=MEMBER, form=fields)
+
+    assert "Nothing was done twice" in notices(response)
+    assert len(old.scenario.get(current, "mandates")["data"]) == len(before) + 1
 
 
 def test_the_changelog_names_the_release(release):

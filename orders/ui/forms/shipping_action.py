@@ -61,6 +61,11 @@ class ShippingForm(ParcelForm):
         elif self.data.get("email", "").strip() == self.data.get("shown_email", "").strip():
             self.fields["email"].required, self.fields["email"].validators = False, []
 
+    def body(self) -> dict[str, Any]:
+        """Match the fingerprint of 0.6.0: no empty company, and the country as typed."""
+        body = {name: value for name, value in super().body().items() if value or name != "company"}
+        return body | {"country": (self["country"].data or "").strip().upper()}
+
     def clean_country(self) -> str:
         text: str = self.cleaned_data["country"]
         if text in ("", (self.action.row.shipping_address or {}).get("country")):

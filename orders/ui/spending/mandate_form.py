@@ -191,9 +191,11 @@ class MandateForm(LimitsForm):
         return str(self.cleaned_data["time_zone"] or self.action.row.time_zone)
 
     def body(self) -> dict[str, Any]:
+        """Match the fingerprint that 0.6.0 gives the form, which omits some unsent fields."""
         return {
             name: value.isoformat() if isinstance(value, datetime) else value
             for name, value in super().body().items()
+            if name in self.data or name not in ("seen", "approval_above", "time_zone", "enforce")
         }
 
 

@@ -8,7 +8,7 @@ import pytest
 from django.db import connection
 from django.db.models.functions import Now
 
-from orders.models import Finding, Order, Store, StoreOrder
+from orders.models import Finding, Merchant, Order, Store, StoreOrder
 from orders.stores.sender import sync_due
 from tests.orders.reconciliation.test_stores import reconcile
 from tests.orders.stores.test_following import buy, shop, sync  # noqa: F401
@@ -57,6 +57,15 @@ def test_a_held_order_is_synced_unless_it_is_old(woo, row, reason):
         assert count_syncs(row) == syncs
 
     assert woo.order(row.stored_id)["status"] == "on-hold"
+
+
+def test_a_former_store_is_synced_only_while_it_has_recent_orders(row):
+    Order.objects.filter(id=row.pk).update(charged_twice=True)
+    Merchant.objects.filter(id=row.store.merchant_id).update(store=None)
+
+    for days, syncs in ((40, 0), (20, 1)):
+        StoreOrder.objects.filter(pk=row.pk).update(created_at=Now() - timedelta(days=days))
+        assert count_syncs(row) == syncs
 
 
 def test_a_cancelled_order_is_synced_once_unless_its_finding_is_closed(acme, woo, row):

@@ -94,7 +94,8 @@ class SignedInUser:
         """Return the fields of a page's form, with the typed values and any password it needs."""
         page = self.see(path)
         password = {PASSWORD_FIELD: self.password} if f'name="{PASSWORD_FIELD}"' in page else {}
-        return {**filled_in(page), **password, **typed}
+        # `send` must not make up for a page that lacks the field.
+        return {"release": "", **filled_in(page), **password, **typed}
 
     def confirm(self, path: str, form: dict[str, str]) -> Page:
         """Send a form together with the user's password."""
