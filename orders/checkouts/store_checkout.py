@@ -167,7 +167,6 @@ def update_checkout(
         cart = pricing.changed_cart(previous, changes)
         _price(checkout, cart, changes, actor=claim.actor, quoter=quoter)
         assert checkout.pricing is not None
-        checkout.pricing["updated_by"] = "" if by_buyer else claim.actor  # read by 0.3.0
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
             checkout.pricing["is_shared"] = True
         record_page_changes(

@@ -71,7 +71,7 @@ def order_voided(order: Order, charge: Operation, *, traceparent: str) -> Rows:
     """Queue the buyer's notice of a released authorisation, and the managers' of an expiry.
 
     A saved method's owner was emailed about the reservation whatever the merchant's settings, and
-    so is notified regardless. 0.5.0 fails on both kinds, and a newer process gets the retry.
+    so is notified regardless.
     """
     rows: Rows = []
     details = {"to_order": order.merchant.sends_updates, "to_account": charge.uses_saved_method}
@@ -128,7 +128,7 @@ def refund_unannounced(order: Order, reference: str) -> Rows:
 def refund_reversed(
     refund: Operation | ExternalMovement, order: Order, *, traceparent: str
 ) -> Rows:
-    """Queue a correction of the buyer's notice, in a form that the previous release ignores."""
+    """Queue a correction of the buyer's notice."""
     name = "operation_id" if isinstance(refund, Operation) else "movement_id"
     details = {name: refund.id, "is_reversed": True}
     return _update(Mail.Kind.REFUND, order, details, traceparent=traceparent)

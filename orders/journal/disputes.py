@@ -15,7 +15,7 @@ External = ExternalMovement.Status
 
 def dated_disputes() -> QuerySet[ExternalMovement]:
     """Return the disputes that withdrew funds, with the time as `at`. Inquiries are excluded."""
-    # The audit log is pruned. It dates only rows that the previous release wrote after migrating.
+    # The audit log is pruned. It dates only rows that were stored without `withdrawn_at`.
     withdrawals = MutationAttempt.objects.filter(
         order_id=OuterRef("order_id"),
         mutation_type="external_dispute",

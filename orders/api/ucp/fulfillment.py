@@ -44,7 +44,7 @@ class Shipping:
     pickup_id: str = ""
 
     def dump(self) -> dict[str, Any]:
-        """Return its part of `stored_fields`, with the pickup where release 0.3.0 ignores it."""
+        """Return its part of `stored_fields`, which has the pickup beside the rest."""
         fields = asdict(self)
         return {"pickup_id": fields.pop("pickup_id"), "shipping": fields}
 

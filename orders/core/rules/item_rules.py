@@ -58,7 +58,7 @@ class ItemChoice:
     adds_shipping_tax: bool = False
     restock: bool = False
     restocks_unshipped: bool = False  # see `ItemRefund`
-    cancels: bool = False  # only in the forms and stored requests of earlier releases
+    cancels: bool = False  # only in stored requests of earlier releases
     covers: Mapping[str, int] = field(default_factory=dict)
     is_goodwill: bool = False
     despite_unassigned: bool = False
@@ -109,7 +109,7 @@ class ItemChoice:
         return str(get_text_list([*names], "and")) or "goodwill"
 
     def dump(self) -> dict[str, Any]:
-        """Return the choice as JSON, for `load`. 0.4.0 can load it unless it uses newer fields."""
+        """Return the choice as JSON, for `load`."""
         newer = (
             "covers",
             "is_goodwill",

@@ -20,7 +20,7 @@ Type, Status = OrderRequest.Type, OrderRequest.Status
 MAX_REQUESTS = 5  # a message in `request_obstacle` repeats it
 # A closed request is stored as declined, with this prefix and its `Closure` in `decided_by`.
 CLOSED_BY = "system:order-"
-# These lack the prefix, because earlier releases fail on a `Closure` that they do not know.
+# These are stored without the prefix.
 WITHDRAWN_BY, EXCHANGED_BY = "system:withdrawn", "system:exchanged"
 
 

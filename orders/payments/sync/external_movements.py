@@ -130,7 +130,7 @@ def _record_withdrawal(
 ) -> None:
     if movement.withdrawn_at is not None:
         return
-    if before in WITHDRAWN:  # written by the previous release
+    if before in WITHDRAWN:  # stored without its time
         movement.withdrawn_at = movement.updated_at
     elif after in WITHDRAWN:
         movement.withdrawn_at = now
