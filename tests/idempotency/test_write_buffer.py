@@ -72,7 +72,7 @@ class ManualWriter(WriteBuffer[Row]):
         pass
 
 
-class TestLaterWriter:
+class TestWriteBuffer:
     def test_writes_in_a_background_thread(self) -> None:
         sink = Sink()
         WriteBuffer("paper", sink.write).add(LAST)
@@ -249,10 +249,10 @@ import sys
 import django
 django.setup()
 from django.utils import timezone
-from idempotency import arrivals
+from idempotency import request_log
 from idempotency.responses import Claim
 for number in range(700):
-    arrivals.remember(
+    request_log.log_request(
         Claim(merchant="acme", key=sys.argv[1], actor="agent:bot", fingerprint="f", route="r",
               subject="cs_1", request_id="req_1"),
         f"note {number}", now=timezone.now(),
@@ -263,9 +263,9 @@ FORK = """
 import os, sys, time
 import django
 django.setup()
-from idempotency.write_buffer import LaterWriter
+from idempotency.write_buffer import WriteBuffer
 file = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND)
-writer = LaterWriter("paper", lambda rows: os.write(file, "".join(rows).encode()))
+writer = WriteBuffer("paper", lambda rows: os.write(file, "".join(rows).encode()))
 writer.add("before\\n")
 child = os.fork()
 writer.add("child\\n" if child == 0 else "parent\\n")

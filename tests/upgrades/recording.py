@@ -48,7 +48,7 @@ class Recording:
             self.openapi = sarvex.request("GET", "/openapi.json").json()
             self._run_scenarios(sarvex, environment.stripe, release)
             self._create_users(sarvex)
-            self.forms = self._open_forms(sarvex)
+            self.forms = self._open_forms(sarvex, release)
             if release.stored_format == 1:
                 # Its chain is replaced on upgrade, and old entries must not count as sealed late.
                 alter_first_audit_entry(database, "recorded_at = recorded_at - interval '1 day'")
@@ -111,13 +111,13 @@ class Recording:
         sarvex.command("create_member", self.scenario.merchant, MEMBER, "--role", MEMBER, password)
         sarvex.command("create_staff", STAFF, "--group", STAFF, password)
 
-    def _open_forms(self, sarvex):
+    def _open_forms(self, sarvex, release):
         """Return the path and fields of each action form, left open during the upgrade."""
-        forms = {}
+        forms, page_of = {}, "purchases" if release.stored_format >= 6 else "orders/order"
         for action in ("capture", "void", "ship", "refund"):
             capture = "manual" if action in ("capture", "void") else "automatic"
             order_id = self.scenario.buy(f"form-{action}", capture=capture)["order_id"]
-            path = f"/admin/orders/order/{order_id}/{action}/"
+            path = f"/admin/{page_of}/{order_id}/{action}/"
             page = sarvex.request("GET", path, user=STAFF)
             assert page.status == 200, path
             forms[action] = path, filled_in(page.content.decode())

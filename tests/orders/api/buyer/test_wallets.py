@@ -5,7 +5,7 @@ import pytest
 from orders.core.messages.operation_messages import saved_method_name
 from orders.handlers.stripe.documents import payment_method_of
 from orders.models import Merchant
-from orders.sandbox.stripe.cards import stored_card
+from orders.sandbox.stripe.method_details import of_method
 from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked, sync_consents
 from tests.support.buyers.buyer import ADDRESS, Tab
 from tests.support.shops.stores import open_cart
@@ -39,7 +39,7 @@ def test_a_wallet_that_cannot_be_saved_pays_without_the_budget(acme):
 
 
 def test_links_made_up_digits_are_not_shown():
-    details = stored_card("pm_sandbox_link_bank").details
+    details = of_method("card", "pm_sandbox_link_bank", None)
 
     assert saved_method_name(payment_method_of(details)) == "Link"
 
