@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Any
 
 from django.utils.safestring import SafeString
@@ -29,6 +30,7 @@ FIRST_KEYS = {"agent:default": "Shopping assistant", "merchant:default": "Shop s
 class Entry:
     """A history entry formatted for display. `details` are for staff."""
 
+    moment: datetime
     at: SafeString
     title: str
     detail: str
@@ -98,6 +100,7 @@ def _note(entry: HistoryEntry, result: HistoryEntry) -> str:
 
 def _entry(entry: HistoryEntry, viewer: Viewer) -> Entry:
     return Entry(
+        moment=entry.at,
         at=viewer.clock.exact(entry.at),
         title=entry.title,
         detail=entry.detail,
