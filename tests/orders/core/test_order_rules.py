@@ -80,7 +80,11 @@ def test_an_expected_amount_must_be_exact(rule, field):
 def test_a_capture_stays_within_an_authorisation():
     def capture(amount, **fields):
         return result_of(
-            rules.amount_to_capture_or_void, an_order(**fields), None, verb="capture", amount=amount
+            rules.amount_to_capture_or_void,
+            an_order(**fields),
+            None,
+            action="capture",
+            amount=amount,
         )
 
     assert capture(None, **AUTHORISED) == (5300, [])
