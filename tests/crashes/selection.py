@@ -1,6 +1,6 @@
 """Select the crash matrix cells that the test suite runs.
 
-`SARVEX_PROOF=full` covers all of them, and `make crash-matrix` runs them repeatedly.
+`make crash-matrix` runs all of them.
 """
 
 from __future__ import annotations
@@ -15,7 +15,6 @@ from sarvex.dev.servers import CHECKOUT
 from tests.crashes.cells import CART, CELLS, FOLLOW_UPS, PROTOCOLS, SECOND_REQUEST, Cell
 from tests.crashes.point_names import POINTS
 from tests.crashes.spending.table import SPENDING
-from tests.support.runner import proof
 
 # Test a Stripe purchase once at every crash point, cycling through the follow-ups.
 PURCHASES = tuple(zip(POINTS, cycle(FOLLOW_UPS)))
@@ -65,13 +64,11 @@ COMMON_CELLS = (
 
 def selected_cells() -> list[Cell]:
     """Return the cells to run, in matrix order."""
-    return [cell for cell in CELLS if proof.IS_FULL or is_always_run(cell) or cell in _sample()]
+    return [cell for cell in CELLS if is_always_run(cell) or cell in _sample()]
 
 
 def description() -> str:
     """Describe the cells sampled for this commit, and how to rerun one."""
-    if proof.IS_FULL:
-        return f"crash matrix: all {len(CELLS)} cells"
     names = "\n".join(f"  {cell}" for cell in _sample())
     return (
         f"crash matrix: {len(selected_cells())} of {len(CELLS)} cells, with these sampled for this"
