@@ -140,6 +140,9 @@ class History:
             mark_failed(staff_of("finance"), operation.id)
         if "refund" not in self.variant.events:
             self.reconcile()
+            for refund in self.dashboard_refunds:  # a slow one was still pending
+                self._complete_refund(refund)
+            self.reconcile()
         self._catch_up()
 
     def reconcile(self):

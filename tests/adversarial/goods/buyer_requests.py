@@ -111,6 +111,10 @@ def accept_the_cancellation(sale):
     order, request = sale.order, sale.requests["cancel"]
     path, units = request.path("accept"), request.units(order)
     is_whole = counts(units) == counts(order.to_ship)
+    # Decided before the refund, because the cancellation stands even if that fails.
+    has_shipped = request.quantities and (
+        request.quantities - (order.cancelled - request.taken_before) - counts(units)
+    )
     if not order.captured:
         sale.expect(200, path, {})
         order.void()
@@ -124,9 +128,6 @@ def accept_the_cancellation(sale):
         purpose = order.purpose(units, restock=True)
         purpose.assigned = order.deductions(purpose.price, "uncaptured")
         _refund_units(sale, path, {}, purpose)
-    has_shipped = request.quantities and request.quantities - (
-        order.cancelled - request.taken_before
-    )
     order.is_cancelled = is_whole and not has_shipped
     del sale.requests["cancel"]
 
