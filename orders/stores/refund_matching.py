@@ -97,9 +97,12 @@ class Matching:
         self.unpaid -= mistakes
         # An entry's lines can change, and staff correct a refund by entering it again.
         new = set(map(entry_of, self.unpaid)) - {TOTAL, *known.entries}
+        # Units that staff have just removed belong to the refund that was made for them.
+        repaid = {part_key(TOTAL, index) for index in (self._stored.edits or StaffEdits()).repaid}
         for repayment, parts in earlier:
             for entries in (set(map(entry_of, parts)), new):
                 keys = [key for key in self.unpaid if entry_of(key) in entries]
+                keys.sort(key=repaid.__contains__)
                 repayment.take(self.unpaid, keys, self.lost(repayment))
         return mistakes
 

@@ -359,6 +359,21 @@ def test_a_refunded_unit_that_staff_remove_is_not_owed_again(sale, line, edit, d
     }
 
 
+def test_a_refunded_unit_is_removed_once_while_another_item_is_put_back(merchant, staff, manager):
+    sale = sell(merchant, staff, items(MUG=3, TEE=1))
+    sale.set_quantities(TEE=0)
+    sale.sync()
+    send_refund(sale, manager)
+    sale.sync()
+    sale.refund_again(line_items=[{"index": 0, "quantity": 1}])
+
+    sale.set_quantities(MUG=2, TEE=1)
+    sale.sync()
+
+    assert goods(sale.in_sarvex()) == {"MUG": 2, "TEE": 1}
+    assert (balance(sale), sale.in_shop()["refunds"]) == (2200, [])
+
+
 def test_a_refunded_line_is_not_owed_again_beside_a_fee(sale):
     sale.edit_in_shop(fee_lines=[{"name": "Gift wrap", "total": "3.00"}])
     sale.act("refund", line_items=TEE, restock=True)
