@@ -27,7 +27,7 @@ from sarvex.database.stored_format import LABEL
 from sarvex.management.backups import programs
 from tests.audit.factories import a_saved_entry, days_ago
 from tests.audit.rules import sql
-from tests.support.database.database_roles import documented_roles
+from tests.support.database.database_roles import PASSWORD, connected_as, documented_roles
 from tests.support.database.databases import database_url_of, own_database
 from tests.support.deployment.operators import new_operator
 from tests.support.deployment.processes import api_bases
@@ -130,12 +130,8 @@ class TestBackup:
         assert "already exists" in command_error("backup", file)
         assert file.read_text() == "yesterday"
 
-    def test_leaves_no_file_if_pg_dump_fails(self, database_url, file, monkeypatch):
-        with documented_roles() as roles:
-            monkeypatch.setitem(connection.settings_dict, "USER", roles.app)  # it may read nothing
-            monkeypatch.setitem(connection.settings_dict, "PASSWORD", "only-for-tests")
-            connection.close()
-
+    def test_leaves_no_file_if_pg_dump_fails(self, database_url, file):
+        with documented_roles() as roles, connected_as(roles.app, PASSWORD):  # it may read nothing
             assert "pg_dump failed" in command_error("backup", file)
         assert list(file.parent.iterdir()) == []
 

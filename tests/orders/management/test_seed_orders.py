@@ -28,8 +28,10 @@ from orders.core.purchase_status.flags import StatusFlag
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases.purchase_lists import (
+    MAX_COUNT,
     OLDEST_FIRST,
     PurchaseFilters,
+    _count,
     purchase_queries,
     purchases_page,
 )
@@ -279,8 +281,7 @@ def add_purchases(
 
     @page_query_plan()
     def count() -> None:
-        for rows in purchase_queries(filters):
-            rows.order_by()[:201].count()
+        _count(purchase_queries(filters), limit=MAX_COUNT)
 
     queries |= {name: page, f"{name}, counted": count}
 

@@ -77,7 +77,7 @@ def as_app_role(database: str) -> Iterator[psycopg.Connection]:
         psycopg.connect(url, autocommit=True) as owner,
     ):
         Roles(owner.info.user, roles.app, database).grant(owner)
-        with _connected_as(roles.app, PASSWORD):
+        with connected_as(roles.app, PASSWORD):
             yield owner
 
 
@@ -85,12 +85,12 @@ def as_app_role(database: str) -> Iterator[psycopg.Connection]:
 def as_owner_role() -> Iterator[None]:
     """Inside `as_app_role`, connect Django as the owner again."""
     account = psycopg.conninfo.conninfo_to_dict(os.environ["DATABASE_URL"])
-    with _connected_as(account["user"], account.get("password", "")):
+    with connected_as(account["user"], account.get("password", "")):
         yield
 
 
 @contextmanager
-def _connected_as(user: str, password: str) -> Iterator[None]:
+def connected_as(user: str, password: str) -> Iterator[None]:
     def connect(**account: str) -> None:
         connection.close()
         connection.close_pool()
