@@ -80,6 +80,35 @@ def seeded(alone: None) -> Shop:
     return shop
 
 
+# First, because the other tests add recent orders, which the duplicates tab has to read.
+@pytest.mark.full_proof
+class TestQueryPlans:
+    def test_no_page_query_scans_a_large_table(self, seeded: Shop) -> None:
+        sequential_scan = re.compile(rf"Seq Scan on (?:{'|'.join(LARGE)})\b")
+        results = [
+            (name, sql, plan)
+            for name, run in page_queries(seeded).items()
+            for sql, plan in plans(run)
+        ]
+
+        assert len(results) > 200
+        assert [result for result in results if sequential_scan.search(result[2])] == []
+
+    def test_prepared_statements_do_not_scan_a_large_table(self, seeded: Shop) -> None:
+        """After a few executions, PostgreSQL may switch to a generic plan."""
+        read = {}
+        for name, run in page_queries(seeded).items():
+            for _ in range(9):
+                run()
+            with transaction.atomic():
+                before = rows_read()
+                run()
+                read[name] = rows_read() - before
+
+        assert max(read.values()) > 0
+        assert {name: rows for name, rows in read.items() if rows > SEEDED / 5} == {}
+
+
 class TestSeedOrders:
     def test_writes_the_requested_number_of_purchases(self, acme: Shop) -> None:
         output = seed(acme, 400, "--days=10")
@@ -299,34 +328,6 @@ def plans(run: Callable[[], Any]) -> Iterator[tuple[str, str]]:
                     cursor.execute(sql)
                 cursor.execute("EXPLAIN " + query["sql"].replace("%", "%%"), ())
                 yield query["sql"], "\n".join(line for (line,) in cursor.fetchall())
-
-
-@pytest.mark.full_proof
-class TestQueryPlans:
-    def test_no_page_query_scans_a_large_table(self, seeded: Shop) -> None:
-        sequential_scan = re.compile(rf"Seq Scan on (?:{'|'.join(LARGE)})\b")
-        results = [
-            (name, sql, plan)
-            for name, run in page_queries(seeded).items()
-            for sql, plan in plans(run)
-        ]
-
-        assert len(results) > 200
-        assert [result for result in results if sequential_scan.search(result[2])] == []
-
-    def test_prepared_statements_do_not_scan_a_large_table(self, seeded: Shop) -> None:
-        """After a few executions, PostgreSQL may switch to a generic plan."""
-        read = {}
-        for name, run in page_queries(seeded).items():
-            for _ in range(9):
-                run()
-            with transaction.atomic():
-                before = rows_read()
-                run()
-                read[name] = rows_read() - before
-
-        assert max(read.values()) > 0
-        assert {name: rows for name, rows in read.items() if rows > SEEDED / 5} == {}
 
 
 def rows_read() -> int:
