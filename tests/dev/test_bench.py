@@ -30,6 +30,7 @@ HEADLINE = (
     "CPU, agent's purchase / 490129ab",
     "CPU, agent's purchase / merchant-priced purchase",
     "background's share of a merchant-priced purchase",
+    "journal's share of an agent's purchase",
     "new purchases / idemkit",
     r"added to 300 ms, agent's purchase at \d+/s, p50 and p99",
     r"idle memory \(PSS\), web and background",
