@@ -97,13 +97,16 @@ class Matching:
         self.unpaid -= mistakes
         # An entry's lines can change, and staff correct a refund by entering it again.
         new = set(map(entry_of, self.unpaid)) - {TOTAL, *known.entries}
-        # Units that staff have just removed belong to the refund that was made for them.
-        repaid = {part_key(TOTAL, index) for index in (self._stored.edits or StaffEdits()).repaid}
-        for repayment, parts in earlier:
-            for entries in (set(map(entry_of, parts)), new):
-                keys = [key for key in self.unpaid if entry_of(key) in entries]
-                keys.sort(key=repaid.__contains__)
-                repayment.take(self.unpaid, keys, self.lost(repayment))
+        # Units that staff have just removed belong first to the refund that was made for them.
+        repaid = (self._stored.edits or StaffEdits()).repaid
+        reserved = Counter({part_key(TOTAL, index): n for index, n in repaid.items()}) & self.unpaid
+        for withheld in (reserved, Counter[str]()):
+            self.unpaid.subtract(withheld)
+            for repayment, parts in earlier:
+                for entries in (set(map(entry_of, parts)), new):
+                    keys = [key for key in self.unpaid if entry_of(key) in entries]
+                    repayment.take(self.unpaid, keys, self.lost(repayment))
+            self.unpaid.update(withheld)
         return mistakes
 
     def _match_exactly(self, repayments: list[Repayment], pool: Counter[str]) -> None:

@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 
 from idempotency import delivery
 from orders.clock import database_now
-from orders.models import Merchant, Operation, Order, ProviderEvent
+from orders.models import ExternalMovement, Merchant, Operation, Order, ProviderEvent
 from orders.payments import look_up
 from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.reconcile_provider import reconcile_provider
@@ -140,9 +140,10 @@ class History:
             mark_failed(staff_of("finance"), operation.id)
         if "refund" not in self.variant.events:
             self.reconcile()
-            for refund in self.dashboard_refunds:  # a slow one was still pending
+            slow = ExternalMovement.objects.filter(merchant=self.shop.id, status="pending")
+            for refund in slow.values_list("reference", flat=True):
                 self._complete_refund(refund)
-            self.reconcile()
+                self.reconcile()
         self._catch_up()
 
     def reconcile(self):

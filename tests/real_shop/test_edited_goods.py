@@ -374,6 +374,22 @@ def test_a_refunded_unit_is_removed_once_while_another_item_is_put_back(merchant
     assert (balance(sale), sale.in_shop()["refunds"]) == (2200, [])
 
 
+def test_refunds_by_item_and_by_amount_both_pay_for_removed_lines(merchant, staff, manager):
+    sale = sell(merchant, staff, items(MUG=3, TEE=1, CAP=1))
+    sale.set_quantities(CAP=0)
+    sale.sync()
+    send_refund(sale, manager)
+    sale.sync()
+    sale.refund_again(line_items=MUG)
+    sale.refund_again(amount=2200)
+
+    sale.set_quantities(MUG=1, TEE=0, CAP=1)
+    sale.sync()
+
+    assert goods(sale.in_sarvex()) == {"MUG": 1, "CAP": 1}
+    assert (balance(sale), sale.in_shop()["refunds"]) == (990 - 1650, [])
+
+
 def test_a_refunded_line_is_not_owed_again_beside_a_fee(sale):
     sale.edit_in_shop(fee_lines=[{"name": "Gift wrap", "total": "3.00"}])
     sale.act("refund", line_items=TEE, restock=True)
