@@ -15,7 +15,7 @@ from tests.crashes.spending.run import run_spending_cell
 from tests.crashes.spending.table import SPENDING
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import crash, let_time_pass, retry_until_final, wait_until_idle
-from tests.crashes.unproven import proof_of, release_and_retry
+from tests.crashes.unproven import handler_of, release_and_retry, wait_out_key_window
 from tests.support.shops.shop import Shop, new_key, open_shop_at
 
 
@@ -55,10 +55,12 @@ def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> CellResult:
     crash(stack, request, cell)
     let_time_pass(stack, shop)
     if cell.leaves_unsent_operation:
-        proof = proof_of(shop)
+        proof = handler_of(shop).proof
         if cell.operation_type not in proof.absence:
             return CellResult(release_and_retry(stack, request, cell), time.monotonic() - began)
         let_time_pass(stack, shop, proof.absence_delay.total_seconds())
+        if cell.operation_type in cell.variant.held_for_key_window:
+            wait_out_key_window(stack, request, cell)
     response = None
     if cell.follow_up == "same key":
         response = retry_until_final(request, request.key)

@@ -1,6 +1,7 @@
 """Crash cells in which a request was never sent, and the provider cannot prove that.
 
-The operation must keep its hold until the provider confirms a cancellation or staff resolve it.
+The operation must keep its hold until the provider confirms a cancellation or staff resolve it. If
+the provider only cannot rule out a late effect, the hold ends with its key window.
 """
 
 from __future__ import annotations
@@ -20,8 +21,16 @@ from tests.support.shops.users import staff_of
 DAY = 86_400
 
 
-def proof_of(shop):
-    return handler_for(shop.handler, Merchant.objects.get(id=shop.id)).proof
+def handler_of(shop):
+    return handler_for(shop.handler, Merchant.objects.get(id=shop.id))
+
+
+def wait_out_key_window(stack, request, cell):
+    """Check the hold, and let the time pass in which the provider could still act."""
+    shop = request.shop
+    operations = Operation.objects.filter(merchant=shop.id, idempotency_key=request.key)
+    _check_hold(stack, request, cell, operations)
+    let_time_pass(stack, shop, handler_of(shop).key_window.total_seconds())
 
 
 def release_and_retry(stack, request, cell):

@@ -38,6 +38,8 @@ class Variant:
     has_capture_mode: bool = False
     # `prepare_charge` returns an id for an ordinary charge.
     prepares: bool = False
+    # The operation types that cannot be ruled out, so a lost one is held for the key window.
+    held_for_key_window: tuple = ()
 
 
 STRIPE = Variant(
@@ -66,6 +68,7 @@ PAYPAL = Variant(
     disputes_the_rest=True,
     has_access_tokens=True,
     prepares=True,
+    held_for_key_window=("refund",),
 )
 ADYEN = Variant(
     "adyen",
@@ -107,6 +110,7 @@ SHOP_PAY = Variant(
     lists_lag=True,
     lists_declines=False,
     has_capture_mode=True,
+    held_for_key_window=("refund",),
 )
 VARIANTS = {
     variant.name: variant
