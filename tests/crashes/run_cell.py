@@ -59,8 +59,7 @@ def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> CellResult:
         if cell.operation_type not in proof.absence:
             return CellResult(release_and_retry(stack, request, cell), time.monotonic() - began)
         let_time_pass(stack, shop, proof.absence_delay.total_seconds())
-        if cell.operation_type in cell.variant.held_for_key_window:
-            wait_out_key_window(stack, request, cell)
+        wait_out_key_window(stack, request, cell)
     response = None
     if cell.follow_up == "same key":
         response = retry_until_final(request, request.key)

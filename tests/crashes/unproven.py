@@ -27,6 +27,8 @@ def handler_of(shop):
 
 def wait_out_key_window(stack, request, cell):
     """Check the hold, and let the time pass in which the provider could still act."""
+    if cell.operation_type not in cell.variant.held_for_key_window:
+        return
     shop = request.shop
     operations = Operation.objects.filter(merchant=shop.id, idempotency_key=request.key)
     _check_hold(stack, request, cell, operations)
