@@ -24,6 +24,13 @@ groups:
           summary: "A buyer may have paid twice: {{ $labels.kind }}"
           runbook_url: docs/runbook.md#double-charge-suspected
 
+      - alert: SarvexPaymentsPaused
+        expr: max(sarvex_merchants_paused) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "The database has lost commits, and payments are paused: run `sarvex after_restore`"
+          runbook_url: docs/runbook.md#database-restored-or-failed-over
+
       - alert: SarvexOutcomeUnknown
         expr: max(sarvex_queue_oldest_age_seconds{queue="indeterminate_operations"}) > 3600
         labels: {severity: page}
@@ -379,6 +386,14 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.handler }} failed or have an unknown outcome"
           runbook_url: docs/runbook.md#provider-down
+
+      - alert: SarvexProviderStillPaused
+        # Adyen's daily report is the slowest list.
+        expr: max(sarvex_queue_oldest_age_seconds{queue="paused_providers"}) > 2 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: A provider has been paused since a restore, {{ $value | humanizeDuration }} ago
+          runbook_url: docs/runbook.md#database-restored-or-failed-over
 
       - alert: SarvexKeysReused
         expr: |

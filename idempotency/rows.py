@@ -26,6 +26,7 @@ from idempotency.statements import (
     statement,
 )
 from idempotency.wake_ups import is_for_workers, wake_senders, wake_workers
+from idempotency.write_marks import mark_on_commit
 
 Row = TypeVar("Row", bound=models.Model)
 # The rows that one phase has created or changed.
@@ -158,6 +159,7 @@ def run_write(
         row.__dict__.update(zip(part.returned, returned, strict=False))
         row._state.adding = False
         track_changes(row, version)
+    mark_on_commit(row for row, _ in written)
     _wake(due_topics)
 
 

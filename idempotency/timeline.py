@@ -13,10 +13,9 @@ from idempotency.refresh_lock import refreshing
 log = structlog.get_logger(__name__)
 
 CACHE_TTL = 3.0  # seconds to cache the timeline; a failover takes longer
+EXPRESSION = "substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"
 # A standby returns no row: it may lack the latest commits, and be promoted at any time.
-_TIMELINE = """
-SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) WHERE NOT pg_is_in_recovery()
-"""
+_TIMELINE = f"SELECT {EXPRESSION} WHERE NOT pg_is_in_recovery()"
 
 _cached: tuple[str, float] = ("", 0.0)  # the timeline id and its expiry on the monotonic clock
 _lock = Lock()
@@ -44,6 +43,12 @@ def _read() -> str:
         log.warning("timeline_unknown", error=type(error).__name__)
         return ""
     return row[0] if row else ""
+
+
+def remember(timeline_id: str, *, read_at: float) -> None:
+    """Cache an id that another query has returned. `read_at` is on the monotonic clock."""
+    global _cached
+    _cached = (timeline_id, read_at + CACHE_TTL)
 
 
 def cached_timeline() -> str:

@@ -29,7 +29,8 @@ from orders.reconciliation.provider_schedule import reconcile_due_providers
 from orders.reconciliation.read_balances import read_due_balances
 from orders.reconciliation.receive_event import recover_due_events
 from orders.reconciliation.store_schedule import LOCK, reconcile_due_stores
-from orders.reconciliation.unread_periods import read_skipped
+from orders.reconciliation.unread_periods import read_due_periods
+from orders.recovery.alerts import alert_staff
 from orders.recovery.review import Review, merchants_to_review, notify_managers
 from orders.recovery.run import Recovery
 from orders.reports.attempt_rollups import roll_up_due
@@ -128,8 +129,9 @@ def copy_revocations() -> None:
 
 @shared_task(name="orders.finish_restore", ignore_result=True)
 def finish_restore() -> None:
-    """Read the providers that were skipped, recover their orders, and repeat waiting erasures."""
-    unread, messages = UnreadPeriod.objects.count(), read_skipped()
+    """Report a pause, read paused providers, recover their orders, and repeat waiting erasures."""
+    alert_staff()
+    unread, messages = UnreadPeriod.objects.count(), read_due_periods()
     if unread and UnreadPeriod.objects.count() < unread:
         messages += Recovery().run()
     for message in [*messages, *apply_pending()[1]]:

@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from celery import Celery, Task
-from celery.signals import setup_logging, task_postrun, task_success
+from celery.signals import setup_logging, task_postrun, task_success, worker_init
 from django.db import close_old_connections
 
 from sarvex import heartbeats
@@ -28,6 +28,13 @@ app.autodiscover_tasks()
 def _keep_our_logging(**_: object) -> None:
     """Stop Celery from replacing the logging configuration when a worker or beat starts."""
     mask_standard_error()
+
+
+@worker_init.connect
+def _watch_for_lost_commits(**_: object) -> None:
+    from orders.core import lost_commits
+
+    lost_commits.watch()
 
 
 @task_postrun.connect

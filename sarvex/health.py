@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from importlib.util import find_spec
 from pkgutil import iter_modules
 
@@ -17,6 +18,8 @@ from django.http import HttpRequest, HttpResponse, JsonResponse
 from psycopg.errors import ReadOnlySqlTransaction
 
 from idempotency import replay_cache
+from orders.core.lost_commits import COMMAND
+from orders.core.restore_pause import closed_merchants
 from orders.merchants.unreadable_secrets import has_wrong_keys
 from sarvex.database.deadlines import Deadline
 
@@ -36,12 +39,16 @@ def healthz(request: HttpRequest) -> HttpResponse:
 def readyz(request: HttpRequest) -> HttpResponse:
     """Report readiness: the database is writable, is migrated and matches the encryption keys.
 
-    Redis is reported but not required, because Sarvex is only slower without it.
+    Redis is reported but not required, because Sarvex is only slower without it. So is the pause
+    after a restore, during which clients must still be told not to pay again.
     """
     with Deadline(DEADLINE):
         redis = "ok" if replay_cache.is_up() else "down"
         checks = {"database": database_state(), "redis": redis}
         checks["keys"] = _keys_state() if checks["database"] == "ok" else "not checked"
+        with suppress(Error):
+            if checks["database"] == "ok" and closed_merchants().exists():
+                checks["payments"] = f"paused: run {COMMAND}"
     ready = checks["database"] == checks["keys"] == "ok"
     response = JsonResponse(
         {"status": "ready" if ready else "not ready", "checks": checks},

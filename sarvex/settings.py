@@ -208,7 +208,7 @@ CELERY_BEAT_SCHEDULE: dict[str, dict[str, Any]] = {
     "close obsolete requests": {"task": "orders.close_requests", "schedule": 60.0},
     "refresh feeds": {"task": "orders.refresh_feeds", "schedule": 10.0},
     "copy revocations": {"task": "orders.copy_revocations", "schedule": 30.0},
-    "finish a restore": {"task": "orders.finish_restore", "schedule": crontab(minute="*/5")},
+    "finish a restore": {"task": "orders.finish_restore", "schedule": 60.0},
     "announce shipping holds": {"task": "orders.announce_holds", "schedule": 30.0},
     "record anomalies": {
         "task": "orders.watch_anomalies",

@@ -6,6 +6,7 @@ import gc
 import os
 import sys
 from collections.abc import Iterable
+from importlib import import_module
 from typing import Any
 from wsgiref.types import StartResponse
 
@@ -25,6 +26,7 @@ mask_standard_error()
 raise_gc_threshold()
 
 _django = get_wsgi_application()
+import_module("orders.core.lost_commits").watch()
 
 # Receivers that run for every request and have nothing to do.
 if all(database.get("CONN_MAX_AGE") == 0 for database in settings.DATABASES.values()):

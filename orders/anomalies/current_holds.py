@@ -35,6 +35,7 @@ from orders.models import (
     OrderRequest,
     ProviderEvent,
     RefundRequest,
+    UnreadPeriod,
 )
 from orders.models.compiled import all_rows, ids_parameter
 from orders.search.merchant_scope import IsAnyOf
@@ -154,7 +155,16 @@ def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
         merchant__lost_until__gte=F("created_at"),
         status__in=[*map(Inline, Order.UNSHIPPED)],
     )
+    unread = UnreadPeriod.objects.filter(
+        merchant=OuterRef("merchant"), handler=OuterRef("payment_handler")
+    )
+    restoring = orders.filter(
+        Exists(unread),
+        merchant__closed_at__isnull=False,
+        status__in=[*map(Inline, Order.UNSHIPPED)],
+    )
     return disputed.union(
+        restoring.values_list("pk", Value(Code.RESTORING.value)),
         restored.values_list("pk", Value(Code.RESTORED.value)),
         *(
             rows.filter(order__in=orders).values_list("order", Value(code.value))

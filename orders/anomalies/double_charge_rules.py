@@ -142,7 +142,7 @@ def with_released_charge(
 
 def after_restore(verdict: str, sentence: str, merchant: Merchant) -> tuple[str, str]:
     """Report "not known" instead of "not charged" until a restore has been reconciled."""
-    if merchant.restored_since is None or verdict not in (NO_MONEY, NOT_AT_ALL):
+    if not merchant.is_restoring() or verdict not in (NO_MONEY, NOT_AT_ALL):
         return verdict, sentence
     return NOT_KNOWN, f"{STILL_RECONCILING} From the remaining records: {sentence}"
 

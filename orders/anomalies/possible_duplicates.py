@@ -145,4 +145,4 @@ def uncertainty_reason(
             f" ({charges[0].reference}), and the database has lost that purchase. It may be the"
             " same customer's."
         )
-    return STILL_RECONCILING if is_alone and order.merchant.restored_since is not None else ""
+    return STILL_RECONCILING if is_alone and order.merchant.is_restoring() else ""

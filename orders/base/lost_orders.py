@@ -12,7 +12,11 @@ class OrderRecord:
 
     reference: str = ""  # as in `OrderDetails`
     description: str = ""  # as in `ChargeRequest`
-    buyer: dict[str, Any] = field(default_factory=dict)  # any of `email`, `name` and `phone`
+    sealed_cart: str = ""  # as in `ChargeRequest`
+    # Any of `name`, `phone` and the order's own `email`, to which Sarvex will write.
+    buyer: dict[str, Any] = field(default_factory=dict)
+    # The card or wallet has an email address of its own, which can be another person's.
+    has_payer_email: bool = False
     shipping: dict[str, Any] = field(default_factory=dict)  # an address as the API takes it
     # Each has `name`, `quantity` and `unit_amount`, and can have `sku`.
     line_items: list[dict[str, Any]] = field(default_factory=list)

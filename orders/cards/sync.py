@@ -63,7 +63,7 @@ def sync_card(card_id: str, *, actor: str, read_only: bool = False) -> None:
                 scheduled = Card.objects.filter(id=card_id).exclude(next_sync_at=None)
                 scheduled.update(next_sync_at=database_now())
                 return
-            if not card.merchant.restored_since:  # a closed merchant sends nothing
+            if not card.merchant.is_restoring(card.handler):  # a paused provider gets nothing
                 converge(card_id)
             provider_limits.sync_limits(card_id, actor=actor)
             return

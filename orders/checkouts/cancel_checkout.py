@@ -12,7 +12,7 @@ from orders.core.api_objects.checkout_documents import checkout_document
 from orders.core.checkouts import read_checkout, with_buyer_url
 from orders.core.responses import CheckoutResponder, success_response
 from orders.core.rules.checkout_rules import require_open
-from orders.core.rules.restore_rules import reject_after_restore
+from orders.core.rules.restore_rules import reject_if_may_be_paid
 from orders.errors import ServiceError
 from orders.models import CheckoutSession
 from orders.payments.retries import keys
@@ -43,7 +43,7 @@ def cancel_checkout(
             request_log.log_request(claim, "changed_nothing", now=now)
             return Change(response=render(checkout), is_noop=True)
         require_open(read_checkout(checkout), actor=claim.actor, now=now)
-        reject_after_restore(checkout.merchant)
+        reject_if_may_be_paid(checkout)
         checkout.cancel()
         entry = audit_entries.of_checkout(
             claim, mutation_type="cancel_checkout", to_status="canceled", now=now

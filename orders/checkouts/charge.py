@@ -18,6 +18,7 @@ from orders.checkouts.offers import Offer, accept_offer, new_quoter, read_offer,
 from orders.checkouts.quoter import Quoter
 from orders.checkouts.repeats import RepeatedPurchase, check_repeat, keep_email
 from orders.checkouts.saved_payment import BuyerRequired, code_error, unapproved_reason
+from orders.checkouts.sealed_carts import seal
 from orders.checkouts.seen_totals import TotalSnapshot, mark_seen
 from orders.checkouts.terms import check_expected_total
 from orders.checkouts.unlocked_checkout import read_unlocked_checkout
@@ -37,6 +38,7 @@ from orders.core.rules.decline_limits import check_decline_limits
 from orders.core.rules.mandate_rules import Spend, check_mandate_present, why_unusable
 from orders.core.spending.mandate_requirement import is_enforced
 from orders.errors import ServiceError
+from orders.handlers.registry import capabilities_of
 from orders.models import CheckoutSession, Mandate, Operation
 from orders.models.orders import Order, derive_order_id
 from orders.payments.effects.merchant_orders import paid_by_another
@@ -257,7 +259,11 @@ class Charge(Completion):
         self, snapshot: ChargeSnapshot, holds: Rows, *, needs_challenge: bool = False
     ) -> Plan:
         checkout = snapshot.checkout.checkout
+        # A lost charge stays with its provider, even if the retry names another one.
+        handler = snapshot.earlier.handler if snapshot.earlier else self.payment.handler
+        room = capabilities_of(handler).max_sealed_cart_length
         details = {
+            "sealed_cart": seal(checkout, self.buyer or {}, max_length=room),
             "buyer": self.buyer and checkout.buyer | self.buyer,
             "method": self.payment.method,
             "return_url": self.payment.return_url,
@@ -283,8 +289,7 @@ class Charge(Completion):
         return Plan(
             type=Operation.Type.CHARGE,
             amount=checkout.amount_total,
-            # A lost charge stays with its provider, even if the retry names another one.
-            handler=snapshot.earlier.handler if snapshot.earlier else self.payment.handler,
+            handler=handler,
             handler_request=request,
             checkout=checkout,
             planned_order_id=snapshot.planned_order_id,

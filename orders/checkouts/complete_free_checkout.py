@@ -29,7 +29,7 @@ from orders.core.rules.mandate_rules import (
     check_mandate_scope,
     usable_mandate,
 )
-from orders.core.rules.restore_rules import reject_after_restore
+from orders.core.rules.restore_rules import reject_if_may_be_paid
 from orders.core.spending.mandate_requirement import is_enforced
 from orders.errors import Invalid, ServiceError
 from orders.models import Order
@@ -75,7 +75,7 @@ def place_free_order(request: Completion, claim: Claim) -> ActionResponse:
             usable_mandate(mandate, actor=claim.actor, now=key.snapshot_at)
             spend = Spend(skus=checkout.skus)
             check_mandate_scope(mandate, spend, currency=checkout.currency, handler="")
-        reject_after_restore(checkout.merchant)
+        reject_if_may_be_paid(checkout)
         offer = read_offer(checkout, quoter, buyer=buyer, now=now)
         checkout.repeat_of = check_repeat(
             checkout, request.purchaser, actor=claim.actor, buyer=buyer, now=now

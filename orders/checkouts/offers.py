@@ -22,7 +22,7 @@ from orders.checkouts.saved_payment import CodeNotApplied
 from orders.clock import database_now
 from orders.core import locks
 from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
-from orders.core.rules.restore_rules import reject_after_restore
+from orders.core.rules.restore_rules import reject_if_may_be_paid
 from orders.currencies import format_amount
 from orders.errors import ServiceError
 from orders.models import CheckoutSession
@@ -78,7 +78,7 @@ def read_offer(
     """
     if checkout.pricing is None or checkout.status_at(now) != CheckoutSession.Status.OPEN:
         return None
-    reject_after_restore(checkout.merchant)
+    reject_if_may_be_paid(checkout)
     cart, email = pricing.cart_of(checkout), _other_email(checkout, buyer)
     if email is not None:
         cart = _for_email(checkout, cart, email)

@@ -35,7 +35,7 @@ from orders.core import access, audit_entries
 from orders.core.checkouts import current_checkout_document, read_checkout, with_buyer_url
 from orders.core.responses import CheckoutResponder, success_response
 from orders.core.rules.checkout_rules import CartNotOwned, require_open
-from orders.core.rules.restore_rules import reject_after_restore
+from orders.core.rules.restore_rules import reject_if_may_be_paid
 from orders.errors import Invalid, NotFound, ServiceError
 from orders.models import CheckoutSession, Merchant
 from orders.models.compiled import column_list, next_object
@@ -232,7 +232,7 @@ def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
             " the merchant role can change it."
         )
     require_open(read_checkout(checkout), actor=claim.actor, now=now)
-    reject_after_restore(checkout.merchant)
+    reject_if_may_be_paid(checkout)
     if checkout.orders.exists():  # whose amounts and quote are read from it
         raise Invalid("This checkout has had an order, so it cannot be changed. Create a new one.")
     return checkout

@@ -12,7 +12,7 @@ from orders.core.api_objects.checkout_documents import CompleteAttemptDocument, 
 from orders.core.buyers.buyer_links import short_buyer_url
 from orders.core.request_log import first_request
 from orders.core.rules.checkout_rules import CheckoutSnapshot
-from orders.core.rules.restore_rules import reject_after_restore
+from orders.core.rules.restore_rules import reject_if_may_be_paid
 from orders.core.sent_keys import sender_fields
 from orders.models import CheckoutSession, Operation
 
@@ -50,7 +50,7 @@ def checkout_for_reader(
 ) -> dict[str, Any]:
     """Render a checkout from `access.checkout`, as `retrieve_checkout` does."""
     if checkout.status == CheckoutSession.Status.OPEN:
-        reject_after_restore(checkout.merchant)
+        reject_if_may_be_paid(checkout)
     document = current_checkout_document(checkout, actor=principal.actor, now=now)
     if not principal.is_agent:
         document["complete_attempts"] = complete_attempts(principal.merchant_id, checkout.id)

@@ -255,7 +255,8 @@ def _due(
 ) -> Rows:
     if not settings.SENDS_MAIL:
         return []
-    if kind in REPEATED_BY_RESTORE and subject.merchant.restored_since:
+    handler = subject.payment_handler if isinstance(subject, Order) else ""
+    if kind in REPEATED_BY_RESTORE and subject.merchant.is_restoring(handler):
         return []
     payload = {"kind": kind.value, ID_FIELDS.get(kind, "order_id"): subject.id, **details}
     if kind in Mail.URGENT_KINDS:

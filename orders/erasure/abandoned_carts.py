@@ -51,7 +51,7 @@ def _is_unused(now: datetime) -> Iterator[Expression]:
             rows = relation.field.model._base_manager
             yield ~Exists(rows.filter(**{relation.field.name: OuterRef("pk")}))
     yield ~Exists(OrphanCharge.objects.filter(checkout_session_id=OuterRef("pk")))
-    # A provider that was skipped after a restore may have a payment for it.
+    # A provider that is still unread after a restore may have a payment for it.
     unread = UnreadPeriod.objects.filter(merchant=OuterRef("merchant"))
     yield ~Exists(unread.filter(closed_at__gte=OuterRef("created_at")))
     keys = IdempotencyRecord.objects.filter(merchant=OuterRef("merchant"), subject=OuterRef("pk"))

@@ -42,8 +42,8 @@ class Obstacle:
 
 def unresolved_payments(purchases: Purchases) -> Iterator[Obstacle]:
     """Yield the payments that may still be sent, create an order or need a decision."""
-    if Merchant.objects.filter(id=purchases.merchant_id, restored_since__isnull=False).exists():
-        yield Obstacle("The merchant is closed after a restore. Finish after_restore first.")
+    if Merchant.objects.filter(id=purchases.merchant_id, closed_at__isnull=False).exists():
+        yield Obstacle("The merchant's payments are being reconciled after a restore.")
     late_charges = Operation.late_charges().filter(checkout__in=purchases.checkout_ids)
     unresolved = [*(row for row in purchases.operations if not row.is_final), *late_charges]
     for operation in unresolved:

@@ -35,7 +35,7 @@ def confirm_order(
 
     def confirm(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
-        reject_after_restore(order.merchant)
+        reject_after_restore(order.merchant, order.payment_handler)
         if stock_available is not None:
             order.stock_available = stock_available
         if not order.amount_captured:

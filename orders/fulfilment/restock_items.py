@@ -52,7 +52,7 @@ def restock_items(
 
     def restock(key: ClaimedKey | None) -> keys.Change:
         order, origin = order_of(claim), keys.origin(claim, key, now=now)
-        reject_after_restore(order.merchant)
+        reject_after_restore(order.merchant, order.payment_handler)
         require_lines(order, (item["index"] for item in items))
         if not is_captured(order):
             raise _conflict(order, NOT_CAPTURED)

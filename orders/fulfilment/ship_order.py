@@ -103,7 +103,7 @@ def ship_order(
         if (skus or restock) and not replaces:
             message = "Name the shipment to replace, or omit sku and restock."
             raise Invalid(message, errors={"replaces": [message]})
-        reject_after_restore(order.merchant)
+        reject_after_restore(order.merchant, order.payment_handler)
         if not (replaces or parcels) or order.status != Order.Status.SHIPPED or order.is_excluded:
             require_allowed(order, "ship")
         check_expected_disputed(order, expected_amount_disputed)

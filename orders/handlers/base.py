@@ -167,6 +167,8 @@ class ChargeRequest:
     is_saved_method: bool = False
     # The charge waives a mandate. Take a card's money only if the buyer completes a challenge.
     needs_challenge: bool = False
+    # The encrypted checkout. Store it with the payment, and return it in an `OrderRecord`.
+    sealed_cart: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -33,6 +33,8 @@ class Capabilities:
     test_token: str = ""
     # In characters, for a token that is JSON text. The API accepts 200,000 at most.
     max_token_length: int = 8192
+    # How many characters of `ChargeRequest.sealed_cart` the provider can keep with a payment.
+    max_sealed_cart_length: int = 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -200,7 +200,7 @@ def _change_status(mandate: Mandate, action: str, pauses: AbstractSet[str], *, a
 def _cancel_queued(mandate: Mandate, *, actor: str, now: datetime) -> list[Operation]:
     """Cancel the stopped mandate's accepted operations that cannot have moved money."""
     error = why_unusable(mandate, now=now)
-    if error is None or mandate.merchant.restored_since:
+    if error is None or mandate.merchant.is_restoring():
         return []  # after a restore, an accepted operation may have been sent
     queued = mandate.operations.filter(status=Operation.Status.ACCEPTED).order_by("id")
     cancelled = []

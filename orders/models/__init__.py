@@ -48,7 +48,7 @@ from orders.models.published_feeds import FeedPart, PublishedFeed
 from orders.models.refund_requests import RefundRequest
 from orders.models.refund_waivers import RefundWaiver
 from orders.models.reservations import MandateDay, Reservation
-from orders.models.restores import LostSpend, Revocation, UnreadPeriod
+from orders.models.restores import LostPeriod, LostSpend, Revocation, UnreadPeriod
 from orders.models.saved_views import SavedView
 from orders.models.search import NameWord, ProductWord
 from orders.models.shipments import ShipmentBatch, ShipmentLine, ShippingCorrection
@@ -87,6 +87,7 @@ __all__ = [
     "Invitation",
     "JournalRow",
     "LimitChange",
+    "LostPeriod",
     "LostSpend",
     "Mail",
     "Mandate",

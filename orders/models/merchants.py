@@ -123,9 +123,9 @@ class Merchant(models.Model):
     # The amount that support can refund per order without approval: currency → minor units. The
     # limit for an unlisted currency is zero.
     support_refund_limits = models.JSONField(default=dict, db_default={}, blank=True)
-    # After a restore, no money moves until payments since `restored_since` are reconciled with the
-    # provider. `compared_until` is the progress so far, and `closed_at` is when submissions
-    # stopped.
+    # After a restore, no money moves while `restored_since` is set. `compared_until` is the start
+    # of a lost period that has no `UnreadPeriod` rows yet. `closed_at` is when submissions stopped,
+    # and stays set until every provider has been read.
     restored_since = models.DateTimeField(null=True, blank=True)
     compared_until = models.DateTimeField(null=True, blank=True)
     closed_at = models.DateTimeField(null=True, blank=True)
@@ -168,6 +168,15 @@ class Merchant(models.Model):
 
     def __str__(self) -> str:
         return self.id
+
+    def is_restoring(self, handler: str | None = None) -> bool:
+        """Whether a restore may have lost payments that are still unknown, by default anywhere.
+
+        This makes a query only for a `handler`, and only while some provider is unread.
+        """
+        if self.restored_since or not self.closed_at or handler is None:
+            return bool(self.restored_since or self.closed_at)
+        return self.unread_periods.filter(handler=handler).exists()
 
     def excludes(self, livemode: bool | None) -> bool:
         """Whether money of this mode stays out of its totals, stock, mandates and store."""

@@ -6,7 +6,6 @@ import re
 from hashlib import sha256
 from typing import Any
 
-import uuid6
 from django.conf import settings
 from django.db import models
 from django.db.models import Case, Exists, F, OuterRef, Q, QuerySet, When
@@ -46,23 +45,6 @@ CREATIONS = ("card_issue", "onboarding", "payout")
 def _has_only(subject: str) -> Q:
     others = Coalesce(*(field for field in SUBJECTS if field != subject))
     return ~one_of("type", *SUBJECTS[subject]) | Q(IsNull(F(subject), False), IsNull(others, True))
-
-
-def new_operation_id(mandate_id: str = "") -> str:
-    """Return an id that sorts by creation time, and names its mandate.
-
-    It is the one value that every provider keeps, so a payment that a restore has lost can still
-    be counted. The UUID's version becomes 9, or else 8 followed by the mandate's last 8 digits.
-    """
-    digits = uuid6.uuid7().hex
-    tag = f"8{mandate_id[-8:]}" if re.fullmatch("mnd_[0-9a-f]{32}", mandate_id) else "9"
-    return f"op_{digits[:12]}{tag}{digits[12 + len(tag) :]}"
-
-
-def mandate_id_suffix(operation_id: str) -> str | None:
-    """Return how the mandate's id ends: empty without one, and None for an earlier release's id."""
-    match = re.fullmatch("op_[0-9a-f]{12}(?:8([0-9a-f]{8})|9)[0-9a-f]+", operation_id)
-    return (match[1] or "") if match else None
 
 
 def handler_key(

@@ -1,4 +1,4 @@
-"""Records that keep a database restore from reviving access or a spent budget."""
+"""Records that keep a database restore from reviving access, a spent budget or a paid cart."""
 
 from __future__ import annotations
 
@@ -66,17 +66,38 @@ class LostSpend(models.Model):
         return self.reference
 
 
+class LostPeriod(models.Model):
+    """A period whose commits may be lost, and for which payments were paused. Never pruned."""
+
+    id = models.BigAutoField(primary_key=True)
+    since = models.DateTimeField()
+    until = models.DateTimeField()
+    # How Sarvex noticed the loss; empty if an operator reported it.
+    evidence = models.TextField(blank=True)
+
+    def __str__(self) -> str:
+        return f"{self.since:%F %T} to {self.until:%F %T} UTC"
+
+
 class UnreadPeriod(models.Model):
-    """A lost period that `after_restore --skip` did not read from a provider."""
+    """A lost period that has yet to be read from a provider, which stays paused until then."""
 
     id = models.BigAutoField(primary_key=True)
     # A constraint would make the migration lock a second table.
     merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="+", db_index=False, db_constraint=False
+        Merchant,
+        on_delete=models.PROTECT,
+        related_name="unread_periods",
+        db_index=False,
+        db_constraint=False,
     )
     handler = models.CharField(max_length=40)
     since = models.DateTimeField()
     closed_at = models.DateTimeField()
+    read_until = models.DateTimeField(null=True)
+    # Why the last attempt stopped, and when the provider's lists should cover the period.
+    obstacle = models.TextField(blank=True, default="", db_default="")
+    expected_at = models.DateTimeField(null=True)
 
     def __str__(self) -> str:
         return f"{self.merchant_id}:{self.handler}"

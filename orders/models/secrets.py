@@ -18,7 +18,11 @@ class SecretUnreadable(Exception):
 
 def encrypt(secret: str) -> str:
     """Encrypt a secret with the newest key. An empty secret stays empty."""
-    return _keys()[0].encrypt(secret.encode()).decode() if secret else ""
+    return encrypt_bytes(secret.encode()) if secret else ""
+
+
+def encrypt_bytes(data: bytes) -> str:
+    return _keys()[0].encrypt(data).decode()
 
 
 def decrypt(encrypted: str) -> str:
@@ -53,8 +57,13 @@ def needs_fallback_key(encrypted: str) -> bool:
 
 @lru_cache(maxsize=1024)
 def _decrypt_cached(ciphertext: str, keys: tuple[Fernet, ...]) -> str:
+    return decrypt_bytes(ciphertext, keys).decode()
+
+
+def decrypt_bytes(ciphertext: str, keys: tuple[Fernet, ...] = ()) -> bytes:
+    """Decrypt without a cache, by default with any configured key. Raises `SecretUnreadable`."""
     try:
-        return MultiFernet(keys).decrypt(ciphertext.encode()).decode()
+        return MultiFernet(keys or _keys()).decrypt(ciphertext.encode())
     except InvalidToken as error:
         raise SecretUnreadable(
             "no configured key can decrypt this secret: restore the old key in"

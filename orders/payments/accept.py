@@ -30,7 +30,7 @@ from orders.core.responses import pending_response
 from orders.errors import ServiceError, ServiceUnavailable
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.models.operations import new_operation_id
+from orders.models.operation_ids import new_operation_id
 from orders.payments import exclusive_tokens
 from orders.payments.effects.merchant_orders import ONE_PAYMENT
 from orders.payments.new_operations import plan_operation

@@ -75,7 +75,7 @@ def _cancel(operation_id: str, claim: Claim, *, now: datetime) -> ActionResponse
             f"The provider has already created {operation.reference}, which is being recovered.",
             violations=["The operation is recovering a transaction that has already happened."],
         )
-    reject_after_restore(operation.merchant)
+    reject_after_restore(operation.merchant, operation.handler)
     return _cancel_locked(operation, claim, now=now)
 
 

@@ -67,7 +67,7 @@ def _begin(charge: Operation) -> tuple[datetime, datetime | None] | None:
     operation, now = locks.operation(charge.id), database_now()
     if not hand_offs.is_open(operation, now=now):
         return None
-    reject_after_restore(operation.merchant)
+    reject_after_restore(operation.merchant, operation.handler)
     previous, operation.continued_at = operation.continued_at, now
     write([operation])
     return now, previous

@@ -70,7 +70,7 @@ def _expire(operation_id: str, claim: Claim) -> CannotEnd | None:
         write([entry])
         return CannotEnd(reason, violations=[reason])
     if hand_offs.is_open(operation, now=now):
-        reject_after_restore(operation.merchant)
+        reject_after_restore(operation.merchant, operation.handler)
         operation.action_expires_at = operation.next_look_at = now
         write(
             [operation, audit_entries.decided(claim, hand_offs.END, operation=operation, now=now)]

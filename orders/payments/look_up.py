@@ -61,7 +61,8 @@ def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = ""
     request, operation, is_sender_done = started
     connection.close()
     outcome = _outcome_for(operation, request, now=now)
-    if is_sender_done and outcome.needs_capture and not operation.merchant.restored_since:
+    is_due = is_sender_done and outcome.needs_capture
+    if is_due and not operation.merchant.is_restoring(operation.handler):
         outcome = _capture(operation, outcome)
     if is_sender_done and hand_offs.must_cancel(operation, outcome, now=now):
         # The look-up may have set `root_id` to the id of a lost operation.

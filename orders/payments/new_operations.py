@@ -10,7 +10,7 @@ from idempotency.rows import Rows
 from orders.core import audit_entries, events
 from orders.core.order_serials import serial_on_write
 from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode, require_offered_provider
-from orders.core.rules.restore_rules import reject_after_restore
+from orders.core.rules.restore_rules import reject_after_restore, reject_if_may_be_paid
 from orders.handlers.base import Handler
 from orders.handlers.modes import livemode_of
 from orders.handlers.registry import handler_for
@@ -34,7 +34,10 @@ def plan_operation(
         ClosedAfterRestore, Invalid, MandateError, NeedsPrerequisite
     """
     if not (plan.spend and plan.spend.is_unapproved):  # unapproved spending sends no request
-        reject_after_restore(plan.target.merchant)
+        reject_after_restore(plan.target.merchant, plan.handler)
+    has_paid = plan.earlier and plan.earlier.contradicted_by
+    if plan.type == Operation.Type.CHARGE and plan.checkout and not has_paid:
+        reject_if_may_be_paid(plan.checkout)
     merchant = copy(plan.target.merchant)
     credential = ProviderCredential.of(merchant, plan.handler)
     credential.pin_to(merchant)

@@ -13,7 +13,7 @@ from django.utils import timezone
 from idempotency.responses import ActionResponse
 from idempotency.rows import write, write_time
 from orders.clock import Stopwatch, database_now
-from orders.core import locks
+from orders.core import locks, lost_commits
 from orders.core.responses import pending_response
 from orders.core.rules.mandate_rules import why_unusable
 from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode
@@ -52,6 +52,11 @@ UNREACHABLE = Outcome(
     result=Result.NOT_SENT,
     code="unreachable",
     message="The provider could not be reached.",
+)
+DATABASE_CHANGED = Outcome(
+    result=Result.NOT_SENT,
+    code=TOO_LATE.code,
+    message="Not sent: the database failed over during the request.",
 )
 NO_LONGER_FOUND = Outcome(
     result=Result.UNKNOWN,
@@ -103,6 +108,7 @@ def submit(
             return pending_response(
                 operation
             )  # not sent, but an earlier attempt may have moved money
+    known_outcome = known_outcome or _outcome_after_failover(submission)
     connection.close()
     # This process may have stalled since its commit. If it sent after the time limit, another
     # process's look-up could find nothing and conclude that the operation was never sent.
@@ -132,6 +138,11 @@ def submit(
     # Even if another process settled the operation first, this caller's response is not a replay.
     is_key_conflict = known_outcome is None and outcome.code == KEY_TAKEN
     return None if is_key_conflict else replace(response, replayed=False)
+
+
+def _outcome_after_failover(submission: Submission) -> Outcome | None:
+    is_safe = lost_commits.allows_sending(submission.operation, begun_at=submission.begun_at)
+    return None if is_safe else DATABASE_CHANGED
 
 
 def _earlier_outcome(operation: Operation, handler: Handler) -> Outcome | None:
@@ -215,7 +226,7 @@ def _begin(queued: Operation) -> Submission | None:
     operation = locks.operation(queued.id)
     if operation.status != Operation.Status.ACCEPTED:
         return None
-    reject_after_restore(operation.merchant)
+    reject_after_restore(operation.merchant, operation.handler)
     if mandate and not operation.reference:  # with a reference, its money has moved already
         now = database_now()
         if error := why_unusable(mandate, now=now):

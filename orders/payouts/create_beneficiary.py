@@ -186,7 +186,7 @@ def _save(
     now: datetime,
 ) -> keys.Change:
     beneficiary = _new_beneficiary(claim, details, now=now)
-    reject_after_restore(beneficiary.merchant)
+    reject_after_restore(beneficiary.merchant, beneficiary.handler)
     rows = _confirm(confirmation, claim, beneficiary, now=now)
     if recipient is None:
         raise _RecipientNotRead

@@ -87,7 +87,7 @@ def repeat_payout(
 
     def audit(key: ClaimedKey | None) -> keys.Change:
         locked, at = locks.operation(operation_id), database_now()
-        reject_after_restore(locked.merchant)
+        reject_after_restore(locked.merchant, locked.handler)
         if violation := why_not_repeatable(locked, now=at) or risk:
             raise NotRepeatable(violation)
         stopped = locked.mandate and why_unusable(locked.mandate, now=at)

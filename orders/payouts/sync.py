@@ -12,6 +12,7 @@ from orders.base.id_formats import OPERATION_ID
 from orders.clock import database_now
 from orders.core import audit_entries, locks
 from orders.core.api_objects.payout_documents import payout_changed
+from orders.core.lost_commits import pause_if_lost
 from orders.core.spending.lost_spends import count_lost, release_adopted_spend, release_lost
 from orders.handlers.base import (
     CHECK_PREFIX,
@@ -150,6 +151,7 @@ def _sync_lost(merchant: Merchant, handler: str, current: ProviderPayout, *, act
         return Sync.UNIDENTIFIED
     if current.merchant_id != merchant.id:
         return Sync.NOT_OURS
+    pause_if_lost(current.operation_id)
     if _rename_retry(merchant, handler, current):
         return sync_payout(merchant, handler, current, actor=actor)
     identity = {"merchant": merchant, "handler": handler, "provider_reference": current.reference}

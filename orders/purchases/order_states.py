@@ -86,7 +86,7 @@ def _to_confirm() -> list[Ids]:
 
 def restoring_merchants() -> list[str]:
     """Return the merchants that are still being reconciled after a restore."""
-    rows = Merchant.objects.filter(restored_since__isnull=False)
+    rows = Merchant.objects.filter(closed_at__isnull=False)
     return list(rows.values_list("pk", flat=True))
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from django.db.models import Exists, OuterRef, Q, QuerySet
+from django.db.models import Exists, F, OuterRef, Q, QuerySet
 from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan, GreaterThanOrEqual
 
@@ -29,6 +29,10 @@ from orders.models import (
 
 Status, Type = Operation.Status, Operation.Type
 IS_RESTORING = Q(merchant__restored_since__isnull=False)
+# As in `reject_if_may_be_paid`.
+MAY_BE_PAID = IS_RESTORING | Q(
+    merchant__closed_at__isnull=False, created_at__lte=F("merchant__lost_until")
+)
 # A cancelled purchase may have been paid again during the period lost in a restore.
 MAY_HAVE_CHANGED = (*Order.UNSHIPPED, Order.Status.CANCELLED)
 OWES_REFUND = Q(GreaterThan(AMOUNT_OWED, 0))
@@ -152,7 +156,7 @@ CHECKOUT_FLAGS: dict[StatusFlag, Q] = {
     | Q(Exists(OrphanCharge.held().filter(checkout_session_id=OuterRef("pk"))))
     | Q(Exists(_CHARGES.filter(status=Status.SUCCEEDED, order=None, released_at=None))),
     StatusFlag.BEING_CHECKED: _has_operation(IS_UNKNOWN, checkout=OuterRef("pk")),
-    StatusFlag.RESTORING: IS_RESTORING,
+    StatusFlag.RESTORING: MAY_BE_PAID,
     StatusFlag.WAITING_FOR_BUYER: _has_operation(WAITS_FOR_BUYER, checkout=OuterRef("pk")),
     StatusFlag.WAITING_FOR_PROVIDER: _has_operation(WAITS_FOR_PROVIDER, checkout=OuterRef("pk")),
     StatusFlag.UNDER_WAY: Q(status=CheckoutSession.Status.COMPLETING),

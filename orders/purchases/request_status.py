@@ -61,7 +61,7 @@ def get_request_status(text: str, *, merchant_id: str) -> RequestStatus:
     """
     text = unquoted(text.replace("\0", ""))
     purchases, is_complete = _purchases(text, merchant_id) if text else ([], True)
-    if not purchases and Merchant.objects.get(id=merchant_id).restored_since is not None:
+    if not purchases and Merchant.objects.get(id=merchant_id).is_restoring():
         return RequestStatus(headline=NOT_FOUND, sentences=[STILL_RECONCILING])
     if not purchases:
         is_key = KEY.fullmatch(text) and not EMAIL.fullmatch(text)

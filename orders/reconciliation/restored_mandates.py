@@ -17,7 +17,7 @@ from orders.core.spending.mandate_usage import read_usages
 from orders.currencies import format_amount
 from orders.mandates.change_mandate import RESUME, SUSPEND, apply_change
 from orders.models import ConfirmationIntent, Consent, Mandate, Merchant, OrphanCharge, OrphanPayout
-from orders.models.operations import mandate_id_suffix
+from orders.models.operation_ids import mandate_id_suffix
 from orders.reconciliation.discrepancies import Discrepancy
 
 ACTOR = "system:after-restore"

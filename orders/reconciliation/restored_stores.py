@@ -2,23 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from datetime import timedelta
 
-from django.db.models import OuterRef, Subquery
-from django.db.models.functions import Least, Now
+from django.db.models.functions import Now
 
+from orders.core.restore_pause import search_before_creating
 from orders.models import Merchant, Order, StoreOrder
 
 # Older orders are left to the poll, whose cursor was restored too, and to reconciliation.
 RECENT = timedelta(days=1)
-
-
-def search_before_creating(merchant_ids: Sequence[str]) -> None:
-    """Make the sync look in the store for every order whose copy is not known here."""
-    created_at = Subquery(Order.objects.filter(pk=OuterRef("pk")).values("created_at"))
-    rows = StoreOrder.objects.filter(store__merchant__in=merchant_ids, stored_id="")
-    rows.update(may_exist_since=Least("may_exist_since", created_at))
 
 
 def recheck_stores(merchant: Merchant) -> None:

@@ -14,7 +14,8 @@ from orders.base import storable
 from orders.base.lost_orders import OrderRecord
 from orders.checkouts import pricing
 from orders.checkouts.quoter import DatedQuote
-from orders.erasure.redaction import Redactor
+from orders.checkouts.sealed_carts import unseal
+from orders.erasure.redaction import Redactor, identifying_values
 from orders.handlers.registry import handler_for, label_of
 from orders.models import CheckoutSession, Merchant, OrphanCharge
 from orders.models.orphan_charges import MAX_CLOCK_SKEW
@@ -32,6 +33,7 @@ ADDRESS_FIELDS = {
     "country": 2,
     "phone": 40,
 }
+PERSONAL_FIELDS = ("buyer", "shipping_address", "metadata", "pricing")
 # As `charge_details.describe` writes it.
 DESCRIPTION = re.compile(r"Order (.+?): (\d+ × .+)")
 ITEM = re.compile(r"(\d{1,7}) × (.+?)(?:, (?=\d+ × )|$)")
@@ -39,6 +41,10 @@ UNKNOWN_PRICES = "the prices, shipping and tax (reports count the total as sales
 INFERRED = (
     "Its delivery option, discount and tax are inferred: at your catalogue's current prices, they"
     " give the amount paid."
+)
+UNVERIFIED_EMAIL = (
+    "{provider} shows an email address for the card or wallet. It is unverified and may be another"
+    " person's, so Sarvex does not use it."
 )
 NOT_WRITTEN = "It is not written to your store, which may have it under your own number."
 
@@ -86,11 +92,14 @@ class StoreCopies:
 
 def kept_contents(orphan: OrphanCharge, checkout: CheckoutSession) -> Contents:
     """Return the contents of a checkout that the backup has. Raises `ProviderUnreadable`."""
-    buyer = checkout.buyer or _without_erased_buyer(orphan, _contact(_record_of(orphan)))["buyer"]
+    paid = _record_of(orphan) if not checkout.buyer.get("email") else OrderRecord()
+    sealed = unseal(paid.sealed_cart, checkout.id)
+    found = _contact(OrderRecord(buyer=sealed.get("buyer", {})), paid)
+    buyer = _without_erased_buyer(orphan, found)["buyer"] | checkout.buyer
     is_unproven = checkout.pricing is not None and not orphan.shop_order_digits
     return Contents(
         fields={"buyer": buyer, "shipping_address": checkout.shipping_address},
-        notes=["Recovered from its checkout, which the backup has."],
+        notes=["Recovered from its checkout, which the backup has.", *_flag(orphan, paid, buyer)],
         unknown=["whether the cart or its address changed after the backup"] * is_unproven,
     )
 
@@ -100,13 +109,18 @@ def read_contents(
 ) -> Contents:
     """Raises `ProviderUnreadable` and `StoreError`, so that an outage leaves nothing unknown."""
     (copy, quote), paid, merchant = copies.read(orphan), _record_of(orphan), orphan.merchant
+    sealed = unseal(paid.sealed_cart, orphan.checkout_session_id)
+    if not quote and sealed.get("amount_total") == orphan.amount:
+        note = f"Recovered from the copy of its checkout that {label_of(orphan.handler)} kept."
+        return Contents(fields=_without_erased_buyer(orphan, sealed), notes=[note])
     described = DESCRIPTION.fullmatch(storable.text(paid.description))
     reference, summary = described.groups() if described else (paid.reference, "")
-    fields = _contact(copy, paid) | {"metadata": _metadata(orphan, storable.text(reference))}
+    fields = _contact(copy, OrderRecord(buyer=sealed.get("buyer", {})), paid)
+    fields["metadata"] = _metadata(orphan, storable.text(reference))
     # A checkout has no digest if the merchant priced it without a number, or if Adyen took it.
     is_plain = bool(orphan.planned_order_id) and not orphan.shop_order_digits
     source = "the store's copy" if quote else f"{label_of(orphan.handler)}'s record"
-    notes, unknown = [f"Recovered from {source}."], []
+    notes, unknown = [f"Recovered from {source}.", *_flag(orphan, paid, fields["buyer"])], []
     if not (is_plain or merchant.store_id):
         address = fields["shipping_address"]
         quote = matching_quote(orphan, paid.line_items, address) or matching_quote(
@@ -138,6 +152,11 @@ def read_contents(
 
 def _record_of(orphan: OrphanCharge) -> OrderRecord:
     return handler_for(orphan.handler, orphan.merchant).read_order_record(orphan.reference)
+
+
+def _flag(orphan: OrphanCharge, paid: OrderRecord, buyer: dict[str, Any]) -> list[str]:
+    is_unused = paid.has_payer_email and not buyer.get("email")
+    return [UNVERIFIED_EMAIL.format(provider=label_of(orphan.handler))] if is_unused else []
 
 
 def _named_items(text: str) -> list[dict[str, Any]]:
@@ -211,5 +230,6 @@ def _amounts(record: OrderRecord) -> dict[str, Any]:
 def _without_erased_buyer(orphan: OrphanCharge, fields: dict[str, Any]) -> dict[str, Any]:
     if not orphan.is_buyer_erased():
         return fields
-    contact = {name: fields[name] for name in ("buyer", "shipping_address")}
-    return fields | dict(Redactor([]).document(contact))
+    contact = {name: fields[name] for name in fields.keys() & PERSONAL_FIELDS}
+    redactor = Redactor(identifying_values(contact))
+    return fields | dict(redactor.text(redactor.document(contact)))

@@ -93,7 +93,7 @@ def recover_lost_order(
         claim=claim,
         buyer=contents.fields["buyer"],
         may_be_in_shop=contents.may_be_in_shop,
-        owner=owner,
+        owner=owner or (contents.fields.get("pricing") or {}).get("agent", ""),
         is_rebuilt=True,
         now=now,
     )

@@ -21,10 +21,11 @@ from orders.core.mail_events import MAIL_DUE
 from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import Invalid
 from orders.fulfilment.parcel_contents import left_to_ship
+from orders.handlers.registry import label_of
 from orders.mails.notice_content import notice_content
 from orders.mails.notices import manager_emails
 from orders.mails.write import ACTOR, link, write_mail
-from orders.models import Mail, Merchant, Order, OrphanCharge
+from orders.models import Mail, Merchant, Order, OrphanCharge, UnreadPeriod
 from orders.models.orders import is_captured
 from orders.models.orphan_charges import MAX_CLOCK_SKEW
 from orders.payments.effects import balance
@@ -32,6 +33,10 @@ from orders.payments.effects import balance
 WITHOUT_ORDER = Q(operation__order=None, released_at=None)
 UNCHECKED = Q(operation__order__isnull=False, needs_check=True)
 PAUSED = "Payments and shipping are paused until Sarvex has read your payment providers' records."
+UNREAD = (
+    "{provider} has not been read yet, so orders that were paid there may be missing. Its payments,"
+    " refunds and shipments stay paused. {outlook}"
+)
 DO_NOT_SHIP = "Do not ship anything before you have checked the list: it may have left already."
 ALSO_LOST = (
     "Count your stock, because the backup lacks later sales, returns and deliveries. Enter later"
@@ -48,6 +53,7 @@ class Review:
     recovered: list[OrphanCharge]
     without_order: list[OrphanCharge]
     open_orders: QuerySet[Order]
+    unread: list[UnreadPeriod]
 
     @classmethod
     def of(cls, merchant: Merchant) -> Review:
@@ -62,6 +68,9 @@ class Review:
             recovered=list(orphans.filter(UNCHECKED)),
             without_order=list(orphans.filter(WITHOUT_ORDER)),
             open_orders=orders.filter(created_at__lte=until) if until else orders.none(),
+            unread=list(
+                merchant.unread_periods.order_by("handler", "-closed_at").distinct("handler")
+            ),
         )
 
     @property
@@ -83,8 +92,22 @@ class Review:
         paused_since = merchant.restored_since and merchant.restored_since + MAX_CLOCK_SKEW
         if not (since := merchant.lost_since or paused_since):
             return "The database has lost some records."
-        local = since.astimezone(ZoneInfo(merchant.time_zone))
-        return f"The database was restored, and has lost the changes since {local:%F %H:%M %Z}."
+        return f"The database was restored, and has lost the changes since {self._local(since)}."
+
+    def _local(self, moment: datetime) -> str:
+        return f"{moment.astimezone(ZoneInfo(self.merchant.time_zone)):%F %H:%M %Z}"
+
+    def outlook(self, period: UnreadPeriod) -> str:
+        if period.expected_at:
+            return f"Sarvex expects to read it at {self._local(period.expected_at)}."
+        return "Sarvex tries to read it every minute."
+
+    @property
+    def unread_notices(self) -> list[str]:
+        return [
+            UNREAD.format(provider=label_of(period.handler), outlook=self.outlook(period))
+            for period in (() if self.merchant.restored_since else self.unread)
+        ]
 
     @property
     def summary(self) -> str:
@@ -92,7 +115,8 @@ class Review:
             return PAUSED
         recovered, held = len(self.recovered), self.open_orders.count()
         charges = len(self.without_order)
-        return (
+        names = " and ".join(label_of(period.handler) for period in self.unread)
+        return (f"Not counting {names}: " if names else "") + (
             f"{recovered} recovered order{pluralize(recovered)} to check, {held} earlier"
             f" order{pluralize(held)} on hold, and {charges} charge{pluralize(charges)} without an"
             " order."
@@ -101,7 +125,7 @@ class Review:
 
 def merchants_to_review() -> QuerySet[Merchant]:
     orphans = OrphanCharge.objects.filter(WITHOUT_ORDER | UNCHECKED, merchant=OuterRef("pk"))
-    is_restored = Q(restored_since__isnull=False) | Q(lost_since__isnull=False)
+    is_restored = Q(closed_at__isnull=False) | Q(lost_since__isnull=False)
     return Merchant.objects.filter(is_restored | Exists(orphans)).order_by("id")
 
 
@@ -110,7 +134,8 @@ def notify_managers(review: Review) -> None:
     """Email them about the pause, and whenever a restore, a charge or an order is added."""
     merchant = review.merchant
     counts = merchant.orphan_charges.aggregate(Count("id"), Count("operation__order"))
-    state = merchant.restored_since or (merchant.lost_until, *counts.values())
+    unread = [period.handler for period in review.unread]
+    state = merchant.restored_since or (merchant.lost_until, *counts.values(), *unread)
     cause = f"restore:{merchant.id}:{digest_of(state, length=16)}"
     locks.named(cause)
     news = "payments are paused" if merchant.restored_since else "check your orders"
@@ -120,6 +145,7 @@ def notify_managers(review: Review) -> None:
         f"{merchant.name}: {news}{' after a database restore' if is_restored else ''}",
         review.cause,
         review.summary,
+        *review.unread_notices,
         *([DO_NOT_SHIP, ALSO_LOST] if is_restored else []),
         url=link(review.path),
         label="Check the orders",

@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from django.utils import timezone
+
 from orders.currencies import format_amount
 from orders.mails.write import link
+from orders.models import Mandate
 from orders.reconciliation.restored_mandates import ACTOR
 from orders.recovery.rebuild import recover_lost_orders
 from orders.recovery.review import Review, merchants_to_review, notify_managers
@@ -23,7 +26,8 @@ class Recovery:
         for merchant in merchants_to_review():
             attempts = () if merchant.restored_since else recover_lost_orders(merchant, actor=ACTOR)
             for orphan, may_work_later in attempts:
-                self.may_work_later |= may_work_later
+                # A worker recovers a paused provider's orders once it has read it.
+                self.may_work_later |= may_work_later and not merchant.is_restoring(orphan.handler)
                 if order_id := orphan.operation and orphan.operation.order_id:
                     yield f"{merchant.id}: recovered {orphan.reference} as order {order_id}"
             notify_managers(Review.of(merchant))
@@ -34,10 +38,18 @@ class Recovery:
         for merchant in merchants_to_review():
             review = Review.of(merchant)
             yield f"  {merchant.id}: {review.summary}"
+            for period in review.unread:
+                obstacle = period.obstacle or "It was skipped."
+                yield f"    {period} is paused. {obstacle} {review.outlook(period)}"
             for orphan in review.without_order:
                 money = format_amount(orphan.amount, orphan.currency)
                 reason = orphan.note if orphan.is_held else "A worker is confirming the payment."
                 yield f"    {orphan.reference} ({money}): {reason or 'Not tried yet.'}"
+            mandates = Mandate.unended(merchant.id, timezone.now())
+            if suspended := mandates.filter(status=Mandate.Status.SUSPENDED).count():
+                yield f"    {suspended} mandates are suspended until their owners resume them"
+            if active := mandates.filter(status=Mandate.Status.ACTIVE).count():
+                yield f"    {active} mandates are active and may allow too much: review them"
             if not merchant.restored_since:
                 url = link(review.path) or review.path
                 yield f"    Next, the merchant or staff check and release them at {url}"

@@ -15,11 +15,11 @@ from django.db.models.functions import MD5, Concat
 
 from orders.buyers.oauth_tokens import count_signed_in_assistants, sign_out_assistants
 from orders.clock import database_now
+from orders.core.restore_pause import closed_merchants
 from orders.core.revocation_log import Kind, muted
 from orders.merchants.invitations import revoke_pending
 from orders.models import ApiKey, Buyer, ClientPublicKey, Invitation, Revocation, SignInCode
 from orders.models.buyer_accounts import new_session_key
-from orders.reconciliation.after_restore import closed_merchants
 from orders.reconciliation.restored_mandates import ACTOR, suspend_mandates
 from orders.revocations.log_files import Logs
 from orders.revocations.replay import apply_pending, queue_lost

@@ -14,7 +14,7 @@ from orders.core.spending.mandate_usage import read_usage
 from orders.mandates.change_limits import apply_limits, is_wider
 from orders.mandates.change_mandate import REVOKE, SUSPEND, apply_change
 from orders.models import Beneficiary, Card, Consent, LostSpend, Mandate, OrphanCharge, Revocation
-from orders.models.operations import mandate_id_suffix
+from orders.models.operation_ids import mandate_id_suffix
 from orders.payments.movements import card_status
 from orders.payouts.renewal_links import revoke_renewals
 from orders.reconciliation.restored_mandates import ACTOR

@@ -10,8 +10,10 @@ from django.core.checks import run_checks
 from django.db import Error, connection
 
 from audit.masking import error_line
+from orders.core.lost_commits import Server, first_lost_write
+from orders.core.restore_pause import closed_merchants
 from orders.models import UnreadPeriod
-from orders.reconciliation.after_restore import closed_merchants
+from orders.recovery.alerts import pause_evidence
 from orders.revocations.replay import pending
 from sarvex import checks, health
 from sarvex.doctor.background import check_backlog, check_heartbeats
@@ -129,15 +131,19 @@ def _check_keys() -> list[Finding]:
 def _check_restore() -> list[Finding]:
     if not health.is_migrated():
         return [_NOT_MIGRATED]
+    fix = "Run `sarvex after_restore` (docs/runbook.md#database-restored-or-failed-over)."
     if paused := closed_merchants().count():
         text = f"merchants take no payments until a restore is reconciled (paused: {paused})"
-        fix = "Run `sarvex after_restore` (docs/runbook.md#database-restored-or-failed-over)."
-        return [problem(text, fix)]
+        return [problem(text, f"{pause_evidence()} {fix}".strip())]
+    if (server := Server.read()) and (lost_at := first_lost_write(server)[0]):
+        return [
+            problem(f"the database lacks a write that was committed at {lost_at:%F %T} UTC", fix)
+        ]
     fix = (
         "Run `sarvex after_restore` to see why (docs/operators/backups.md#access-after-a-restore)."
     )
     unread = [
-        warning(f"{period} was skipped after a restore, so lost payments can be repeated", fix)
+        warning(f"{period} is paused until its payments are read after a restore", fix)
         for period in UnreadPeriod.objects.order_by("id")
     ]
     waiting = [

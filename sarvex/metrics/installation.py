@@ -26,6 +26,7 @@ from orders.anomalies.store_anomalies import IS_FAILING
 from orders.base.inline import Inline
 from orders.clock import database_now
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
+from orders.core.restore_pause import closed_merchants
 from orders.handlers.registry import for_configured_handler, known_handlers
 from orders.mails import failures
 from orders.models import (
@@ -34,6 +35,7 @@ from orders.models import (
     ProviderComparison,
     ProviderEvent,
     StoreOrder,
+    UnreadPeriod,
     WebhookDelivery,
     WebhookEndpoint,
 )
@@ -96,6 +98,7 @@ QUEUES: dict[str, tuple[QuerySet[Any], str]] = {
     "given_up_mails": (failures.abandoned_mails(), "ended_at"),
     "unconfirmed_mails": (failures.unconfirmed(), "ended_at"),
     "rejected_mails": (failures.rejected(), "ended_at"),
+    "paused_providers": (UnreadPeriod.objects.all(), "closed_at"),
     # For stores that respond: if these are overdue, the sender is not running.
     "store_syncs": (
         StoreOrder.objects.filter(
@@ -220,6 +223,14 @@ def _stores(now: datetime) -> Iterator[Metric]:
     )
 
 
+def _restores(now: datetime) -> Iterator[Metric]:
+    yield _gauge(
+        "sarvex_merchants_paused",
+        "Merchants that take no payments until `after_restore` has run.",
+        closed_merchants().count(),
+    )
+
+
 def _audit_log(now: datetime) -> Iterator[Metric]:
     yield _gauge(
         "sarvex_audit_chain_valid",
@@ -244,6 +255,7 @@ READERS: tuple[Reader, ...] = (
     _findings,
     _reconciliations,
     _stores,
+    _restores,
     _audit_log,
 )
 

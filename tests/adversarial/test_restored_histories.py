@@ -20,9 +20,9 @@ from psycopg import sql
 
 from idempotency import request_log
 from orders.clock import database_now
+from orders.core.restore_pause import close_merchants
 from orders.models import Operation, Order, OrphanCharge
 from orders.payments import look_up
-from orders.reconciliation.after_restore import close_merchants
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import let_days_pass, post_cancel
 from tests.support.database.databases import drop_database, switch_timeline

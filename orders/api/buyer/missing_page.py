@@ -22,7 +22,7 @@ def missing_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
     if orphan is None and may_be_pruned(link.checkout_id, now=timezone.now()):
         return page("not_found", status=404)
     merchants = Merchant.objects.filter(id=orphan.merchant_id) if orphan else Merchant.objects.all()
-    if merchants.exclude(restored_since=None).exists():  # its order may be back soon
+    if merchants.exclude(closed_at=None).exists():  # its order may be back after a restore
         return page("unavailable", status=503)
     context = {"is_paid": orphan is not None and orphan.is_held}
     if merchant := merchants.first() if orphan or only_merchant() else None:

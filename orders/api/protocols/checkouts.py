@@ -25,7 +25,7 @@ from orders.checkouts.seen_totals import record_seen, seen_by
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
 from orders.core import access
 from orders.core.rules.checkout_rules import CheckoutCanceled
-from orders.core.rules.restore_rules import reject_after_restore
+from orders.core.rules.restore_rules import reject_if_may_be_paid
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Operation
 
@@ -127,7 +127,7 @@ def _current_session(call: Call, checkout_id: str) -> Session:
             )
         return session
     if checkout.status == Status.OPEN:
-        reject_after_restore(checkout.merchant)
+        reject_if_may_be_paid(checkout)
     charge = charges.first()
     if charge is None or charge.actor != call.principal.actor:
         return session

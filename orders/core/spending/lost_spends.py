@@ -10,7 +10,7 @@ from orders.core.revocation_log import Kind
 from orders.core.spending.mandate_usage import day_of
 from orders.handlers.modes import provider_mode
 from orders.models import LostSpend, Mandate, Operation, OrphanCharge, OrphanPayout, Revocation
-from orders.models.operations import mandate_id_suffix
+from orders.models.operation_ids import mandate_id_suffix
 
 Orphan = OrphanCharge | OrphanPayout
 

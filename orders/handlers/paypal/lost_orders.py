@@ -29,10 +29,12 @@ def read_record(client: Client, order_id: str) -> OrderRecord:
     address = {key: text(unit, "shipping", "address", name) for key, name in ADDRESS_FIELDS.items()}
     # For a wallet, these are the account holder's details, whatever the checkout had.
     payer = field(order, "payer") or field(order, "payment_source", "paypal")
+    email, is_card = text(payer, "email_address"), bool(field(order, "payment_source", "card"))
     name = f"{text(payer, 'name', 'given_name')} {text(payer, 'name', 'surname')}"
     return OrderRecord(
         reference=text(unit, "invoice_id").removesuffix(f"-{order_id}"),
-        buyer={"email": text(payer, "email_address"), "name": name.strip()},
+        buyer={"email": email if is_card else "", "name": name.strip()},
+        has_payer_email=bool(email),
         shipping=address | {"name": text(unit, "shipping", "name", "full_name")},
         line_items=[_line(item) for item in items(unit, "items")],
         shipping_amount=_sum(unit, "shipping", "handling", "insurance"),

@@ -14,7 +14,7 @@ from django.conf import settings
 from orders.base.geography.countries import COUNTRIES
 from orders.base.text import single_line
 from orders.handlers.base import ChargeRequest
-from orders.handlers.stripe import challenges
+from orders.handlers.stripe import challenges, sealed_carts
 
 CARD_TOKEN, SHARED_TOKEN = "tok_", "spt_"
 WALLETS = ("google_pay", "apple_pay")
@@ -52,12 +52,12 @@ def intent_params(request: ChargeRequest, payment_method: str) -> dict[str, Any]
         "allowed_payment_method_types": ["card", "link"] if request.method == "link" else ["card"],
         "confirm": True,
         "capture_method": "automatic" if request.capture else "manual",
-        "metadata": request.metadata,
+        "metadata": request.metadata | sealed_carts.to_metadata(request.sealed_cart),
         "expand": ["latest_charge"],
     }
     if request.needs_challenge:
         next_action = challenges.CAPTURE if request.capture else challenges.KEEP
-        params["metadata"] = request.metadata | {challenges.MARKER: next_action}
+        params["metadata"][challenges.MARKER] = next_action
         params["capture_method"] = "manual"
     if is_shared:
         params["payment_method_data"] = {"shared_payment_granted_token": payment_method}

@@ -32,7 +32,7 @@ from orders.handlers.base import (
 from orders.handlers.credentials import CredentialField, CredentialSchema, WebhookSetup
 from orders.handlers.declarations import Capabilities
 from orders.handlers.look_up_request import LookUpRequest
-from orders.handlers.stripe import lazy
+from orders.handlers.stripe import lazy, sealed_carts
 from orders.handlers.stripe.documents import CHARGE_IDS, REFUND_IDS
 from orders.handlers.stripe.form import StripeForm
 from orders.handlers.transport import clock_at
@@ -61,7 +61,11 @@ class StripeHandler(Handler):
     id_prefixes: Mapping[str, tuple[str, ...]] = {"charge": CHARGE_IDS, "refund": REFUND_IDS}
     supports_partial_capture = True
     balance_coverage = BalanceCoverage(names_own_payments=True)
-    capabilities = Capabilities(label="Stripe", test_token="pm_card_visa")  # noqa: S106
+    capabilities = Capabilities(
+        label="Stripe",
+        test_token="pm_card_visa",  # noqa: S106
+        max_sealed_cart_length=sealed_carts.MAX_LENGTH,
+    )
     credential_schema = CredentialSchema(
         fields=(
             CredentialField(

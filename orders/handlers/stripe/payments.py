@@ -12,6 +12,7 @@ import structlog
 
 from orders.base.lost_orders import OrderRecord
 from orders.handlers.base import ProviderPayment, Reversal
+from orders.handlers.stripe import sealed_carts
 from orders.handlers.stripe.challenges import is_provisional
 from orders.handlers.stripe.documents import (
     id_of,
@@ -85,10 +86,12 @@ def read_order_record(client: stripe.StripeClient, reference: str) -> OrderRecor
     with wrap_read_errors():
         intent, _ = read_intent(client, reference, expand=["latest_charge"])
     shipping = nested(intent, "shipping")
+    billing = nested(nested(intent, "latest_charge"), "billing_details")
     recipient = {name: shipping.get(name) for name in ("name", "phone")}
     return OrderRecord(
         description=optional_text(intent.get("description")) or "",
-        buyer={"email": nested(nested(intent, "latest_charge"), "billing_details").get("email")},
+        sealed_cart=sealed_carts.from_metadata(nested(intent, "metadata")),
+        has_payer_email=bool(billing.get("email")),
         shipping=nested(shipping, "address") | recipient,
     )
 

@@ -17,6 +17,7 @@ from django.utils.module_loading import import_string
 
 from audit.management.base import ENVIRONMENT, SarvexCommand
 from idempotency.stopping import set_on_signals
+from orders.core import lost_commits
 from orders.due_work import SenderWatch
 from orders.mails.deliver import Mailer
 from orders.stores.sender import StoreSender, sync_due
@@ -53,6 +54,7 @@ class Command(SarvexCommand):
         if once:
             sync_due()
         else:
+            lost_commits.watch()
             set_on_signals(stop, signals=(signal.SIGTERM, signal.SIGINT))
             watch.start()
             store_thread.start()

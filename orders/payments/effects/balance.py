@@ -212,7 +212,7 @@ def reopen(checkout: CheckoutSession) -> None:
     payment, which can never get an order. If another charge has paid or may have paid for the
     checkout, it returns to `completing`.
     """
-    if checkout.merchant.restored_since is not None:
+    if checkout.merchant.is_restoring():
         return
     charges = checkout.operations.filter(
         type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED, contradiction_ended_at=None

@@ -21,6 +21,7 @@ def without_sending_details(operation: Operation) -> dict[str, Any]:
     attempt that recovers a late charge copies it too, but only looks the payment up.
     """
     request = dict(operation.handler_request)
+    request.pop("sealed_cart", None)
     if "browser" in request:
         request["browser"] = {
             name: value for name, value in request["browser"].items() if name != "risk"
@@ -33,6 +34,7 @@ def without_sending_details(operation: Operation) -> dict[str, Any]:
 def without_payer(operation: Operation) -> dict[str, Any]:
     """Return the request without personal data in its token and browser."""
     request = dict(operation.handler_request)
+    request.pop("sealed_cart", None)
     if "browser" in request:
         request["browser"] = {
             name: value for name, value in request["browser"].items() if name in KEPT_IN_BROWSER

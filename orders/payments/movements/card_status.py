@@ -94,7 +94,9 @@ def observe(card: Card, snapshot: ProviderCard, *, now: datetime) -> None:
             card.target = Target.CLOSED
     elif snapshot.state == CardState.INACTIVE:
         # A restore's own freeze is not sent while the merchant is closed, so this one is external.
-        is_unsent = card.frozen_reason == Reason.MANDATE and card.merchant.restored_since
+        is_unsent = card.frozen_reason == Reason.MANDATE and card.merchant.is_restoring(
+            card.handler
+        )
         if previous_state == CardState.ACTIVE and (card.target == Target.ACTIVE or is_unsent):
             freeze(card, Reason.PROVIDER)
     elif (card.target, card.frozen_reason) == (Target.FROZEN, Reason.PROVIDER):

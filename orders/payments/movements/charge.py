@@ -52,6 +52,7 @@ def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> 
         saves_method="consent" in details and not operation.uses_saved_method,
         is_saved_method=operation.uses_saved_method,
         needs_challenge="needs_challenge" in details,
+        sealed_cart=details.get("sealed_cart", ""),
     )
     if implements(handler, "prepare_charge"):
         outcome = prepare_and_charge(operation, handler, request)

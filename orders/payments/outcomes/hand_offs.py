@@ -80,7 +80,7 @@ def must_cancel(operation: Operation, outcome: Outcome, *, now: datetime) -> boo
     """Whether a look-up found a failed or expired hand-off, or a charge that it cannot resolve."""
     if operation.type != Operation.Type.CHARGE or outcome.result is not Result.UNKNOWN:
         return False
-    if operation.merchant.restored_since:
+    if operation.merchant.is_restoring(operation.handler):
         # The restore may be a trial, or have lost the charge's second request, webhook and order.
         return False
     is_due = outcome.needs_cancel or _is_expired(operation, outcome, now=now)

@@ -11,6 +11,7 @@ from audit.record import record, single_phase_entry
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import locks
+from orders.core.lost_commits import pause_if_lost
 from orders.core.spending.lost_spends import count_lost
 from orders.handlers.base import ProviderPayment
 from orders.models import CheckoutSession, Merchant, Operation, OrphanCharge
@@ -26,6 +27,7 @@ def hold_orphan(
     A known orphan is left unchanged, unless it was released after a refund or dispute and the funds
     have since returned to the merchant.
     """
+    pause_if_lost(payment.operation_id)
     checkout = checkout_of(merchant, payment.checkout_id)
     # A retry of the original request takes the same lock, and may have just recovered the payment.
     charges = Operation.objects.filter(

@@ -20,6 +20,7 @@ from idempotency.rows import write
 from orders.base.id_formats import ORDER_ID
 from orders.clock import database_now
 from orders.core import locks
+from orders.core.lost_commits import pause_if_lost
 from orders.core.spending.lost_spends import release_adopted_spend
 from orders.handlers.base import (
     KEY_TAKEN,
@@ -88,6 +89,7 @@ def recognise(
         "lost_request_recognised", operation=operation.id, name=lost_request.operation_id,
         reference=lost_request.reference,
     )  # fmt: skip
+    pause_if_lost(lost_request.operation_id)
     _adopt_ids(operation.id, lost_request)
     connection.close()
     return replace(

@@ -12,6 +12,7 @@ from idempotency.rows import Rows
 from orders.base.id_formats import OPERATION_ID
 from orders.core import audit_entries, events, mail_events
 from orders.core.audit_entries import Origin
+from orders.core.lost_commits import pause_if_lost
 from orders.core.noted_holds import hold_for_failed_refund
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import UNRESOLVED_STATUSES
@@ -47,6 +48,7 @@ def apply_external(
     if is_unchanged or (is_first_seen_failed and operation is not None):
         return []
     is_lost = operation is None and _is_lost(reversal.operation_id)
+    pause_if_lost(reversal.operation_id if is_lost else "")
     if movement is None:
         movement = ExternalMovement(
             merchant=order.merchant,

@@ -17,8 +17,8 @@ from audit.chain import GRACE, database_time, seal_audit_log
 from audit.management.base import SarvexCommand
 from audit.verify import unsealed_since
 from idempotency import replay_cache
+from orders.core.restore_pause import close_merchants
 from orders.management.restore_options import add_access_options, logs_at
-from orders.reconciliation.after_restore import close_merchants
 from orders.reconciliation.restored_mandates import ACTOR
 from orders.revocations.lock_down import secure
 from orders.revocations.log_files import Logs
@@ -88,15 +88,19 @@ class Command(SarvexCommand):
         connection.close()
         load(archive, database=database, schema=schema, app_roles=app_roles, write=self._write)
         try:
-            paused = self._prepare(app_roles, logs, options)
+            paused, advice = self._prepare(app_roles, logs, options)
         except BaseException:
             self.stderr.write(
                 "The backup is loaded, but the restore is incomplete. Keep the services stopped,"
                 " fix the cause and run this command again with --replace."
             )
             raise
-        if paused:
-            self._reconcile(options)
+        try:
+            if paused:
+                self._reconcile(options)
+        finally:
+            for line in advice:
+                self._write(line)
         self._write("The restore is complete.")
 
     def _check_backup(self, archive: Archive, schema: str, *, ignore_keys: bool) -> None:
@@ -119,8 +123,13 @@ class Command(SarvexCommand):
         if problems:
             self.stderr.write(f"Warning: {problems} See docs/operators/backups.md#lost-keys.")
 
-    def _prepare(self, app_roles: list[str], logs: Logs, options: dict[str, Any]) -> int:
-        """Make the loaded data safe to serve, then let the services in. Count paused merchants."""
+    def _prepare(
+        self, app_roles: list[str], logs: Logs, options: dict[str, Any]
+    ) -> tuple[int, list[str]]:
+        """Make the loaded data safe to serve, then let the services in.
+
+        Returns the number of paused merchants, and the advice that follows the result.
+        """
         with connection.cursor() as cursor:
             cursor.execute(f"SELECT {LAST_ACTIVITY}")
             since: datetime = cursor.fetchone()[0]
@@ -133,20 +142,19 @@ class Command(SarvexCommand):
         if not _clear_replay_cache():
             raise CommandError("Redis does not respond.")
         keep = {name: options[name] for name in ("keep_mandates", "keep_sessions")}
-        for line in secure(logs, **keep):
-            self._write(line)
+        advice = secure(logs, **keep)
         for role in app_roles:
             with connection.cursor() as cursor:
                 privileges.grant(cursor, role)
             self._write(f"Granted the privileges to {role}.")
         if not app_roles:
             self._write("If the services have their own role, run `migrate --grant-to ROLE`.")
-        self._write(
+        advice.append(
             "Payments of merchants or providers that were added after the backup are not checked."
             " Add them again, and run `reconcile_provider` for each day since."
         )
         self._write("You can start the services now, or restart any that kept running.")
-        return paused
+        return paused, advice
 
     def _seal_audit_log(self) -> None:
         oldest = unsealed_since()

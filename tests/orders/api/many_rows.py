@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from audit.models import MutationAttempt
 from orders.models import CheckoutSession, Operation, Order
 from orders.models.checkouts import new_checkout_id
-from orders.models.operations import new_operation_id
+from orders.models.operation_ids import new_operation_id
 from tests.audit.factories import an_audit_entry
 from tests.idempotency.rows import a_record
 from tests.support.shops.shop import Shop

@@ -4,7 +4,7 @@ import pytest
 from django.utils import timezone
 
 from orders.core.order_serials import next_serial
-from orders.reconciliation.after_restore import close_merchants
+from orders.core.restore_pause import close_merchants
 from tests.support.database.threads import at_once
 from tests.support.shops.shop import new_key
 

@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 
 from orders.handlers.base import PROVIDER, ChargeRequest, ModificationRequest, Outcome, Result
 from orders.handlers.look_up_request import LookUpRequest, Span
-from orders.models.operations import new_operation_id
+from orders.models.operation_ids import new_operation_id
 from tests.orders.handlers.providers import Provider
 
 SEND_DEADLINE = timedelta(minutes=10)

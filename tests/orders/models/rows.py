@@ -22,7 +22,7 @@ from orders.models import (
 )
 from orders.models.checkouts import new_checkout_id
 from orders.models.merchants import new_api_key
-from orders.models.operations import new_operation_id
+from orders.models.operation_ids import new_operation_id
 from tests.audit.rules import sql
 from tests.idempotency.rows import a_record
 

@@ -11,11 +11,12 @@ import requests
 from django.utils import timezone
 
 from orders.clock import database_now
+from orders.core.restore_pause import close_merchants
 from orders.models import Merchant
 from orders.models.orders import key_digest
 from orders.payments import look_up
 from orders.payments.restore import lost_requests
-from orders.reconciliation.after_restore import close_merchants, reconcile_merchant
+from orders.reconciliation.after_restore import reconcile_merchant
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at, make_intent
 from tests.orders.api.late_money import deliver, let_days_pass, post_cancel

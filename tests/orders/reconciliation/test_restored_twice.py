@@ -7,8 +7,9 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
+from orders.core.restore_pause import close_merchants
 from orders.models import Merchant
-from orders.reconciliation.after_restore import close_merchants, reconcile_merchant
+from orders.reconciliation.after_restore import reconcile_merchant
 from orders.sandbox.client import SandboxControl
 from tests.support.database.restores import after_restore, bought, close_all, lose_purchase
 from tests.support.shops.shop import Shop, new_key

@@ -11,8 +11,8 @@ from django.db import connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
+from orders.core.restore_pause import close_merchants
 from orders.models import Merchant
-from orders.reconciliation.after_restore import close_merchants
 from tests.support.database.databases import switch_timeline
 from tests.support.shops.shop import Reply, Shop, new_key
 

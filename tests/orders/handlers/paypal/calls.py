@@ -11,7 +11,7 @@ from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payment_forms import OrderDetails, Visit
 from orders.handlers.registry import handler_for
 from orders.models import Merchant
-from orders.models.operations import new_operation_id
+from orders.models.operation_ids import new_operation_id
 from tests.support.shops.shop import TEE, new_key
 
 UNIT = {"amount": {"currency_code": "USD", "value": "35.00"}}

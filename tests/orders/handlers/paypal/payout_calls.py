@@ -7,7 +7,7 @@ from datetime import timedelta
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payouts import REFERENCE_DIGEST, PayoutRequest
 from orders.handlers.paypal.payouts import PayPalPayouts
-from orders.models.operations import new_operation_id
+from orders.models.operation_ids import new_operation_id
 from tests.orders.handlers.paypal.calls import handler_of
 from tests.support.shops.shop import new_key
 

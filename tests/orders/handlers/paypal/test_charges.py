@@ -11,7 +11,7 @@ import pytest
 from orders.handlers.paypal import custom_ids
 from orders.merchants.credentials import save_credentials
 from orders.models import Operation
-from orders.models.operations import new_operation_id
+from orders.models.operation_ids import new_operation_id
 from orders.models.orders import key_digest
 from tests.orders.handlers.paypal.calls import (
     UNIT,
