@@ -36,6 +36,7 @@ def audit() -> object:
     from audit.chain import seal_audit_log
     from audit.models import MutationAttempt
     from audit.verify import count_unsealed
+    from orders.models import LostPeriod
 
     while count_unsealed():
         seal_audit_log()
@@ -48,6 +49,7 @@ def audit() -> object:
         "is_intact": is_intact,
         "report": output.getvalue().strip(),
         "order_ids": list(created.values_list("order_id", flat=True)),
+        "pauses": list(LostPeriod.objects.values_list("evidence", flat=True)),
     }
 
 

@@ -127,6 +127,10 @@ def audit_log_verifies(records: Records) -> Iterator[str]:
             yield f"{order['order_id']} has {count} entries for its creation"
 
 
+def never_paused(records: Records) -> Iterator[str]:
+    yield from records.audit.pauses
+
+
 CHECKS = {
     "every fault occurred during purchases": faults_injected,
     f"service was back within {MAX_OUTAGE:.0f} s": service_returned,
@@ -138,6 +142,7 @@ CHECKS = {
     "the stock and the mandate count each cart once": carts_counted_once,
     "events have no gap and kept their numbers": events_are_complete,
     "every event arrived as a webhook": webhooks_match_events,
+    "payments never paused for lost commits": never_paused,
     "the audit log verifies": audit_log_verifies,
 }
 

@@ -59,6 +59,7 @@ class Audit:
     is_intact: bool
     report: str
     order_ids: list[str]
+    pauses: list[str]
 
 
 @dataclass

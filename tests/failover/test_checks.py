@@ -58,7 +58,7 @@ def clean_records():
         polled_events=events(),
         final_events=events(),
         webhooks=events() + events(),
-        audit=Audit(True, "0 broken", [order["order_id"] for order in orders]),
+        audit=Audit(True, "0 broken", [order["order_id"] for order in orders], []),
         counts=Counts(stock=STOCK - 3, available=STOCK - 3, spent=SHIPPING + 3, held=0),
     )
 
@@ -117,6 +117,7 @@ DAMAGE = {
         "an undelivered event": lambda r: change(r, webhooks=r.webhooks[:2]),
         "a delivered event that is lost": lambda r: r.final_events.pop(),
     },
+    checks.never_paused: {"a pause": lambda r: r.audit.pauses.append("It lacks a payment.")},
     checks.audit_log_verifies: {
         "a broken chain": lambda r: change(r.audit, is_intact=False),
         "a lost entry": lambda r: r.audit.order_ids.pop(),

@@ -87,6 +87,8 @@ CAUSES: list[tuple[str, dict[str, str]]] = [
     ("SarvexChargeWithoutOrder", {"sarvex_orders_created_total": "0+100x210 20999+100x30"}),
     ("SarvexChargedTwice", open_finding("two_orders_for_one_key")),
     ("SarvexChargedTwice", open_finding("two_charges_for_one_checkout")),
+    ("SarvexPaymentsPaused", {"sarvex_merchants_paused": "1x240"}),
+    ("SarvexProviderStillPaused", backlog("paused_providers", 180000)),
     ("SarvexOutcomeUnknown", backlog("indeterminate_operations", 3700)),
     ("SarvexOperationStuck", open_finding("submitting_for_long")),
     ("SarvexOperationStuck", backlog("submitting_operations", 700)),
