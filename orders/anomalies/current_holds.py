@@ -53,7 +53,7 @@ def current_holds(orders: Iterable[Order], *, resending: bool = False) -> dict[s
     rows = list(orders)
     found, holds = find_holds(rows, resending=resending), {}
     for order in rows:
-        if order.status in Order.UNSHIPPED and order.merchant.restored_since:
+        if order.status in Order.UNSHIPPED and order.merchant.is_restoring(order.payment_handler):
             found[order.id][Code.RESTORING] = ""
         holds[order.id] = [
             replace(hold, detail=hold.detail or _detail(hold.code, order))
@@ -150,21 +150,15 @@ def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
         pending__reversal_status__in=("inquiry", "open", "lost"),
     ).exclude(payment="")
     disputed = orders.filter(Exists(reports)).values_list("pk", Value(Code.DISPUTED.value))
-    restored = orders.filter(
-        merchant__lost_since__isnull=False,
-        merchant__lost_until__gte=F("created_at"),
-        status__in=[*map(Inline, Order.UNSHIPPED)],
-    )
     unread = UnreadPeriod.objects.filter(
         merchant=OuterRef("merchant"), handler=OuterRef("payment_handler")
     )
-    restoring = orders.filter(
-        Exists(unread),
-        merchant__closed_at__isnull=False,
+    restored = orders.filter(
+        Q(merchant__lost_since__isnull=False) | Exists(unread),
+        merchant__lost_until__gte=F("created_at"),
         status__in=[*map(Inline, Order.UNSHIPPED)],
     )
     return disputed.union(
-        restoring.values_list("pk", Value(Code.RESTORING.value)),
         restored.values_list("pk", Value(Code.RESTORED.value)),
         *(
             rows.filter(order__in=orders).values_list("order", Value(code.value))

@@ -185,7 +185,9 @@ class TestTheInstallation:
 
         assert any(line.endswith("{WorkingDirectory} {User}".format(**shell)) for line in install)
         link = shell["ExecStart"].removesuffix("/bin/sarvex")
-        assert install[-2].startswith(f"{link}-{__version__}/bin/pip install")
+        assert install[-2].startswith(f"{link}-{__version__}/bin/pip install --require-hashes")
+        lock = server.program.parent.parent / install[-2].rpartition(f"{__version__}/")[2]
+        assert lock.read_bytes() == (CHECKOUT / "requirements/base.txt").read_bytes()
         assert install[-1] == f"ln -sT {link}-{__version__} {link}"
 
     def test_has_valid_hardened_units(self, server, tmp_path):

@@ -105,7 +105,7 @@ def test_an_order_stays_held_until_its_provider_is_read(shop, outage):
     after_restore()
     manager.do(page_of(shop))
 
-    assert (holds(shop, free), holds(shop, refunded)) == ([], ["restoring"])
+    assert (holds(shop, free), holds(shop, refunded)) == ([], ["restoring", "restored"])
     assert shop.ship_anyway(refunded).status == shop.order_action(refunded, "refund").status == 503
     assert shop.order_action(free, "ship").status == 200
     outage()
