@@ -17,6 +17,7 @@ from orders.base.spreadsheets.spreadsheet import MAX_FILE_SIZE
 from orders.sandbox.client import SandboxControl
 from sarvex import __version__
 from sarvex.dev.burst import PAYMENT, SESSION
+from sarvex.dev.servers import CHECKOUT
 from sarvex.home import read_env
 from tests.dev.conftest import short_folder
 from tests.orders.api.oauth.flows import CALLBACK, METADATA, query_of

@@ -68,7 +68,9 @@ def is_paused():
 
 def reconcile(shop):
     with pytest.raises(CommandError):  # it has found a discrepancy
-        call_command("reconcile_provider", shop.id, date=str(timezone.now().date()), stdout=StringIO())
+        call_command(
+            "reconcile_provider", shop.id, date=str(timezone.now().date()), stdout=StringIO()
+        )
 
 
 @pytest.mark.usefixtures("watching")
