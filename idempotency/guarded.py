@@ -76,6 +76,7 @@ def _as_text(value: str | int | Sequence[object] | None) -> str | None:
 @contextmanager
 def without_queries() -> Iterator[None]:
     """Raise `NeedsLocks` if the block uses the database, since no guard would cover the result."""
+    transaction.get_connection().ensure_connection()  # taking one can make a query
     token = _deferred.set([])
     try:
         with transaction.get_connection().execute_wrapper(_reject_query):

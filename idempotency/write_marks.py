@@ -35,6 +35,8 @@ INTERVAL = 0.1  # seconds between two saves of a busy process
 
 # Names the database's history: see `orders.core.lost_commits`. Without it, nothing is marked.
 history = ""
+# Until Redis's marks have been compared, new ones must not displace them.
+may_trim = False
 _recent: deque[tuple[str, str, float]] = deque(maxlen=MAX_MARKS)
 _saver = ThreadPoolExecutor(max_workers=1, thread_name_prefix="marks")
 _is_scheduled = Lock()
@@ -61,7 +63,9 @@ def _save() -> None:
     if not (marks := _own_marks(name)):
         return
     pipeline = redis_client().pipeline(transaction=False)
-    pipeline.zadd(PREFIX + name, marks).zremrangebyrank(PREFIX + name, 0, -MAX_MARKS - 1)
+    pipeline.zadd(PREFIX + name, marks)
+    if may_trim:
+        pipeline.zremrangebyrank(PREFIX + name, 0, -MAX_MARKS - 1)
     redis_backoff.attempt(pipeline.expire(PREFIX + name, settings.SARVEX_AUDIT_RETENTION).execute)
     folder = settings.SARVEX_REVOCATION_DIR
     try:

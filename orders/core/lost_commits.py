@@ -114,10 +114,18 @@ def _check_if_due() -> bool:
             _pause_for_mark(lost_at, server)
             return _check_if_due()
         _Watch.server, _Watch.compared_at = server if has_all_marks else None, time.monotonic()
-        write_marks.history = server.history
+        write_marks.history, write_marks.may_trim = server.history, has_all_marks
     _Watch.connections.add(connection.connection)
     _Watch.fresh_until = began + timeline.CACHE_TTL
     return True
+
+
+def check() -> bool:
+    """Check a connection that is held for long. False if the database cannot be checked yet."""
+    if not _Watch.is_on:
+        return True
+    connection.ensure_connection()
+    return _check_if_due()
 
 
 def allows_sending(operation: Operation, *, begun_at: Stopwatch) -> bool:
@@ -125,11 +133,8 @@ def allows_sending(operation: Operation, *, begun_at: Stopwatch) -> bool:
 
     A request can outlast a failover, as when a pooler holds its statement for the next server.
     """
-    if not _Watch.is_on:
-        return True
     try:
-        connection.ensure_connection()
-        if not _check_if_due():
+        if not check():
             return False
         was_compared_since = time.monotonic() - _Watch.compared_at < begun_at.ago().total_seconds()
         return not (was_compared_since and closed_merchants().filter(id=operation.merchant_id))
@@ -144,6 +149,9 @@ def first_lost_write(server: Server) -> tuple[datetime | None, bool]:
     stored = {" ".join(entry) for entry in entries.values_list("mutation_id", "phase")}
     # An older entry may have been pruned.
     oldest = timezone.now() - settings.SARVEX_AUDIT_RETENTION + MAX_CLOCK_SKEW
+    first = MutationAttempt.objects.order_by("id").values_list("recorded_at", flat=True)
+    if marks.keys() - stored:  # also under a shorter retention than today's
+        oldest = max(oldest, first.first() or oldest)
     times = (datetime.fromtimestamp(marks[name], UTC) for name in marks.keys() - stored)
     return min((at for at in times if at > oldest), default=None), is_complete
 

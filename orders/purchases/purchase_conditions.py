@@ -25,6 +25,7 @@ from orders.models import (
     Order,
     OrphanCharge,
     RefundRequest,
+    UnreadPeriod,
 )
 
 Status, Type = Operation.Status, Operation.Type
@@ -33,6 +34,10 @@ IS_RESTORING = Q(merchant__restored_since__isnull=False)
 MAY_BE_PAID = IS_RESTORING | Q(
     merchant__closed_at__isnull=False, created_at__lte=F("merchant__lost_until")
 )
+_IS_UNREAD = Exists(
+    UnreadPeriod.objects.filter(merchant=OuterRef("merchant"), handler=OuterRef("payment_handler"))
+)
+MAY_BE_OUTDATED = IS_RESTORING | (MAY_BE_PAID & (Q(status=Order.Status.CANCELLED) | _IS_UNREAD))
 # A cancelled purchase may have been paid again during the period lost in a restore.
 MAY_HAVE_CHANGED = (*Order.UNSHIPPED, Order.Status.CANCELLED)
 OWES_REFUND = Q(GreaterThan(AMOUNT_OWED, 0))
@@ -101,7 +106,7 @@ ORDER_FLAGS: dict[StatusFlag, Q] = {
     StatusFlag.BEING_CHECKED: _has_operation(IS_UNKNOWN, order=OuterRef("pk")),
     StatusFlag.DIFFERS_AT_PROVIDER: ~Q(provider_differs=Inline("")),
     StatusFlag.REFUND_FAILED: OWES_REFUND,
-    StatusFlag.RESTORING: IS_RESTORING & Q(status__in=MAY_HAVE_CHANGED),
+    StatusFlag.RESTORING: MAY_BE_OUTDATED & Q(status__in=MAY_HAVE_CHANGED),
     # A request that holds nothing must not take an order out of the queue to ship.
     StatusFlag.REFUND_TO_APPROVE: Q(Exists(_WAITING_REFUNDS.filter(holds_shipping=True)))
     | (~Q(status__in=Order.UNSHIPPED) & Q(Exists(_WAITING_REFUNDS))),

@@ -25,7 +25,12 @@ from orders.models import Merchant, UnreadPeriod
 from orders.models.orphan_charges import MAX_CLOCK_SKEW
 from orders.reconciliation.check_journal import check_journal
 from orders.reconciliation.check_mandates import check_mandates
-from orders.reconciliation.restored_mandates import review_mandates, uncounted_payments
+from orders.reconciliation.lost_period import assume_submitted
+from orders.reconciliation.restored_mandates import (
+    pause_until_counted,
+    review_mandates,
+    uncounted_payments,
+)
 from orders.reconciliation.restored_stores import recheck_stores
 from orders.reconciliation.unread_periods import (
     lines_about,
@@ -58,6 +63,11 @@ def reconcile_merchant(
     """
     _pause_providers(merchant)
     yield from read_periods(merchant.unread_periods.exclude(handler__in=skip).order_by("id"))
+    unread = set(merchant.unread_periods.values_list("handler", flat=True))
+    # A paused provider's operations wait until it is known to be the right account.
+    assume_submitted(merchant, merchant.operations.exclude(handler__in=unread), actor=actor)
+    if unread:
+        pause_until_counted(merchant, actor=actor)
     findings = [
         *check_mandates(merchant),
         *check_journal(merchant),

@@ -12,7 +12,7 @@ from datetime import UTC, datetime, timedelta
 
 from django.conf import settings
 from django.db import transaction
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 
 from idempotency.rows import write
 from orders.anomalies.anomaly_kinds import NOT_RECONCILED
@@ -72,15 +72,10 @@ def read_period(period: UnreadPeriod, *, actor: str) -> Iterator[Progress]:
         ReconciliationIncomplete: the provider's list is incomplete, belongs to another account, or
             does not cover the lost period yet.
     """
-    merchant = copy(period.merchant)  # as it was while closed, which also finds lost payouts
-    merchant.restored_since, merchant.closed_at = period.since, period.closed_at
+    merchant = as_closed(period)
     list_end = _listed_until(merchant, period)
     _check_account(merchant, period.handler)
-    waiting = merchant.operations.filter(handler=period.handler, status=Operation.Status.ACCEPTED)
-    # Freezing or closing a card is safe to repeat, and must still happen.
-    waiting = waiting.exclude(type__in=[Operation.Type.FREEZE, Operation.Type.CLOSE])
-    for operation_id in waiting.values_list("id", flat=True):
-        _assume_submitted(operation_id, merchant, actor=actor)
+    assume_submitted(merchant, merchant.operations.filter(handler=period.handler), actor=actor)
     begin, now = period.read_until or period.since, database_now()
     while (until := begin + SLICE) < min(now, list_end or now):
         yield _read_slice(merchant, period.handler, begin, until, actor=actor)
@@ -94,6 +89,21 @@ def read_period(period: UnreadPeriod, *, actor: str) -> Iterator[Progress]:
     references = set(orders.values_list("payment_reference", flat=True))
     older = reconcile_older(merchant, period.handler, references, actor=actor)
     yield Progress(until=now, read=last.read + len(references), findings=[*last.findings, *older])
+
+
+def as_closed(period: UnreadPeriod) -> Merchant:
+    """Return the merchant as it was while closed, for which lost payouts are found too."""
+    merchant = copy(period.merchant)
+    merchant.restored_since, merchant.closed_at = period.since, period.closed_at
+    return merchant
+
+
+def assume_submitted(merchant: Merchant, operations: QuerySet[Operation], *, actor: str) -> None:
+    """Keep the queued ones from being sent. Freezing or closing a card must still happen."""
+    queued = operations.filter(status=Operation.Status.ACCEPTED)
+    queued = queued.exclude(type__in=[Operation.Type.FREEZE, Operation.Type.CLOSE])
+    for operation_id in queued.values_list("id", flat=True):
+        _assume_submitted(operation_id, merchant, actor=actor)
 
 
 def _listed_until(merchant: Merchant, period: UnreadPeriod) -> datetime | None:

@@ -43,6 +43,18 @@ def suspend_mandates(merchant: Merchant, *, actor: str) -> None:
             apply_change(mandate, SUSPEND, claim, pauses=pauses, now=now)
 
 
+def pause_until_counted(merchant: Merchant, *, actor: str) -> None:
+    """Even a mandate that the operator keeps may have been spent at a provider that is unread."""
+    now, claim = database_now(), claim_of(merchant.id, actor)
+    mandates = Mandate.unended(merchant.id, now).exclude(pauses__contains=[UNCOUNTED])
+    for mandate_id in mandates.order_by("id").values_list("id", flat=True):
+        with muted(), transaction.atomic(durable=True):
+            [mandate] = lock_budgets(Mandate.objects.filter(id=mandate_id))
+            stays_paused = mandate.status != Mandate.Status.ACTIVE and not pauses_of(mandate)
+            pauses = {UNCOUNTED, EARLIER} if stays_paused else {UNCOUNTED}
+            apply_change(mandate, SUSPEND, claim, pauses=pauses, now=now)
+
+
 def mark_counted(merchant: Merchant, *, actor: str) -> None:
     """Let the mandates be resumed. A budget whose buyer has consented again resumes now."""
     uncounted = merchant.mandates.filter(pauses__contains=[UNCOUNTED])

@@ -19,7 +19,12 @@ from orders.core.events import ORDER_INTENT
 from orders.core.noted_holds import announce_later
 from orders.models import Merchant, UnreadPeriod
 from orders.reconciliation.discrepancies import Discrepancy
-from orders.reconciliation.lost_period import ReconciliationIncomplete, read_period
+from orders.reconciliation.lost_period import (
+    ReconciliationIncomplete,
+    as_closed,
+    assume_submitted,
+    read_period,
+)
 from orders.reconciliation.restored_mandates import ACTOR, mark_counted, uncounted_payments
 
 log = structlog.get_logger(__name__)
@@ -69,6 +74,9 @@ def read_due_periods() -> list[str]:
 
 def end_period(period: UnreadPeriod, *, is_read: bool) -> None:
     """Let the provider take payments again, unless its merchant is still closed."""
+    if not is_read:
+        operations = period.merchant.operations.filter(handler=period.handler)
+        assume_submitted(as_closed(period), operations, actor=ACTOR)
     with transaction.atomic(durable=True):
         UnreadPeriod.objects.filter(id=period.id).delete()
         facts, now = {"handler": period.handler, "is_read": is_read}, database_now()

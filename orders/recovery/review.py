@@ -171,7 +171,8 @@ def release_orders(
         Invalid: the list is no longer at `version`.
         ClosedAfterRestore
     """
-    reject_after_restore(merchant)
+    if merchant.restored_since:  # a paused provider's orders keep their own hold
+        reject_after_restore(merchant)
     review = Review.of(merchant)
     origin = Origin(actor=actor, request_id="", traceparent="", now=now)
     if review.version != version:

@@ -12,6 +12,7 @@ from typing import TypeVar
 import structlog
 from django.db import Error, connection
 
+from orders.core import lost_commits
 from orders.models import Store
 from orders.stores import leases, poll
 from orders.stores.leases import Lease
@@ -109,6 +110,7 @@ class StoreSender:
 
 def _reconnecting(work: Callable[[], Result]) -> Result:
     try:
+        lost_commits.check()
         return work()
     except Error:
         connection.close()

@@ -16,6 +16,7 @@ from orders.base.geography.places import is_reformatted
 from orders.core import locks
 from orders.core.audit_entries import Origin
 from orders.core.rules.address_request_rules import recipient_of
+from orders.core.rules.restore_rules import reject_after_restore
 from orders.errors import ServiceError
 from orders.fulfilment.capture_order import amount_in_store, capture_order
 from orders.mails.store_notices import shipped_without_payment
@@ -34,6 +35,7 @@ def capture_or_report(event: OutboxEvent) -> None:
     captures, amount = order.operations.filter(type=Operation.Type.CAPTURE), event.payload["amount"]
     is_current = 0 < amount == order.amount_total - amount_unpaid(order)
     if order.store_order.store.captures_shipped and is_current and not captures.exists():
+        reject_after_restore(order.merchant, order.payment_handler)  # the event is retried
         with suppress(ServiceError):  # the audit log has it, and the managers get the email
             _capture(order)
     with transaction.atomic(durable=True):

@@ -16,6 +16,7 @@ from django.utils import timezone
 from opentelemetry.trace import SpanKind
 
 from idempotency.traces import span, traceparent_of
+from orders.core import lost_commits
 from orders.models import WebhookAttempt, WebhookDelivery
 from orders.webhooks.claims import MAX_PER_ENDPOINT, claim_due, release_leases
 from orders.webhooks.outcomes import record_delivered, record_outcome
@@ -73,6 +74,7 @@ class Sender:
         threads = ThreadPoolExecutor(THREADS, "webhooks")
         while not stop.is_set():
             try:
+                lost_commits.check()
                 if each_round:
                     each_round()
                 events, claimed = publish_round(), self._claim()

@@ -8,6 +8,7 @@ from typing import Any
 
 from orders.core.api_objects.operation_documents import OperationSummaryDocument, operation_document
 from orders.core.charge_details import Payment
+from orders.core.rules.restore_rules import reject_if_may_be_paid
 from orders.currencies import format_amount
 from orders.errors import Invalid, ServiceError
 from orders.handlers.registry import amounts_of, capabilities_of, label_of
@@ -128,6 +129,7 @@ def require_open(snapshot: CheckoutSnapshot, *, actor: str, now: datetime) -> No
             raise paid_and_canceled(operation.contradicted_by)
         raise CheckoutCanceled("The checkout was canceled.")
     if status == CheckoutSession.Status.EXPIRED:
+        reject_if_may_be_paid(snapshot.checkout)  # or the client would start a new one
         raise CheckoutExpired("The checkout has expired.")
 
 

@@ -45,10 +45,10 @@ def apply_external(
     if movement is not None:
         _save_details(movement, reversal)
     is_first_seen_failed = movement is None and reversal.status == "failed"
-    if is_unchanged or (is_first_seen_failed and operation is not None):
-        return []
     is_lost = operation is None and _is_lost(reversal.operation_id)
     pause_if_lost(reversal.operation_id if is_lost else "")
+    if is_unchanged or (is_first_seen_failed and operation is not None):
+        return []
     if movement is None:
         movement = ExternalMovement(
             merchant=order.merchant,
