@@ -70,7 +70,7 @@ class WakeUpListener:
     """Receives the wake-ups of `wake_senders`, from all processes."""
 
     def __init__(self) -> None:
-        self._messages = redis_client().pubsub()  # type: ignore[no-untyped-call]
+        self._messages = redis_client().pubsub()
 
     def wait(self, seconds: float) -> None:
         """Wait for a wake-up. A new subscription counts as one, because some may be missed."""

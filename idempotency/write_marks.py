@@ -13,6 +13,7 @@ from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from threading import Lock
+from typing import Any
 
 import orjson
 import structlog
@@ -66,7 +67,8 @@ def _save() -> None:
     pipeline.zadd(PREFIX + name, marks)
     if may_trim:
         pipeline.zremrangebyrank(PREFIX + name, 0, -MAX_MARKS - 1)
-    redis_backoff.attempt(pipeline.expire(PREFIX + name, settings.SARVEX_AUDIT_RETENTION).execute)
+    pipeline.expire(PREFIX + name, settings.SARVEX_AUDIT_RETENTION)
+    redis_backoff.attempt(pipeline.execute)
     folder = settings.SARVEX_REVOCATION_DIR
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -88,7 +90,7 @@ def read(name: str) -> tuple[Marks, bool]:
     marks = _own_marks(name)
     with suppress(OSError, orjson.JSONDecodeError):  # a crash can leave the file empty
         marks |= orjson.loads((settings.SARVEX_REVOCATION_DIR / f"writes-{name}.json").read_bytes())
-    shared = redis_backoff.attempt(
+    shared: Any = redis_backoff.attempt(
         lambda: redis_client().zrange(PREFIX + name, 0, -1, withscores=True)
     )
     return marks | {entry.decode(): at for entry, at in shared or ()}, shared is not None

@@ -93,7 +93,7 @@ class DueWork:
         self._names = list(conditions)
         columns = [" OR ".join(map(_HAS_ROWS.format, rows)) for rows in conditions.values()]
         self._query = f"SELECT current_setting('transaction_read_only')::bool, {', '.join(columns)}"
-        self.options = connection.get_connection_params() | {"autocommit": True}
+        self.options: dict[str, Any] = connection.get_connection_params() | {"autocommit": True}
         if "options" in self.options:  # a pooler takes none
             self.options["options"] += " -c statement_timeout=1000"
         self._session: psycopg.Connection[Any] | None = None

@@ -20,7 +20,6 @@ from orders.core.revocation_log import copy_entries
 from orders.fulfilment.announce_holds import announce_holds
 from orders.journal.book import book
 from orders.merchants.go_live import update_modes
-from orders.models import UnreadPeriod
 from orders.order_requests.close_requests import close_obsolete
 from orders.payments import look_up
 from orders.payments.stalled import release_stalled_operations
@@ -31,7 +30,7 @@ from orders.reconciliation.receive_event import recover_due_events
 from orders.reconciliation.store_schedule import LOCK, reconcile_due_stores
 from orders.reconciliation.unread_periods import read_due_periods
 from orders.recovery.alerts import alert_staff
-from orders.recovery.review import Review, merchants_to_review, notify_managers
+from orders.recovery.rebuild import DUE
 from orders.recovery.run import Recovery
 from orders.reports.attempt_rollups import roll_up_due
 from orders.reports.rollups import roll_up
@@ -131,13 +130,10 @@ def copy_revocations() -> None:
 def finish_restore() -> None:
     """Report a pause, read paused providers, recover their orders, and repeat waiting erasures."""
     alert_staff()
-    unread, messages = UnreadPeriod.objects.count(), read_due_periods()
-    if unread and UnreadPeriod.objects.count() < unread:
-        messages += Recovery().run()
-    for message in [*messages, *apply_pending()[1]]:
-        log.warning("finishing_restore", detail=message)
-    for merchant in merchants_to_review():  # a retry or reconciliation may have added to its list
-        notify_managers(Review.of(merchant))
+    lock = redis_client().lock("sarvex:finish-restore", timeout=600, blocking=False)
+    with suppress(LockError), lock:  # an overlap is safe, but would occupy more workers
+        for message in [*read_due_periods(), *Recovery().run(DUE), *apply_pending()[1]]:
+            log.warning("finishing_restore", detail=message)
 
 
 @shared_task(name="orders.announce_holds", ignore_result=True)

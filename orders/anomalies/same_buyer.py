@@ -48,7 +48,7 @@ class Card(Func):
         "(SELECT concat(method ->> 'brand', ' ') || nullif(method ->> 'last4', '')"
         " FROM (SELECT %(expressions)s) AS payment (method))"
     )
-    output_field: Field = TextField()  # type: ignore[type-arg]
+    output_field: Field = TextField()
 
 
 class PaymentMethod(Func):
@@ -65,7 +65,7 @@ class _Differ(Func):
 
     template = "coalesce(%(expressions)s, false)"
     arg_joiner = " <> "
-    output_field: Field = BooleanField()  # type: ignore[type-arg]
+    output_field: Field = BooleanField()
 
 
 @dataclass(frozen=True, slots=True)

@@ -188,7 +188,7 @@ def _change_status(mandate: Mandate, action: str, pauses: AbstractSet[str], *, a
     before = after = pauses_of(mandate)
     if action == RESUME:
         after = before - (pauses or LIFTED_BY_MERCHANT)
-    elif action == SUSPEND and (mandate.owner_id or pauses):
+    elif action == SUSPEND and (mandate.owner_id or pauses or before):
         after = before | (pauses or {pause_by(actor)})
     mandate.pauses = sorted(after)
     if mandate.status == TARGETS[action] or (action == RESUME and after):

@@ -98,7 +98,8 @@ def set_merchant(
             raise KeyUnusable(accounts)
     with transaction.atomic(durable=change is not None):
         merchant = find_merchant(merchant_id, lock=True)
-        facts = _apply(merchant, settings) | {name: {} for name in secrets}
+        facts = _apply(merchant, settings)
+        facts |= {name: {} for name in secrets}
         for currency, amount in (refund_limits or {}).items():
             notify_if_raised(merchant, currency, amount, actor=actor, now=now)
         limit_facts = [

@@ -16,28 +16,28 @@ class BuyerEmail(Func):
     """The buyer's email in lower case; NULL if there is none."""
 
     template = "(lower(%(expressions)s ->> 'email'))"
-    output_field: Field = TextField()  # type: ignore[type-arg]
+    output_field: Field = TextField()
 
 
 class RequestedBuyerEmail(Func):
     """The buyer's email from a payment request, in lower case; NULL if there is none."""
 
     template = "(lower(%(expressions)s -> 'buyer' ->> 'email'))"
-    output_field: Field = TextField()  # type: ignore[type-arg]
+    output_field: Field = TextField()
 
 
 class PostalArea(Func):
     """The start of an address's postal code, in upper case and without spaces; or empty."""
 
     template = "left(upper(replace(coalesce(%(expressions)s ->> 'postal_code', ''), ' ', '')), 5)"
-    output_field: Field = TextField()  # type: ignore[type-arg]
+    output_field: Field = TextField()
 
 
 class PayingAccount(Func):
     """The id of the signed-in buyer who made a payment request; NULL for any other request."""
 
     template = "(%(expressions)s ->> 'account')"
-    output_field: Field = TextField()  # type: ignore[type-arg]
+    output_field: Field = TextField()
 
 
 class NormalisedText(Func):
@@ -47,7 +47,7 @@ class NormalisedText(Func):
         "nullif(regexp_replace(lower(normalize(%(expressions)s ->> '%(name)s', NFKD)),"
         r" '[[:space:][:punct:]\u0300-\u036f\u2010-\u2019]', '', 'g'), '')"
     )
-    output_field: Field = TextField()  # type: ignore[type-arg]
+    output_field: Field = TextField()
 
 
 class PhoneDigits(Func):
@@ -60,7 +60,7 @@ class PhoneDigits(Func):
         "substring(regexp_replace(%(expressions)s ->> 'phone', '[^0-9]', '', 'g')"
         " from '(?!0{8}|1{8}|9{8})[0-9]{8}$')"
     )
-    output_field: Field = TextField()  # type: ignore[type-arg]
+    output_field: Field = TextField()
 
 
 def street_key(address: Combinable | str) -> Func:

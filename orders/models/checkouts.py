@@ -26,7 +26,7 @@ class MerchantOrderId(Func):
     """Extract `merchant_order_id` from `metadata`; NULL if it is absent."""
 
     template = "(%(expressions)s ->> 'merchant_order_id')"
-    output_field: Field = models.TextField()  # type: ignore[type-arg]
+    output_field: Field = models.TextField()
 
 
 def new_checkout_id() -> str:

@@ -90,7 +90,7 @@ def _lock(merchant: Merchant) -> Merchant:
 @transaction.atomic(durable=True)
 def _pause_providers(merchant: Merchant) -> None:
     """Give each provider the lost period to read, once for each time that the merchant closed."""
-    if since := _lock(merchant).compared_until:
+    if (since := _lock(merchant).compared_until) and merchant.closed_at:
         UnreadPeriod.objects.bulk_create(
             UnreadPeriod(merchant=merchant, handler=name, since=since, closed_at=merchant.closed_at)
             for name in _handlers_of(merchant)

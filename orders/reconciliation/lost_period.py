@@ -12,7 +12,7 @@ from datetime import UTC, datetime, timedelta
 
 from django.conf import settings
 from django.db import transaction
-from django.db.models import Q, QuerySet
+from django.db.models import Exists, Q, QuerySet
 
 from idempotency.rows import write
 from orders.anomalies.anomaly_kinds import NOT_RECONCILED
@@ -75,7 +75,9 @@ def read_period(period: UnreadPeriod, *, actor: str) -> Iterator[Progress]:
     merchant = as_closed(period)
     list_end = _listed_until(merchant, period)
     _check_account(merchant, period.handler)
-    assume_submitted(merchant, merchant.operations.filter(handler=period.handler), actor=actor)
+    is_paused = Exists(UnreadPeriod.objects.filter(id=period.id))  # unless another run has read it
+    operations = merchant.operations.filter(is_paused, handler=period.handler)
+    assume_submitted(merchant, operations, actor=actor)
     begin, now = period.read_until or period.since, database_now()
     while (until := begin + SLICE) < min(now, list_end or now):
         yield _read_slice(merchant, period.handler, begin, until, actor=actor)

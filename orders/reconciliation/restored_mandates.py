@@ -38,8 +38,10 @@ def suspend_mandates(merchant: Merchant, *, actor: str) -> None:
             pauses = {UNCOUNTED} if merchant.restored_since else set()
             if mandate.owner_id:
                 pauses.add(RESTORE)
+            elif mandate.status == Mandate.Status.ACTIVE or pauses_of(mandate) == {UNCOUNTED}:
+                pauses.add(REVIEW)
             elif not pauses_of(mandate):
-                pauses.add(REVIEW if mandate.status == Mandate.Status.ACTIVE else EARLIER)
+                pauses.add(EARLIER)
             apply_change(mandate, SUSPEND, claim, pauses=pauses, now=now)
 
 

@@ -6,18 +6,20 @@ from collections.abc import Iterable, Iterator
 
 import structlog
 from django.db import transaction
-from django.db.models import Q
-from django.db.models.functions import Now
+from django.db.models import Exists, F, Q, Value
+from django.db.models.functions import Least, Now
 from django.utils import timezone
 
 from audit.record import record
 from idempotency.models import OutboxEvent
+from orders.accounting.shipping_holds import Code
 from orders.anomalies.anomaly_kinds import ORPHAN_CHARGE
 from orders.clock import database_now
 from orders.core.audit_entries import change_entry
 from orders.core.events import ORDER_INTENT
 from orders.core.noted_holds import announce_later
-from orders.models import Merchant, UnreadPeriod
+from orders.models import Merchant, Order, UnreadPeriod
+from orders.models.orphan_charges import MAX_CLOCK_SKEW
 from orders.reconciliation.discrepancies import Discrepancy
 from orders.reconciliation.lost_period import (
     ReconciliationIncomplete,
@@ -30,6 +32,7 @@ from orders.reconciliation.restored_mandates import ACTOR, mark_counted, uncount
 log = structlog.get_logger(__name__)
 
 FAILED = "Reading it failed. The log has the error as lost_period_not_read."
+DEFERRED_TOPICS = (ORDER_INTENT, "store.shipped_unpaid")
 
 
 def read_periods(periods: Iterable[UnreadPeriod]) -> Iterator[str]:
@@ -82,9 +85,21 @@ def end_period(period: UnreadPeriod, *, is_read: bool) -> None:
         facts, now = {"handler": period.handler, "is_read": is_read}, database_now()
         name, merchant_id = "end_unread_period", period.merchant_id
         record([change_entry(name, actor=ACTOR, now=now, facts=facts, merchant_id=merchant_id)])
-        announce_later(period.merchant.orders.filter(payment_handler=period.handler))
+        _hold_until_checked(period)
         wake_deferred_operations(period.merchant)
     resume_if_read(period.merchant)
+
+
+def _hold_until_checked(period: UnreadPeriod) -> None:
+    """Ask for another check, because only now can the provider's orders be seen as they are."""
+    reopened = Merchant.objects.filter(id=period.merchant_id, restored_since=None)
+    orders = period.merchant.orders.filter(status__in=Order.UNSHIPPED)
+    older = orders.filter(created_at__lte=F("merchant__lost_until"))
+    since = Least("lost_since", Value(period.since + MAX_CLOCK_SKEW))
+    if reopened.filter(Exists(older.filter(payment_handler=period.handler))).update(
+        lost_since=since
+    ):
+        announce_later(older, Code.RESTORED)
 
 
 def resume_if_read(merchant: Merchant) -> None:
@@ -100,5 +115,5 @@ def wake_deferred_operations(merchant: Merchant) -> None:
     """An event older than three days is dead-lettered at its first failure, so revive those too."""
     waits = Q(parked_at=None) | Q(parked_at__gte=merchant.closed_at or Now())
     OutboxEvent.objects.filter(
-        waits, merchant=merchant.id, topic=ORDER_INTENT, delivered_at=None
+        waits, merchant=merchant.id, topic__in=DEFERRED_TOPICS, delivered_at=None
     ).update(due_at=Now(), parked_at=None)

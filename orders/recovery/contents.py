@@ -16,7 +16,7 @@ from orders.checkouts import pricing
 from orders.checkouts.quoter import DatedQuote
 from orders.checkouts.sealed_carts import unseal
 from orders.erasure.redaction import Redactor, identifying_values
-from orders.handlers.registry import capabilities_of, handler_for, label_of
+from orders.handlers.registry import handler_for, label_of
 from orders.models import CheckoutSession, Merchant, OrphanCharge
 from orders.models.orphan_charges import MAX_CLOCK_SKEW
 from orders.recovery.catalogue_quotes import matching_quote
@@ -92,17 +92,19 @@ class StoreCopies:
 
 def kept_contents(orphan: OrphanCharge, checkout: CheckoutSession) -> Contents:
     """Return the contents of a checkout that the backup has. Raises `ProviderUnreadable`."""
-    has_copy = capabilities_of(orphan.handler).max_sealed_cart_length
-    paid = _record_of(orphan) if has_copy or not checkout.buyer else OrderRecord()
+    paid = _record_of(orphan)
     # The payment request may have named another buyer than the checkout does.
-    as_paid = unseal(paid.sealed_cart, checkout.id).get("buyer")
-    buyer = as_paid or checkout.buyer or _contact(paid)["buyer"]
+    sealed, recorded = unseal(paid.sealed_cart, checkout.id), _contact(paid)["buyer"]
+    email = {"email": recorded["email"]} if "email" in recorded else {}
+    buyer = sealed["buyer"] if sealed else recorded | checkout.buyer | email
+    is_email_old = "email" in buyer and not (sealed or email)
     buyer = _without_erased_buyer(orphan, {"buyer": buyer, "shipping_address": None})["buyer"]
     is_unproven = checkout.pricing is not None and not orphan.shop_order_digits
     return Contents(
         fields={"buyer": buyer, "shipping_address": checkout.shipping_address},
         notes=["Recovered from its checkout, which the backup has.", *_flag(orphan, paid, buyer)],
-        unknown=["whether the cart or its address changed after the backup"] * is_unproven,
+        unknown=["whether the cart or its address changed after the backup"] * is_unproven
+        + ["any change of the buyer's email address"] * is_email_old,
     )
 
 

@@ -9,6 +9,7 @@ from typing import Any
 
 import structlog
 from django.db import transaction
+from django.db.models import Exists, F, OuterRef, Q
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
@@ -21,7 +22,7 @@ from orders.core.spending.lost_spends import named_mandate
 from orders.errors import ServiceError, ServiceUnavailable
 from orders.handlers.base import ProviderPayment, ProviderUnreadable
 from orders.handlers.registry import handler_for, label_of
-from orders.models import CheckoutSession, Merchant, Operation, OrphanCharge
+from orders.models import CheckoutSession, Merchant, Operation, OrphanCharge, UnreadPeriod
 from orders.payments.effects.merchant_orders import sync_merchant_order_hold
 from orders.payments.orphans import get_held_orphan
 from orders.payments.restore.hold_orphan import orphan_audit_entry
@@ -34,6 +35,15 @@ log = structlog.get_logger(__name__)
 Status = CheckoutSession.Status
 FAILED = "Its order could not be rebuilt. The log has the error as order_not_recovered."
 REFUND = "Check it at the provider, and refund it there if the buyer has paid twice."
+RETRIED = "Sarvex will try again."
+# The charges of a lost period whose recovery a worker has yet to try or to finish.
+DUE = Q(
+    Q(note="") | Q(note__endswith=RETRIED),
+    ~Exists(
+        UnreadPeriod.objects.filter(merchant=OuterRef("merchant"), handler=OuterRef("handler"))
+    ),
+    made_at__lte=F("merchant__lost_until"),
+)
 
 
 class CannotRecover(ServiceError):
@@ -46,17 +56,22 @@ class TryAgainLater(ServiceUnavailable):
     """The provider or the store could not be read."""
 
 
-def recover_lost_orders(merchant: Merchant, *, actor: str) -> Iterator[tuple[OrphanCharge, bool]]:
+def recover_lost_orders(
+    merchant: Merchant, *conditions: Q, actor: str
+) -> Iterator[tuple[OrphanCharge, bool]]:
     """Yield each held orphan after its attempt, and whether another attempt may do better."""
     copies = StoreCopies(merchant, now=timezone.now())
     claim = claim_of(merchant.id, actor)
-    for orphan in OrphanCharge.held().filter(merchant=merchant).order_by("made_at", "id"):
+    for orphan in (
+        OrphanCharge.held().filter(*conditions, merchant=merchant).order_by("made_at", "id")
+    ):
         may_work_later = False
         try:
             recover_lost_order(orphan.id, claim, copies=copies)
         except ServiceError as error:
             may_work_later = isinstance(error, ServiceUnavailable)
-            OrphanCharge.held().filter(id=orphan.id).update(note=error.detail)
+            note = f"{error.detail} {RETRIED}" if may_work_later else error.detail
+            OrphanCharge.held().filter(id=orphan.id).update(note=note)
         except Exception:  # one charge must not stop the others
             log.exception("order_not_recovered", reference=orphan.reference)
             OrphanCharge.held().filter(id=orphan.id).update(note=FAILED)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from django.db.models import Q
 from django.utils import timezone
 
 from orders.currencies import format_amount
@@ -21,11 +22,11 @@ class Recovery:
 
     may_work_later = False
 
-    def run(self) -> Iterator[str]:
-        """Yield a line for each recovered order."""
+    def run(self, *conditions: Q) -> Iterator[str]:
+        """Try the charges that meet the conditions. Yield a line for each recovered order."""
         for merchant in merchants_to_review():
-            attempts = () if merchant.restored_since else recover_lost_orders(merchant, actor=ACTOR)
-            for orphan, may_work_later in attempts:
+            attempts = recover_lost_orders(merchant, *conditions, actor=ACTOR)
+            for orphan, may_work_later in () if merchant.restored_since else attempts:
                 # A worker recovers a paused provider's orders once it has read it.
                 self.may_work_later |= may_work_later and not merchant.is_restoring(orphan.handler)
                 if order_id := orphan.operation and orphan.operation.order_id:

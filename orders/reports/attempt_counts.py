@@ -167,7 +167,7 @@ def _rolled_up(
         function="width_bucket",
         output_field=IntegerField(),
     )
-    sums = rollups.values_list("currency", day_number).annotate(*map(Sum, COUNTS))
+    sums = rollups.values_list("currency", day_number).annotate(*(Sum(name) for name in COUNTS))
     for currency, number, *totals in sums:
         counts = dict(zip(COUNTS, totals, strict=True))
         yield AttemptRollup(currency=currency, begins_at=midnights[number - 1], **counts)

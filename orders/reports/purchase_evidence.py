@@ -36,7 +36,7 @@ from orders.reports.consent_evidence import consent_evidence, missing_from
 from orders.webhooks.webhook_documents import WebhookDeliveryDocument
 
 FORMAT = "sarvex-evidence-1"
-SECRET_FIELDS = {"token", "return_url", "hand_off_url", "customer"}
+SECRET_FIELDS = {"token", "return_url", "hand_off_url", "customer", "sealed_cart"}
 
 
 def purchase_evidence(order: Order, *, now: datetime) -> dict[str, Any]:

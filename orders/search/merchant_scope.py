@@ -21,7 +21,7 @@ class IsAnyOf(Func):
 
     template = "%(expressions)s)"
     arg_joiner = " = ANY("
-    output_field: Field = BooleanField()  # type: ignore[type-arg]
+    output_field: Field = BooleanField()
 
 
 def is_among(field: str, ids: Collection[str]) -> Q:

@@ -83,7 +83,7 @@ class HasTerms(Func):
 
     template = "%(expressions)s"
     arg_joiner = " @@ "
-    output_field: Field = BooleanField()  # type: ignore[type-arg]
+    output_field: Field = BooleanField()
 
     def __init__(self, words: str) -> None:
         super().__init__(F("search"), Func(Inline(words), template="%(expressions)s::tsquery"))

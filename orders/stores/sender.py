@@ -49,6 +49,7 @@ class StoreSender:
         count, next_tick = 0, 0.0
         while not stop.is_set():
             try:
+                self._database(lost_commits.check)
                 if once or time.monotonic() >= next_tick:
                     next_tick = time.monotonic() + TICK
                     self._tick()
@@ -110,7 +111,6 @@ class StoreSender:
 
 def _reconnecting(work: Callable[[], Result]) -> Result:
     try:
-        lost_commits.check()
         return work()
     except Error:
         connection.close()

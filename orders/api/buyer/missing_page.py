@@ -24,7 +24,7 @@ def missing_page(request: HttpRequest, link: BuyerLink) -> HttpResponse:
     merchants = Merchant.objects.filter(id=orphan.merchant_id) if orphan else Merchant.objects.all()
     if merchants.exclude(closed_at=None).exists():  # its order may be back after a restore
         return page("unavailable", status=503)
-    context = {"is_paid": orphan is not None and orphan.is_held}
+    context: dict[str, object] = {"is_paid": orphan is not None and orphan.is_held}
     if merchant := merchants.first() if orphan or only_merchant() else None:
         choose_language(request, merchant)
         context |= shop_context(merchant) | {"contact": shop_of(merchant.id).texts.get("contact")}

@@ -72,7 +72,7 @@ def verify(account: Account, body: Record) -> str:
     """Exchange a nonce for one with a 3-D Secure result, for one amount and merchant account."""
     verified_for = [str(body["amount"]), MERCHANT_ACCOUNTS[str(body["merchantAccountId"])]]
     card = nonces.find(account, str(body["nonce"]))
-    result = {"authenticated": bool(body["authenticated"]), "verified_for": verified_for}
+    result: Record = {"authenticated": bool(body["authenticated"]), "verified_for": verified_for}
     nonce = nonces.create(account, **card | result | {"created": account.clock.now()})
     card["is_used"] = True
     return nonce

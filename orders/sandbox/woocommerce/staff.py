@@ -176,7 +176,7 @@ class StaffActions:
     @action
     def add_pickup_location(self, account: Account, title: str, **fields: Any) -> Record:
         defaults = {"address": {}, "details": "", "cost": "0", "taxable": True}
-        record = _merged(defaults, fields) | {"method": "pickup_location", "name": title}
+        record: Record = _merged(defaults, fields) | {"method": "pickup_location", "name": title}
         record.update(title=f"Pickup ({title})", address=_merged(PICKUP_ADDRESS, record["address"]))
         location = Shop(account, self.origin).add("pickup_locations", record, "pickup_location")
         return {"rate_id": f"pickup_location:{location['id'] - 1}"}

@@ -86,7 +86,7 @@ def quote_cart(db: Db, request: Json) -> Json:
         raise Rejected("unknown_products", "We do not sell these products.", skus=unknown)
     lines = [{**products[item["sku"]], **item} for item in request["line_items"]]
     subtotal = sum(line["quantity"] * line["unit_amount"] for line in lines)
-    discounts = [
+    discounts: list[dict[str, Any]] = [
         {"code": code, "amount": subtotal * percent // 100}
         for code, percent in DISCOUNT_PERCENT.items()
         if code in map(str.upper, request["discount_codes"])

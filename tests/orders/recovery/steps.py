@@ -4,7 +4,7 @@ from io import StringIO
 from django.contrib.auth.models import User
 from django.core.management import call_command
 
-from orders.models import Mail
+from orders.models import Mail, OrphanCharge
 from tests.support.shops.users import member_of
 
 BOUGHT = (
@@ -40,6 +40,10 @@ def contents(shop, order_id):
 
 def holds(shop, order_id):
     return [hold["code"] for hold in shop.order(order_id)["shipping_holds"]]
+
+
+def note_of(order_id):
+    return OrphanCharge.objects.get(operation__order=order_id).note
 
 
 def page_of(shop):

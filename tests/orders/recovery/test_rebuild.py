@@ -11,7 +11,7 @@ from orders.handlers.stripe.handler import StripeHandler
 from orders.models import CheckoutSession, Merchant, Order, OrphanCharge, Product
 from orders.recovery import rebuild
 from tests.orders.api.late_money import let_days_pass
-from tests.orders.recovery.steps import contents, holds, manager_of, new_mails, page_of, text_of
+from tests.orders.recovery.steps import contents, holds, manager_of, new_mails, note_of, page_of, text_of
 from tests.orders.revocations.conftest import Backup
 from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.buyers.buyer import Tab
@@ -29,10 +29,6 @@ NEEDS_AUTHENTICATION = {
     "token": "pm_card_authenticationRequired",
     "return_url": "https://agent.example/back",
 }
-
-
-def note_of(order_id):
-    return OrphanCharge.objects.get(operation__order=order_id).note
 
 
 def posts(shop, stripe):
