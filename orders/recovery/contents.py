@@ -33,6 +33,7 @@ ADDRESS_FIELDS = {
     "country": 2,
     "phone": 40,
 }
+MAX_SUMMARY_LENGTH = 198  # a line's name, without its brackets
 PERSONAL_FIELDS = ("buyer", "shipping_address", "metadata", "pricing")
 # As `charge_details.describe` writes it.
 DESCRIPTION = re.compile(r"Order (.+?): (\d+ × .+)")
@@ -116,7 +117,8 @@ def read_contents(
     sealed = unseal(paid.sealed_cart, orphan.checkout_session_id)
     if not quote and sealed.get("amount_total") == orphan.amount:
         note = f"Recovered from the copy of its checkout that {label_of(orphan.handler)} kept."
-        return Contents(fields=_without_erased_buyer(orphan, sealed), notes=[note])
+        notes = [note, *_flag(orphan, paid, sealed["buyer"])]
+        return Contents(fields=_without_erased_buyer(orphan, sealed), notes=notes)
     described = DESCRIPTION.fullmatch(storable.text(paid.description))
     reference, summary = described.groups() if described else (paid.reference, "")
     fields = _contact(copy, OrderRecord(buyer=sealed.get("buyer", {})), paid)
@@ -138,6 +140,8 @@ def read_contents(
         fields |= amounts
     else:
         summary = summary or ", ".join(f"{i['quantity']} × {line_name(i)}" for i in paid.line_items)
+        if len(summary) > MAX_SUMMARY_LENGTH:
+            summary = f"{summary[: MAX_SUMMARY_LENGTH - 1]}…"
         name = f"({summary})" if summary else "Unknown items"  # pages put a quantity before it
         line = {"name": name, "quantity": 1, "unit_amount": orphan.amount}
         fields |= _amounts(OrderRecord(line_items=[line]))

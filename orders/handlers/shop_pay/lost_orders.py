@@ -33,7 +33,7 @@ def read_record(client: Client, token: str) -> OrderRecord:
         address = {key: contact.get(name) for key, name in ADDRESS_FIELDS.items()}
         name = " ".join(filter(None, (contact.get("firstName"), contact.get("lastName"))))
         return OrderRecord(
-            buyer={"email": (receipt["order"] or {}).get("email")},
+            has_payer_email=bool((receipt["order"] or {}).get("email")),
             shipping=address | {"name": name},
             line_items=[_line(item) for item in request["lineItems"]],
             shipping_amount=money(delivery["finalTotal"])[0] if delivery else 0,

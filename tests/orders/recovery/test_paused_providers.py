@@ -1,20 +1,23 @@
 """One run reopens a shop whose providers cannot all be read yet, and a worker finishes the rest."""
 
 from datetime import timedelta
+from importlib import import_module
 
 import pytest
+from django.db import connection
 from django.utils import timezone
 
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.braintree.handler import BraintreeHandler
 from orders.handlers.paypal.handler import PayPalHandler
-from orders.models import Merchant, UnreadPeriod
+from orders.models import CheckoutSession, Mandate, Merchant, UnreadPeriod
 from orders.tasks import finish_restore
 from tests.orders.recovery.steps import holds, manager_of, new_mails, page_of, text_of
 from tests.orders.revocations.conftest import Backup
 from tests.support.buyers.buyer import Tab
 from tests.support.database.restores import after_restore
 from tests.support.shops.shop import new_key, open_shop
+from tests.support.spending.mandates import change_mandate, new_mandate
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
@@ -138,3 +141,73 @@ def test_giving_up_resumes_the_provider(shop, outage):
     assert error == ""
     assert shop.buy(handler="braintree")
     assert [period.handler for period in UnreadPeriod.objects.all()] == ["paypal"]
+
+
+def test_giving_up_sends_no_queued_charge(shop, outage):
+    cart, token = shop.checkout(), shop.token(handler="braintree")
+    queued = {"handler": "braintree", "headers": {"Prefer": "respond-async"}}
+    assert shop.complete(cart, new_key(), token, **queued).status == 202
+    Backup().load()
+
+    after_restore(f"--give-up={shop.id}:braintree")
+    new_mails()
+
+    assert shop.provider("braintree").requests(kind="charge") == []
+
+
+def test_an_expired_cart_that_may_be_paid_gets_no_advice_to_start_again(shop, outage):
+    cart, backup = shop.checkout(), Backup()
+    pay(shop, cart, "braintree")
+    backup.load()
+    after_restore()
+
+    CheckoutSession.objects.update(expires_at=timezone.now())
+
+    response = pay(shop, cart, "stripe")
+
+    assert (response.status, "Do not pay again" in response.json()["detail"]) == (503, True)
+
+
+def test_an_order_captured_in_the_lost_period_is_checked_once_it_shows(shop, outage):
+    manager, order_id = manager_of(shop), shop.buy(handler="braintree", capture="manual")
+    backup = Backup()
+    assert shop.order_action(order_id, "capture").status == 200
+    assert shop.order_action(order_id, "ship").status == 200
+    backup.load()
+    after_restore()
+    manager.do(page_of(shop))  # it is shown as not captured, and cannot be ticked
+
+    outage()
+    finish_restore()
+
+    assert shop.order(order_id)["amount_captured"]
+    assert shop.order_action(order_id, "ship").status == 409
+    assert f'value="{order_id}"' in manager.see(page_of(shop))
+
+
+@pytest.mark.parametrize("is_suspended_meanwhile", [False, True])
+def test_a_kept_mandate_waits_for_the_provider(shop, outage, is_suspended_meanwhile):
+    mandate = new_mandate(shop)
+    Backup().load()
+    after_restore("--keep-mandates")
+    assert Mandate.objects.get().status == "suspended"
+    if is_suspended_meanwhile:
+        assert change_mandate(shop, mandate, "suspend").status == 200
+
+    outage()
+    finish_restore()
+
+    assert Mandate.objects.get().status == ("suspended" if is_suspended_meanwhile else "active")
+
+
+def test_the_upgrade_pauses_a_provider_that_was_skipped(shop, outage):
+    now = timezone.now() - timedelta(hours=1)
+    UnreadPeriod.objects.create(merchant_id=shop.id, handler="braintree", since=now, closed_at=now)
+
+    with connection.cursor() as cursor:
+        cursor.execute(import_module("orders.migrations.0249_pause_skipped_providers").PAUSE)
+
+    assert (pay(shop, shop.checkout(), "braintree").status, bool(shop.buy())) == (503, True)
+    outage()
+    finish_restore()
+    assert shop.buy(handler="braintree")

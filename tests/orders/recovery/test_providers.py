@@ -39,7 +39,6 @@ ADDRESS = {
     "postal_code": "02134",
     "country": "US",
 }
-WALLET_EMAIL = "buyer@example.com"
 
 
 class LostPeriod:
@@ -144,8 +143,8 @@ def test_a_partly_refunded_cart_comes_back(handler, way):
     if handler in ("paypal", "shop_pay"):
         assert order["line_items"] == before["line_items"]
         is_card = (handler, way) == ("paypal", "token")
-        assert order["buyer"]["email"] == (BUYER["email"] if is_card else WALLET_EMAIL)
-        assert "Unknown" not in note()
+        assert order["buyer"].get("email") == (BUYER["email"] if is_card else None)
+        assert ("Unknown" in note(), "It is unverified" in note()) == (not is_card, not is_card)
     else:
         [only] = order["line_items"]
         assert (only["name"], only["unit_amount"]) == ("Unknown items", 3000)
@@ -284,7 +283,7 @@ class TestRecords:
         ]
         assert (record.shipping_amount, record.tax_amount) == (450, 250)
         assert record.discount_amount == 200
-        assert record.buyer["email"] == (None if protected else WALLET_EMAIL)
+        assert (record.buyer, record.has_payer_email) == ({}, not protected)
         assert record.shipping["city"] == (None if "shippingAddress" in protected else "Boston")
 
     @pytest.mark.parametrize("handler", READERS)

@@ -10,8 +10,17 @@ from orders.handlers.base import ProviderUnreadable
 from orders.handlers.stripe.handler import StripeHandler
 from orders.models import CheckoutSession, Merchant, Order, OrphanCharge, Product
 from orders.recovery import rebuild
+from orders.tasks import finish_restore
 from tests.orders.api.late_money import let_days_pass
-from tests.orders.recovery.steps import contents, holds, manager_of, new_mails, note_of, page_of, text_of
+from tests.orders.recovery.steps import (
+    contents,
+    holds,
+    manager_of,
+    new_mails,
+    note_of,
+    page_of,
+    text_of,
+)
 from tests.orders.revocations.conftest import Backup
 from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.buyers.buyer import Tab
@@ -35,9 +44,18 @@ def posts(shop, stripe):
     return len(stripe.requests(account=shop.account, method="POST"))
 
 
+@pytest.fixture(params=["sealed", "unsealed"])
+def is_sealed(request, monkeypatch):
+    """A payment of release 0.6.0 has no sealed cart."""
+    if request.param == "unsealed":
+        monkeypatch.setattr("orders.checkouts.charge.seal", lambda *_, **__: "")
+    return request.param == "sealed"
+
+
+@pytest.mark.usefixtures("is_sealed")
 class TestACatalogueOrder:
     @pytest.mark.parametrize("codes", [[], ["TEN"]])
-    def test_has_its_items_address_and_tax_again(self, acme, stripe, codes):
+    def test_has_its_items_address_and_tax_again(self, acme, stripe, codes, is_sealed):
         german_shop.open_roastery(acme)
         Product.objects.update(stock=10)
         backup = Backup()
@@ -49,7 +67,7 @@ class TestACatalogueOrder:
 
         assert contents(acme, order_id) == before
         assert output.count(before["paid"]) == 1
-        assert note_of(order_id).endswith("Unknown: the buyer's email address.")
+        assert note_of(order_id).endswith("Unknown: the buyer's email address.") != is_sealed
         assert set(Product.objects.values_list("stock", flat=True)) == {8}
         assert posts(acme, stripe) == sent
         assert_journal_matches(acme, acme.provider().payments())
@@ -71,6 +89,7 @@ class TestACatalogueOrder:
         assert contents(acme, order_id) == before
         assert acme.get(f"/checkout/{cart}").json()["shipping_option"] == express["id"]
 
+    @pytest.mark.parametrize("is_sealed", ["unsealed"], indirect=True)
     def test_whose_price_was_lost_keeps_only_what_is_known(self, acme):
         vat_shop.stock_shelves(acme)
         backup = Backup()
@@ -178,7 +197,7 @@ class TestAnyOrder:
         assert "recovered: 1" in manager_of(acme).send(page_of(acme), {"recover": "1"}).text
         assert "1 recovered order to check" in after_restore()[0]
 
-    def test_whose_details_are_unreadable_waits_for_the_next_run(self, acme):
+    def test_whose_details_are_unreadable_is_left_to_a_worker(self, acme):
         backup, order_id = Backup(), acme.bought()
         backup.load()
 
@@ -190,8 +209,19 @@ class TestAnyOrder:
             _, error = after_restore()
 
         assert ("Run after_restore again" in error, acme.orders()) == (True, [])
-        after_restore()
+        finish_restore()
         assert holds(acme, order_id) == ["recovered"]
+
+    @pytest.mark.parametrize("is_sealed", ["unsealed"], indirect=True)
+    def test_says_that_the_backups_email_may_be_outdated(self, acme, is_sealed):
+        cart, backup = acme.checkout(buyer=vat_shop.BUYER), Backup()
+        order_id = acme.complete(cart, new_key(), buyer={"email": "b@example.com"}).json()[
+            "order_id"
+        ]
+
+        backup.recover()
+
+        assert "Unknown: any change of the buyer's email address" in note_of(order_id)
 
     def test_is_not_created_before_the_buyer_has_authenticated(self, acme):
         backup, cart = Backup(), acme.checkout()
@@ -298,7 +328,7 @@ class TestARetry:
         assert stripe.summary(acme.account).charges == 1
 
     @pytest.mark.parametrize("number", ["A-2: rush", "A  2"])  # the description drops a space
-    def test_cannot_pay_for_the_merchants_order_again(self, acme, stripe, number):
+    def test_cannot_pay_for_the_merchants_order_again(self, acme, stripe, number, is_sealed):
         backup, metadata = Backup(), {"merchant_order_id": number}
         order_id = acme.bought(metadata=metadata)
         backup.recover()
@@ -310,7 +340,8 @@ class TestARetry:
             "merchant_order_already_paid",
             order_id,
         )
-        assert acme.order(order_id)["merchant_order_id"] == (number if ":" in number else None)
+        is_known = is_sealed or ":" in number
+        assert acme.order(order_id)["merchant_order_id"] == (number if is_known else None)
         assert acme.complete(acme.checkout(metadata=metadata), new_key()).status == 200
 
     def test_by_another_agent_does_not_take_the_order(self, stripe):

@@ -117,13 +117,12 @@ def test_only_its_own_shippers_release_a_merchants_orders(acme, rival):
     assert Order.objects.get(id=foreign).status == "confirmed"
 
 
-def test_managers_hear_of_a_pause_that_lasts(acme, stripe):
+def test_managers_hear_of_a_pause_that_lasts(acme):
     manager_of(acme)
     before = new_mails()
     close_all()
-    stripe.fault("error_before", account=acme.account, method="GET", status=500, times=None)
 
-    after_restore(), after_restore()
+    finish_restore(), finish_restore()
 
     [mail] = new_mails(before)
     assert "payments are paused" in mail.subject

@@ -4,12 +4,12 @@ import json
 from secrets import token_hex
 
 import pytest
-from cryptography.fernet import Fernet
 
 from orders.checkouts.sealed_carts import seal, unseal
 from orders.clock import database_now
 from orders.erasure.erase_buyer import erase_buyer
 from orders.erasure.selection import Selection
+from orders.handlers.stripe import payments
 from orders.models import CheckoutSession, Operation, Product
 from tests.orders.recovery.steps import contents, new_mails, note_of
 from tests.orders.revocations.conftest import Backup
@@ -36,7 +36,7 @@ def test_a_repriced_product_returns_with_its_price_tax_stock_and_buyer(acme):
     backup.recover()
 
     assert (contents(acme, order_id), acme.order(order_id)["buyer"]) == (before, buyer)
-    assert (before["line_items"][0]["unit_amount"], buyer["email"]) == (1200, EMAIL)
+    assert (before["amount_total"], buyer["email"]) == (2895, EMAIL)
     assert before["tax_amount"] > 0
     assert Product.objects.get(sku="MUG").stock == 8
     assert "Unknown" not in note_of(order_id)
@@ -53,10 +53,15 @@ def test_the_buyer_who_paid_replaces_the_one_that_the_backup_has(acme):
     assert [mail.recipient for mail in new_mails(before)] == [EMAIL]
 
 
-def test_a_cards_email_is_flagged_and_never_written_to(acme, stripe):
-    backup = Backup()
-    card = acme.card_of("owner@example.com")
-    order_id = acme.complete(acme.checkout(), new_key(), card).json()["order_id"]
+def test_a_cards_email_is_flagged_and_never_written_to(acme, monkeypatch):
+    def with_billing_email(*args, **options):
+        """The simulator's cards have no billing details."""
+        intent, *rest = read_intent(*args, **options)
+        intent["latest_charge"]["billing_details"]["email"] = "owner@example.com"
+        return intent, *rest
+
+    backup, order_id, read_intent = Backup(), acme.bought(), payments.read_intent
+    monkeypatch.setattr(payments, "read_intent", with_billing_email)
     backup.recover()
 
     assert acme.order_action(order_id, "refund").status == 200
@@ -113,5 +118,5 @@ def test_it_opens_only_for_its_own_checkout_and_key(acme, settings):
     assert unseal(sealed, checkout.id)["buyer"] == {"email": EMAIL}
     assert unseal(sealed, acme.checkout()) == unseal(sealed[:-9], checkout.id) == {}
     assert unseal("", checkout.id) == unseal("édité", checkout.id) == {}
-    settings.SARVEX_ENCRYPTION_KEYS = [Fernet.generate_key().decode()]
+    settings.SARVEX_ENCRYPTION_KEYS, settings.SECRET_KEY = [], "x" * 50
     assert unseal(sealed, checkout.id) == {}

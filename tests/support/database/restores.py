@@ -12,7 +12,7 @@ from django.db.models import F
 from django.utils import timezone
 
 from orders.core.restore_pause import close_merchants
-from orders.models import Merchant
+from orders.models import LostPeriod, Merchant
 from tests.support.database.databases import switch_timeline
 from tests.support.shops.shop import Reply, Shop, new_key
 
@@ -64,7 +64,11 @@ def lose_refunds(shop: Shop, order_id: str) -> None:
 
 
 def _lose(checkout_id: str, conditions: dict[str, str], change: str) -> None:
-    """Delete rows with their protective triggers disabled, and switch to a new timeline."""
+    """Delete rows with their protective triggers disabled, and switch to a new timeline.
+
+    The loss is known, as in a shop that has reopened. Finding one of its payments pauses nothing.
+    """
+    LostPeriod.objects.create(since=timezone.now() - timedelta(hours=1), until=timezone.now())
     tables = [*PURCHASE, "orders_checkoutsession"]
     parameters = {"checkout": checkout_id}
     with transaction.atomic(), connection.cursor() as cursor:

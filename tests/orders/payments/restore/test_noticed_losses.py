@@ -7,7 +7,7 @@ from weakref import WeakSet
 import pytest
 from django.contrib.auth.models import User
 from django.core.management import CommandError, call_command
-from django.db import connection
+from django.db import connection, transaction
 from django.db.backends.signals import connection_created
 from django.test import Client
 from django.test.utils import CaptureQueriesContext
@@ -19,6 +19,7 @@ from orders.core import lost_commits
 from orders.models import LostPeriod, Mail, Merchant, OrphanCharge
 from orders.payments import submit
 from orders.tasks import finish_restore
+from tests.idempotency.test_timeline import STANDBY
 from tests.orders.revocations.conftest import log_folder as log_folder
 from tests.orders.revocations.conftest import no_rows as no_rows
 from tests.support.database.cleaning import Snapshot
@@ -38,7 +39,7 @@ def restart():
 
 
 @pytest.fixture
-def watching(acme):
+def watching(log_folder, acme):
     lost_commits.watch()
     restart()
     yield
@@ -119,6 +120,10 @@ class TestAMarkedWrite:
         with monkeypatch.context() as patch:
             patch.setattr(redis_backoff, "attempt", lambda _: None)
             assert not is_paused()
+        monkeypatch.setattr(write_marks, "MAX_MARKS", 1)
+        lost_commits._Watch.fresh_until = float("inf")
+        acme.bought()  # whose marks must not displace the lost ones
+        write_marks._saver.submit(int).result()
         lost_commits._Watch.fresh_until = 0.0
         connection.close()
 
@@ -200,6 +205,28 @@ class TestNothingPauses:
 
         assert not is_paused()
 
+    def test_if_the_entry_was_pruned_under_a_shorter_retention(self, acme):
+        acme.bought()
+        a_month_ago = (timezone.now() - timedelta(days=30)).timestamp()
+        redis_client().zadd(write_marks.PREFIX + write_marks.history, {"mut_1 x": a_month_ago})
+        restart()
+
+        assert not is_paused()
+
+    def test_on_a_standby_that_lags(self, acme):
+        backup, _ = Snapshot(), acme.bought()
+        write_marks._saver.submit(int).result()
+        backup.restore()
+        lost_commits._Watch.connections = WeakSet()
+
+        with transaction.atomic(), connection.cursor() as cursor:
+            for statement in STANDBY.split(";"):
+                cursor.execute(statement)
+            assert (lost_commits.check(), is_paused()) == (False, False)
+            transaction.set_rollback(True)
+
+        assert (lost_commits.check(), is_paused()) == (True, True)  # once it is promoted
+
     def test_in_a_copy_with_its_own_url(self, acme, settings):
         backup, _ = Snapshot(), acme.bought()
         restore(backup)
@@ -253,7 +280,9 @@ class TestAnOperationThatOnlyTheProviderHas:
         else:
             reconcile(acme)
 
-        assert acme.complete(carts[1], new_key()).status == 503
+        assert is_paused()
+        is_held = found_by == "reconciliation"  # it has found both charges
+        assert acme.complete(carts[1], new_key()).status == (409 if is_held else 503)
         assert after_restore()[1] == ""
         assert (len(acme.orders()), stripe.summary(acme.account).charges) == (2, 2)
         assert LostPeriod.objects.count() == 1
@@ -272,10 +301,10 @@ class TestAnOperationThatOnlyTheProviderHas:
     )
     def test_does_not_pause_another_installation(self, acme, settings, name, value):
         backup, original = Snapshot(), getattr(settings, name)
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(settings, "SECRET_KEY_FALLBACKS", [settings.SECRET_KEY])
-            setattr(settings, name, value)
-            acme.bought()
+        settings.SECRET_KEY_FALLBACKS = [settings.SECRET_KEY]
+        setattr(settings, name, value)
+        acme.bought()
+        settings.SECRET_KEY_FALLBACKS = []
         setattr(settings, name, original)
         backup.restore()
 
