@@ -150,8 +150,9 @@ def first_lost_write(server: Server) -> tuple[datetime | None, bool]:
     # An older entry may have been pruned.
     oldest = timezone.now() - settings.SARVEX_AUDIT_RETENTION + MAX_CLOCK_SKEW
     first = MutationAttempt.objects.order_by("id").values_list("recorded_at", flat=True)
-    if marks.keys() - stored:  # also under a shorter retention than today's
-        oldest = max(oldest, first.first() or oldest)
+    if marks.keys() - stored:  # also under a shorter retention, which covered the replay window
+        never_pruned = timezone.now() - settings.SARVEX_REPLAY_WINDOW
+        oldest = max(oldest, min(first.first() or never_pruned, never_pruned))
     times = (datetime.fromtimestamp(marks[name], UTC) for name in marks.keys() - stored)
     return min((at for at in times if at > oldest), default=None), is_complete
 

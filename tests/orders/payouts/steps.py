@@ -13,6 +13,7 @@ from orders.payouts.reconcile import reconcile_payouts
 from orders.reconciliation.resolve_operation import resolve_operation
 from orders.subscribers.recovery import recover_operation
 from tests.support.database.databases import switch_timeline
+from tests.support.database.restores import record_loss
 from tests.support.shops.shop import new_key
 from tests.support.spending.payouts import connect
 
@@ -98,4 +99,5 @@ def lose_payouts(payee):
         cursor.execute("SET CONSTRAINTS ALL IMMEDIATE")
         for table in PAYOUT_ROWS:
             cursor.execute(f"ALTER TABLE {table} ENABLE TRIGGER USER")
+    record_loss()
     switch_timeline()

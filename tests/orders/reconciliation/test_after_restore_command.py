@@ -43,7 +43,7 @@ class TestAfterARestore:
         assert acme.complete(fresh, new_key()).status == 200
         assert stripe.summary(acme.account).charges == 3
 
-    def test_only_the_merchant_with_an_unreadable_provider_stays_closed(
+    def test_only_the_unreadable_provider_stays_paused(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
         close_all()
@@ -51,7 +51,7 @@ class TestAfterARestore:
 
         output, error = after_restore()
 
-        assert f"{acme.id}: stays closed" in output
+        assert f"{acme.id}:stripe is paused" in output
         assert acme.id in error
         assert rival.id not in error
         assert acme.complete(acme.checkout(), new_key()).status == 503

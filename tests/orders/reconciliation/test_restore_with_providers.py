@@ -14,7 +14,8 @@ from orders.handlers.stripe import StripeHandler
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, ProviderCredential
 from orders.payments.outcomes.accounts import account_of
-from orders.reconciliation.after_restore import ReconciliationIncomplete, reconcile_merchant
+from orders.reconciliation.after_restore import reconcile_merchant
+from orders.reconciliation.unread_periods import read_due_periods
 from tests.orders.merchants.test_set_provider import run, shop_without_provider
 from tests.support.database.restores import after_restore, bought, lose_purchase
 from tests.support.shops.shop import new_key, open_shop
@@ -40,22 +41,22 @@ def close(shop):
     return merchant
 
 
-def test_a_merchant_stays_closed_until_the_lost_period_is_listed(acme, late, monkeypatch):
+def test_a_provider_stays_paused_until_the_lost_period_is_listed(acme, late, monkeypatch):
     checkout, _, _ = bought(acme)
     lose_purchase(checkout)
     merchant = close(acme)
 
     output, error = after_restore()
 
-    assert f"{acme.id}: stays closed: Stripe has listed payments only up to" in output
+    assert f"{acme.id}:stripe is paused. Stripe has listed payments only up to" in output
     due = merchant.get().closed_at + LAG + timedelta(minutes=7)
-    assert f"run after_restore again at {due:%F %H:%M} UTC" in output
+    assert f"expects to read it at {due:%F %H:%M} UTC" in output
     assert acme.id in error
     assert acme.complete(checkout, new_key()).status == 503
 
     later = timezone.now() + LAG + timedelta(minutes=7)
-    monkeypatch.setattr("orders.reconciliation.after_restore.database_now", lambda: later)
-    assert f"{acme.id}: open" in after_restore()[0]
+    monkeypatch.setattr("orders.reconciliation.lost_period.database_now", lambda: later)
+    assert f"{acme.id}:stripe: resumed" in after_restore()[0]
     assert acme.complete(checkout, new_key()).json()["code"] == "checkout_already_completed"
 
 
@@ -74,11 +75,13 @@ def test_a_removed_provider_counts_only_if_it_was_set_in_the_lost_period(acme):
     run(acme, b"", "--remove")
     close(acme)
 
-    assert f"{acme.id}: stays closed" in after_restore()[0]
+    assert f"{acme.id}:stripe" in after_restore()[1]
 
+    after_restore(f"--give-up={acme.id}:stripe")
     rows = ProviderCredential.objects.filter(merchant=acme.id)
     rows.update(updated_at=F("updated_at") - timedelta(days=1))
-    assert f"{acme.id}: open" in after_restore()[0]
+    close(acme)
+    assert acme.id not in after_restore()[1]
 
 
 def test_a_merchant_without_a_provider_reopens():
@@ -103,14 +106,14 @@ def test_adyens_account_is_checked_at_adyen_and_not_in_the_stored_events(monkeyp
     merchant = close(shop)
 
     def reason():
-        with pytest.raises(ReconciliationIncomplete) as error:
-            list(reconcile_merchant(merchant.get(), actor="system:tests"))
-        return str(error.value)
+        read_due_periods()
+        return merchant.get().unread_periods.get().obstacle
 
     account_of(handler_for("adyen", merchant.get()))
+    list(reconcile_merchant(merchant.get(), actor="system:tests"))
     assert "report" in reason()
 
     shop.deliver_events()
     save_credentials(merchant_id=shop.id, handler="adyen", values=other.provider().credentials())
     assert "belongs to a different account" in reason()
-    merchant.update(restored_since=None, compared_until=None, closed_at=None)
+    after_restore(f"--give-up={shop.id}:adyen")

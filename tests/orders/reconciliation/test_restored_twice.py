@@ -23,8 +23,7 @@ class TestMerchantClosedAtTheRestorePoint:
     def test_has_all_later_sales_reconciled(self, acme: Shop, stripe: SandboxControl) -> None:
         close_all()
         reconciling = reconcile_merchant(Merchant.objects.get(id=acme.id), actor="system:test")
-        while next(reconciling).until < timezone.now():
-            pass
+        assert "payments read" in next(reconciling)
         merchant = Merchant.objects.filter(id=acme.id)
         backup = merchant.values(*COLUMNS).get()
         list(reconciling)

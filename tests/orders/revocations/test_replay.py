@@ -290,7 +290,7 @@ class TestWithoutALog:
         Backup().load()
         stripe.fault("error_before", account=acme.account, method="GET", status=500, times=None)
 
-        assert "still closed" in after_restore()[1]
+        assert "still paused" in after_restore()[1]
 
         assert not Session.objects.exists()
         assert not models.OAuthAccessToken.objects.exists()

@@ -11,7 +11,7 @@ from orders.buyers.budgets import claim_of
 from orders.cards.sync import sync_due
 from orders.core.revocation_log import Kind, log_revocation
 from orders.core.spending.budget_pauses import FINAL_DECLINE, MERCHANT
-from orders.models import Mandate, Merchant, Operation, Order, OrphanCharge
+from orders.models import Mandate, Merchant, Operation, Order, OrphanCharge, UnreadPeriod
 from orders.payments import accept
 from orders.payments.look_up import look_up
 from orders.payments.orphans import release_orphan
@@ -28,7 +28,7 @@ from tests.orders.reconciliation.test_spending import new_payee, run_outbox
 from tests.orders.revocations.conftest import Backup
 from tests.support.buyers.budgets import Assistant, sync_consents
 from tests.support.database.databases import switch_timeline
-from tests.support.database.restores import after_restore, bought
+from tests.support.database.restores import after_restore, bought, record_loss
 from tests.support.providers.modes import go_live
 from tests.support.shops.shop import new_key, open_shop
 from tests.support.shops.users import member_of
@@ -73,6 +73,7 @@ def test_a_lost_payment_counts_once_towards_its_own_mandate(stripe, handler):
     shop.buy()
 
     backup.restore()
+    record_loss()
     switch_timeline()
     shop.catch_up()
     if handler in ("stripe", "braintree"):  # other providers' lists lag, so they rely on events
@@ -287,7 +288,7 @@ class TestAnUnreadProvider:
         purchase(acme, mandate)
         skip(backup)
 
-        assert "not counted" in after_restore()[1]
+        assert f"still paused: {acme.id}:stripe" in after_restore()[1]
         assert change_mandate(acme, mandate, "resume").status == 409
         assert "not counted yet" in member_of(acme, "manager").see(
             f"/orders/spending/mandates/{mandate}"
@@ -308,9 +309,11 @@ class TestAnUnreadProvider:
         buyer("resume", assistant, budget)
         assert buy(assistant) == PAUSED
         assistant = end(assistant, budget) if end else assistant
+        UnreadPeriod.objects.update(handler="paypal")  # only another provider can take a consent
         grant(assistant)
         assert buy(assistant) == PAUSED
         assert "not counted yet" in account_page(assistant)
+        UnreadPeriod.objects.update(handler="stripe")
         stripe.clear_faults()
         tasks.finish_restore()
         assert buy(assistant) == OVER_LIMIT
@@ -339,7 +342,7 @@ class TestAnUnreadProvider:
         acme.complete(checkout, new_key())
         skip(backup)
 
-        assert after_restore()[1] == ""
+        assert "still paused" in after_restore()[1]
         assert f"{acme.id}:stripe" in str(_check_restore())
         stripe.clear_faults()
         tasks.finish_restore()

@@ -63,12 +63,14 @@ def lose_refunds(shop: Shop, order_id: str) -> None:
     _lose(checkout_id, conditions, LOST_REFUNDS)
 
 
-def _lose(checkout_id: str, conditions: dict[str, str], change: str) -> None:
-    """Delete rows with their protective triggers disabled, and switch to a new timeline.
-
-    The loss is known, as in a shop that has reopened. Finding one of its payments pauses nothing.
-    """
+def record_loss() -> None:
+    """As in a shop that has reopened, finding one of the lost payments then pauses nothing."""
     LostPeriod.objects.create(since=timezone.now() - timedelta(hours=1), until=timezone.now())
+
+
+def _lose(checkout_id: str, conditions: dict[str, str], change: str) -> None:
+    """Delete rows with their protective triggers disabled, and switch to a new timeline."""
+    record_loss()
     tables = [*PURCHASE, "orders_checkoutsession"]
     parameters = {"checkout": checkout_id}
     with transaction.atomic(), connection.cursor() as cursor:

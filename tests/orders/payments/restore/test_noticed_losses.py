@@ -80,8 +80,9 @@ class TestAMarkedWrite:
     def test_of_a_charge_stops_a_second_one(self, acme, stripe, log_folder, survivor):
         cart, backup = acme.checkout(), Snapshot()
         order_id = acme.complete(cart, new_key()).json()["order_id"]
-        restore(backup)
+        restart()
         delete_files(log_folder) if survivor == "redis" else flush_redis()
+        restore(backup)
 
         refused = acme.complete(cart, new_key())
         output, error = after_restore()
@@ -115,13 +116,14 @@ class TestAMarkedWrite:
 
     def test_is_found_once_redis_is_back(self, acme, log_folder, monkeypatch):
         backup, _ = Snapshot(), acme.bought()
-        restore(backup)
+        restart()
         delete_files(log_folder)
         with monkeypatch.context() as patch:
             patch.setattr(redis_backoff, "attempt", lambda _: None)
+            restore(backup)
             assert not is_paused()
+            lost_commits._Watch.fresh_until = float("inf")
         monkeypatch.setattr(write_marks, "MAX_MARKS", 1)
-        lost_commits._Watch.fresh_until = float("inf")
         acme.bought()  # whose marks must not displace the lost ones
         write_marks._saver.submit(int).result()
         lost_commits._Watch.fresh_until = 0.0
@@ -200,8 +202,8 @@ class TestNothingPauses:
 
     def test_if_the_entry_may_have_been_pruned(self, acme, settings):
         backup, _ = Snapshot(), acme.bought()
-        restore(backup)
         settings.SARVEX_AUDIT_RETENTION = timedelta(minutes=1)
+        restore(backup)
 
         assert not is_paused()
 
@@ -229,8 +231,9 @@ class TestNothingPauses:
 
     def test_in_a_copy_with_its_own_url(self, acme, settings):
         backup, _ = Snapshot(), acme.bought()
-        restore(backup)
+        restart()
         settings.SARVEX_URL = "https://staging.example.com"
+        restore(backup)
 
         assert not is_paused()
 
