@@ -495,7 +495,8 @@ class Handler(Protocol):
 
     def read_order_record(self, reference: str) -> OrderRecord:
         """Return the buyer and items of a payment whose order a restore has lost, by default
-        nothing. Raise `ProviderUnreadable` only if a later attempt can succeed.
+        nothing. Include its `sealed_cart`, if the provider keeps that. For a card's or wallet's own
+        email, set only `has_payer_email`. Raise `ProviderUnreadable` only if a retry can succeed.
         """
         return OrderRecord()
 

@@ -73,7 +73,8 @@ def verify(account: Account, body: Record) -> str:
     verified_for = [str(body["amount"]), MERCHANT_ACCOUNTS[str(body["merchantAccountId"])]]
     card = nonces.find(account, str(body["nonce"]))
     result: Record = {"authenticated": bool(body["authenticated"]), "verified_for": verified_for}
-    nonce = nonces.create(account, **card | result | {"created": account.clock.now()})
+    result["created"] = account.clock.now()
+    nonce = nonces.create(account, **card | result)
     card["is_used"] = True
     return nonce
 
