@@ -167,7 +167,7 @@ def _pause_for_mark(lost_at: datetime, server: Server) -> None:
     """Compare again: another process may have paused, or a pooler may reach another server."""
     _pause(
         lost_at,
-        f"It lacks a payment or an order's change that was committed at {lost_at:%F %T} UTC.",
+        f"The database lacks a payment or an order's change of {lost_at:%F %T} UTC.",
         is_new=lambda: Server.read() == server and bool(first_lost_write(server)[0]),
     )
 
@@ -182,7 +182,7 @@ def pause_if_lost(operation_id: str) -> None:
     at = creation_time(operation_id)
     stored = Operation.objects.filter(id=operation_id)
     known = LostPeriod.objects.filter(since__lte=at + MAX_CLOCK_SKEW, until__gte=at)
-    evidence = f"A payment provider has its operation {operation_id}, of {at:%F %T} UTC."
+    evidence = f"The database lacks {operation_id} of {at:%F %T} UTC, which a provider has."
     transaction.on_commit(
         lambda: _pause(at, evidence, is_new=lambda: not (known.exists() or stored.exists()))
     )

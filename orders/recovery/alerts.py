@@ -28,7 +28,7 @@ def alert_staff() -> None:
     content = notice_content(
         Mail.Kind.RESTORED,
         f"Payments are paused: run {COMMAND}",
-        f"The database has lost commits, as after a restore or a failover. {evidence}",
+        f"Commits were lost, as after a restore or a failover. {evidence}",
         f"To recover the lost orders and reopen, the operator must run: {COMMAND}",
         url="",
         label="",

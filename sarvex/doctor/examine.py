@@ -134,7 +134,7 @@ def _check_restore() -> list[Finding]:
     fix = "Run `sarvex after_restore` (docs/runbook.md#database-restored-or-failed-over)."
     if paused := closed_merchants().count():
         text = f"merchants take no payments until a restore is reconciled (paused: {paused})"
-        return [problem(text, f"{pause_evidence()} {fix}".strip())]
+        return [problem(". ".join(filter(None, [text, pause_evidence()])), fix)]
     if (server := Server.read()) and (lost_at := first_lost_write(server)[0]):
         return [
             problem(f"the database lacks a write that was committed at {lost_at:%F %T} UTC", fix)

@@ -209,7 +209,8 @@ class TestAnAlert:
     @pytest.mark.sample(
         "SarvexChargeWithoutOrder-changes0",
         "SarvexChargedTwice-changes2",
-        "SarvexOutcomeUnknown-changes4",
+        "SarvexPaymentsPaused-changes4",
+        "SarvexOutcomeUnknown-changes6",
     )
     @pytest.mark.parametrize(("alert", "changes"), CAUSES)
     def test_fires_alone_for_its_cause(
