@@ -58,6 +58,7 @@ class Contents:
     notes: list[str]
     unknown: list[str] = field(default_factory=list)
     may_be_in_shop: bool = False  # under the merchant's own number, which is lost
+    is_whole: bool = False  # a missing address or email was never given
 
 
 class StoreCopies:
@@ -118,7 +119,7 @@ def read_contents(
     if not quote and sealed.get("amount_total") == orphan.amount:
         note = f"Recovered from the copy of its checkout that {label_of(orphan.handler)} kept."
         notes = [note, *_flag(orphan, paid, sealed["buyer"])]
-        return Contents(fields=_without_erased_buyer(orphan, sealed), notes=notes)
+        return Contents(fields=_without_erased_buyer(orphan, sealed), notes=notes, is_whole=True)
     described = DESCRIPTION.fullmatch(storable.text(paid.description))
     reference, summary = described.groups() if described else (paid.reference, "")
     fields = _contact(copy, OrderRecord(buyer=sealed.get("buyer", {})), paid)

@@ -205,7 +205,7 @@ def _note(orphan: OrphanCharge, checkout: CheckoutSession, contents: Contents) -
     notes, unknown = list(contents.notes), list(contents.unknown)
     if orphan.is_buyer_erased():
         notes.append("The buyer's personal data was erased.")
-    else:
+    elif not contents.is_whole:
         if not (checkout.shipping_address or {}).get("line1"):
             unknown.append("the shipping address, if there was one")
         if not contents.fields["buyer"].get("email"):

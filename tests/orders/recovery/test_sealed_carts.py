@@ -66,7 +66,10 @@ def test_a_cards_email_is_flagged_and_never_written_to(acme, monkeypatch):
 
     assert acme.order_action(order_id, "refund").status == 200
 
-    assert "It is unverified" in note_of(order_id)
+    assert ("It is unverified" in note_of(order_id), "Unknown" in note_of(order_id)) == (
+        True,
+        False,
+    )
     assert "owner@example.com" not in str([acme.order(order_id), *map(vars, new_mails())])
 
 
