@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import os
 import re
-from base64 import urlsafe_b64decode
+from base64 import urlsafe_b64decode, urlsafe_b64encode
 from dataclasses import dataclass
 from io import StringIO
 from pathlib import Path
@@ -51,8 +51,8 @@ def read_keys(home: Path, *, is_development: bool = True) -> Keys:
     return Keys(
         secret=secret,
         fallbacks=[*fallbacks, *misread["SECRET_KEY"], *misread["SECRET_KEY_FALLBACKS"]],
-        encryption=encryption,
-        misread_encryption=misread["SARVEX_ENCRYPTION_KEYS"],
+        encryption=[*map(_canonical, encryption)],
+        misread_encryption=[*map(_canonical, misread["SARVEX_ENCRYPTION_KEYS"])],
         misread_variables=[variables.label(name) for name, keys in misread.items() if keys],
     )
 
@@ -81,8 +81,13 @@ def _legacy_keys() -> tuple[str, list[str], list[str]]:
         return "", [], []  # earlier releases could not start with this file
 
 
+def _canonical(key: str) -> str:
+    """Since cryptography 51, Fernet rejects keys with `+`, `/` or stray characters."""
+    return urlsafe_b64encode(_fernet_bytes(key)).decode() or key
+
+
 def _fernet_bytes(key: str) -> bytes:
-    """Decode a key as Fernet does, which ignores stray characters; empty if it is invalid."""
+    """Decode a key, ignoring stray characters; empty if it is invalid."""
     try:
         decoded = urlsafe_b64decode(key)
     except ValueError:

@@ -211,7 +211,7 @@ class TestRestore:
         monkeypatch.setattr(settings, "SECRET_KEY", "another")
         monkeypatch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", [])
 
-        assert f"still closed: {shop.id}" in command_error(
+        assert f"still paused: {shop.id}:stripe" in command_error(
             "restore", file, "--replace", "--ignore-keys"
         )
 

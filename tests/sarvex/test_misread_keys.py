@@ -63,7 +63,7 @@ def start(load_settings, settings, tmp_path):
         ("SECRET_KEY=key ", {"SECRET_KEY": "key"}, "key ", []),
         ("SECRET_KEY=new\nSECRET_KEY_FALLBACKS=key # old", {}, "key # old", []),
         (f"SECRET_KEY=key \nSARVEX_ENCRYPTION_KEYS = {FERNET}", {}, "key ", []),
-        (f"SECRET_KEY=key\nSARVEX_ENCRYPTION_KEYS= # {FERNET}", {}, "key", [f" # {FERNET}"]),
+        (f"SECRET_KEY=key\nSARVEX_ENCRYPTION_KEYS= # {FERNET}", {}, "key", [FERNET]),
         (
             f"SARVEX_ENCRYPTION_KEYS={FERNET}\nSARVEX_ENCRYPTION_KEYS = {OTHER_FERNET}",
             {"SECRET_KEY": "key"},
@@ -101,6 +101,16 @@ def test_no_other_key_is_accepted_if_nothing_was_misread(start, settings, conten
     start(content, **environment)
 
     assert settings.SECRET_KEY_FALLBACKS == settings.MISREAD_KEY_VARIABLES == []
+
+
+@pytest.mark.parametrize("key", ["+/" * 21 + "A=", "-_" * 21 + "A=="])
+def test_a_key_that_earlier_releases_accepted_still_works(start, settings, key):
+    settings.SARVEX_ENCRYPTION_KEYS = ["-_" * 21 + "A="]
+    encrypted = encrypt("sk_live")
+
+    start(f"SECRET_KEY=key\nSARVEX_ENCRYPTION_KEYS={key}")
+
+    assert (decrypt(encrypted), needs_fallback_key(encrypted)) == ("sk_live", False)
 
 
 @pytest.mark.usefixtures("alone")

@@ -23,6 +23,7 @@ from tests.upgrades.releases import ROOT
 PAGE = (ROOT / "docs/operators/upgrades.md").read_text("utf-8")
 UNITS, HOME = "/etc/systemd/system", "/var/lib/sarvex"
 INSTALLED = ("audit", "idempotency", "orders", "sarvex", "static", "templates", "docs/deploy")
+NOT_LOCKS = shutil.ignore_patterns("scripts")
 # It passes its command line to `Host.shell`, and waits until that has been carried out.
 RELAY = '#!/bin/bash\necho "$0 $*" >&$RELAY_FD && read -r <&$RELAY_FD\n'
 RUNUSER = '#!/bin/sh\nshift 3 && exec "$@"\n'
@@ -105,7 +106,9 @@ class Host:
             case "python3", "-m", "venv", folder:
                 venv.create(folder, symlinks=True)
                 _write_program(Path(folder, "bin/pip"), RELAY)
-            case "pip", "install", source:
+            case "pip", "install", "--require-hashes", *_, lock:
+                assert Path(lock).is_file()
+            case "pip", "install", *_, source:
                 _install(Path(source), Path(program).parents[1])
             case "systemctl", "start", *names:
                 for name in names:
@@ -141,6 +144,8 @@ def _install(source, environment):
         shutil.rmtree(site_packages / name, ignore_errors=True)
         if (source / name).exists():
             shutil.copytree(source / name, site_packages / name)
+    if (locks := source / "requirements").exists():
+        shutil.copytree(locks, environment / "share/sarvex", ignore=NOT_LOCKS, dirs_exist_ok=True)
     (site_packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
     script = f"#!{environment}/bin/python\nfrom sarvex.cli import main\nmain()\n"
     _write_program(environment / "bin/sarvex", script)

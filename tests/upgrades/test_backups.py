@@ -35,7 +35,7 @@ def test_keeps_the_orders_and_suspends_the_mandates(
 
         output = restored.stdout + restored.stderr
         assert f"{buyers.merchant}: open" in output, output
-        assert f"{agents.merchant}: stays closed: PayPal has listed payments only" in output
+        assert f"{agents.merchant}:paypal is paused. PayPal has listed payments only" in output
         with connect(installed) as before, operator.connect() as after:
             assert privileges.problems(after.cursor()) == []
             assert set(before.execute(ORDERS)) <= set(after.execute(ORDERS))

@@ -155,12 +155,12 @@ def test_after_restore_waits_for_the_lists_and_finds_a_lost_charge(shop, stripe)
     lose_purchase(order["checkout_session_id"])
     merchant, since = Merchant.objects.filter(id=shop.id), now - timedelta(hours=6)
     merchant.update(restored_since=since, compared_until=since, closed_at=now)
-    assert f"{shop.id}: stays closed: {label_of(shop.handler)}" in after_restore()[0]
+    assert f"{shop.id}:{shop.handler} is paused. {label_of(shop.handler)}" in after_restore()[0]
 
     shop.catch_up()
-    merchant.update(closed_at=now - timedelta(hours=4))
+    merchant.get().unread_periods.update(closed_at=now - timedelta(hours=4))
 
-    assert f"{shop.id}: open" in after_restore()[0]
+    assert f"{shop.id}:{shop.handler}: resumed" in after_restore()[0]
     retry = shop.complete(order["checkout_session_id"], new_key(), shop.token())
     assert retry.json()["code"] == "checkout_already_completed"
 

@@ -85,9 +85,11 @@ def _text(values: Row) -> str:
 
 
 def _readable(name: str, value: Any) -> Any:
-    """Decode a stored response body, and return other values unchanged."""
+    """Decode a stored response body, mask a sealed cart, and return other values unchanged."""
     if name == "answer_body" and isinstance(value, str):
         return bytes.fromhex(value.removeprefix("\\x")).decode()
+    if isinstance(value, dict) and "sealed_cart" in value:
+        return value | {"sealed_cart": "<encrypted>"}
     if isinstance(value, list):
         return [_readable(name, item) for item in value]
     return value

@@ -146,6 +146,6 @@ class TestRestore:
 
         _, error = after_restore("--keep-sessions")
 
-        assert "still closed" in error
+        assert "still paused" in error
         assert assistant.pay_saved(cart, key)["status"] == "pending"
         assert braintree.summary().charges == 2
