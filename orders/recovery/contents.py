@@ -66,9 +66,10 @@ class StoreCopies:
 
     def __init__(self, merchant: Merchant, *, now: datetime) -> None:
         self._merchant, self._now = merchant, now
-        self._connector: Connector | None = (
-            connector_for(merchant.store) if merchant.store else None
-        )
+
+    @cached_property
+    def _connector(self) -> Connector | None:
+        return connector_for(self._merchant.store) if self._merchant.store else None
 
     def find(self, orphan: OrphanCharge) -> StoredOrder | None:
         """An order's id ends with its request's digest, which every provider has."""

@@ -6,8 +6,9 @@ import pytest
 from django.utils import timezone
 
 from orders.fulfilment.announce_holds import announce_holds
-from orders.models import Merchant, Order
+from orders.models import Mail, Merchant, Order
 from orders.payments.look_up import look_up
+from orders.stores.base import StoreUnavailable
 from orders.tasks import finish_restore
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.orders.recovery.steps import holds, manager_of, new_mails, page_of, text_of
@@ -200,3 +201,19 @@ class TestAPaymentThatTheBackupHas:
 
         assert holds(acme, Order.objects.get().id) == ["restored" if is_listed else "recovered"]
         assert new_mails(before) == []
+
+
+def test_managers_are_told_although_their_stores_credentials_are_unreadable(acme, monkeypatch):
+    def fail(_):
+        raise StoreUnavailable("The store's credentials are unreadable.")
+
+    manager_of(acme)
+    before = new_mails()
+    Backup().load()
+    Merchant.objects.update(restored_since=None, closed_at=None, lost_since=timezone.now())
+    monkeypatch.setattr(Merchant, "store", "a store")
+    monkeypatch.setattr("orders.recovery.contents.connector_for", fail)
+
+    finish_restore()
+
+    assert Mail.objects.exclude(id__in=[mail.id for mail in before]).count() == 1
