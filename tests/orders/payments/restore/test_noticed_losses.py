@@ -1,5 +1,6 @@
 """A database that lacks a marked write, or one of its provider's operations, pauses by itself."""
 
+import math
 from datetime import timedelta
 from io import StringIO
 from weakref import WeakSet
@@ -13,7 +14,7 @@ from django.test import Client
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
-from idempotency import redis_backoff, write_marks
+from idempotency import redis_backoff, timeline, write_marks
 from idempotency.redis_client import redis_client
 from orders.core import lost_commits
 from orders.models import LostPeriod, Mail, Merchant, OrphanCharge
@@ -249,14 +250,21 @@ class TestNothingPauses:
         assert not is_paused()
 
 
-def test_a_purchase_makes_no_more_queries_for_the_watch(acme, no_cache_expiry, request):
+def test_a_purchase_makes_no_more_queries_for_the_watch(
+    acme, no_cache_expiry, monkeypatch, request
+):
+    monkeypatch.setattr(timeline, "CACHE_TTL", math.inf)
+
     def count():
+        """Each pooled connection is checked once, when any thread first takes it."""
         bought(acme)
-        cart = acme.checkout()
-        lost_commits._Watch.fresh_until = float("inf")
-        with CaptureQueriesContext(connection) as queries:
-            assert acme.complete(cart, new_key()).status == 200
-        return len(queries)
+        for _ in range(connection.pool.max_size + 1):
+            cart, compared_at = acme.checkout(), lost_commits._Watch.compared_at
+            with CaptureQueriesContext(connection) as queries:
+                assert acme.complete(cart, new_key()).status == 200
+            if lost_commits._Watch.compared_at == compared_at:
+                return len(queries)
+        pytest.fail("every purchase compared the marks")
 
     before = count()
     request.getfixturevalue("watching")
