@@ -1,6 +1,6 @@
 # `make help` lists the targets.
 SHELL := /bin/sh
-PYTHON ?= python3
+PYTHON ?= python$(shell cat .python-version)
 VENV := .venv
 BIN := $(VENV)/bin
 SCRIPTS := requirements/scripts
@@ -10,8 +10,8 @@ WORKERS = $(if $(filter test-%,$@),3,logical --maxprocesses=3)
 PYTEST = -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
 INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etcd" "etcd etcd-server" haproxy pgbouncer; \
 	do sh sarvex/dev/package.sh $$needed || exit; done
-INSTALL_PATRONI = $(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
-	--only-binary=:all: --upgrade --target $(VENV)/patroni -r requirements/patroni.txt
+INSTALL_APART = $(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
+	--only-binary=:all: --upgrade --target $(VENV)/$(1) -r requirements/$(1).txt
 .DEFAULT_GOAL := help
 .PHONY: help run test test-slow test-system test-extended test-all coverage check lint check-scripts system-packages test-wheel test-shop conformance bench proof crash-matrix storms failover screenshots docs lock
 MAKEFLAGS += --no-print-directory
@@ -41,7 +41,8 @@ test-extended: ## Run the further combinations and repeats that .ci/run leaves o
 
 test-all: system-packages $(SCRIPTS)/node_modules/.package-lock.json ## Run the fast, slow and system tests (ARGS, JOBS, TIERS="slow system")
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
-	@$(INSTALL_PATRONI)
+	@$(call INSTALL_APART,patroni)
+	@$(call INSTALL_APART,releases)
 	@$(BIN)/python $(PYTEST) $(addprefix --tier=,$(TIERS)) $(ARGS)
 
 coverage: ## Run the fast tests and report branch coverage of the payment core (ARGS, JOBS)
@@ -115,7 +116,7 @@ storms: ## Kill processes and databases at random under load (TIMES=10, REQUESTS
 failover: ## Fail the primary, a node and Redis during 2,000 purchases (ARGS=--short)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(INSTALL_CLUSTER)
-	@$(INSTALL_PATRONI)
+	@$(call INSTALL_APART,patroni)
 	@$(BIN)/python -m tests.failover $(ARGS)
 
 screenshots: $(SCRIPTS)/node_modules/.package-lock.json ## Retake the screenshots that the docs embed

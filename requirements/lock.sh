@@ -11,7 +11,7 @@ lock() {
     [ "${UPGRADE:-1}" = 0 ] || set -- --upgrade "$@"
     echo "locking requirements/$name.txt"
     uv pip compile --quiet --universal --generate-hashes --no-header --no-annotate \
-        --python-version 3.11 "$@" -o "$name.txt"
+        --python-version "$(cat ../.python-version)" "$@" -o "$name.txt"
 }
 
 lock base ../pyproject.toml
@@ -22,5 +22,6 @@ lock bench bench.in
 lock docs docs.in
 lock frameworks frameworks.in
 lock patroni patroni.in --no-deps
+lock releases releases.in --no-deps
 lock build build.in
 lock pip pip.in

@@ -9,7 +9,9 @@ from importlib import import_module
 
 from django.apps import AppConfig
 from django.conf import settings
+from django.contrib.postgres.signals import register_type_handlers
 from django.core.exceptions import ImproperlyConfigured
+from django.db.backends.signals import connection_created
 
 from sarvex.home import existing_development_secret
 from sarvex.metrics.processes import compact_files
@@ -29,6 +31,8 @@ class SarvexConfig(AppConfig):
         _require_secret_key()
         import_module("sarvex.checks")
         import_module("sarvex.celery")
+        # It queries for the types hstore and citext, which Sarvex does not use.
+        connection_created.disconnect(register_type_handlers)
         compact_files()
         if settings.SENDS_TRACES:
             import_module("sarvex.tracing").send_traces()

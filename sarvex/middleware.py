@@ -13,7 +13,6 @@ from collections.abc import Callable
 from typing import Any
 
 import structlog
-from csp.middleware import CSPMiddleware
 from django.conf import settings
 from django.contrib.auth import SESSION_KEY, logout
 from django.contrib.auth.middleware import AuthenticationMiddleware
@@ -25,6 +24,7 @@ from django.db import OperationalError, connection
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.middleware.clickjacking import XFrameOptionsMiddleware
 from django.middleware.common import CommonMiddleware
+from django.middleware.csp import ContentSecurityPolicyMiddleware
 from django.middleware.csrf import CsrfViewMiddleware
 from django.middleware.security import SecurityMiddleware
 from django.utils.deprecation import MiddlewareMixin
@@ -149,7 +149,7 @@ class WebSecurity(_UiOnly, SecurityMiddleware):
     """HTTPS redirects and security headers."""
 
 
-class WebPolicy(_UiOnly, CSPMiddleware):
+class WebPolicy(_UiOnly, ContentSecurityPolicyMiddleware):
     """The content security policy: only Sarvex's own files, and nothing inline."""
 
 

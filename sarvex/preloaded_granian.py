@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import gc
-import multiprocessing
 import os
 import socket
 import sys
@@ -26,6 +25,7 @@ def _preload() -> None:
     from django.conf import settings
     from django.urls import get_resolver
     from django.utils.module_loading import import_string
+    from granian.server.mp import WorkerProcess
 
     from sarvex.config.garbage_collection import raise_gc_threshold
 
@@ -42,7 +42,7 @@ def _preload() -> None:
     get_resolver().reverse_dict  # noqa: B018 (imports every view, and compiles the patterns)
     client_for("unused").v1.payment_intents  # noqa: B018 (the SDK imports a service on first use)
     gc.freeze()
-    multiprocessing.set_start_method("fork")
+    WorkerProcess._spawn_method = "fork"  # noqa: SLF001 (granian has no option for this)
 
 
 def _announce_in_background() -> None:
@@ -81,7 +81,7 @@ def _is_listening(descriptor: int) -> bool:
 if __name__ == "__main__":
     from granian.cli import entrypoint
 
-    # On macOS, granian starts its workers without forking.
+    # On macOS, forking is unsafe.
     if sys.platform == "linux" and not any(word.startswith(RELOADING_OPTIONS) for word in sys.argv):
         _preload()
     os.register_at_fork(after_in_child=_announce_in_background)

@@ -55,6 +55,7 @@ def web(arguments: list[str]) -> None:
         f"--workers={options.workers}",
         f"--blocking-threads={settings.SARVEX_WEB_THREADS}",
         "--http1-header-read-timeout=10000",
+        "--backpressure-timeout=10000",  # then a queued request gets granian's own 503
         "--respawn-failed-workers",
         f"--workers-kill-timeout={WEB_SHUTDOWN_TIMEOUT}",
         # With -P and the absolute target, this keeps the user's modules from shadowing ours.

@@ -263,18 +263,23 @@ if not re.fullmatch(r"[0-9]{4}-[0-9]{2}-[0-9]{2}[ -~]*", STRIPE_PREVIEW_VERSION)
 # --- Email to buyers, staff and merchants' users --------------------------------------------------
 
 # Without a mail server, no email is sent and actions that would send one are not offered.
-EMAIL_HOST = env.str("EMAIL_HOST", default="").strip()
-EMAIL_PORT = env_int("EMAIL_PORT", 25)
-EMAIL_HOST_USER = env.str("EMAIL_HOST_USER", default="")
-EMAIL_HOST_PASSWORD = env.str("EMAIL_HOST_PASSWORD", default="")
-EMAIL_USE_TLS = env_bool("EMAIL_USE_TLS")
-EMAIL_USE_SSL = env_bool("EMAIL_USE_SSL")
-EMAIL_TIMEOUT = seconds("EMAIL_TIMEOUT", "10").total_seconds()
+_smtp = {
+    "host": env.str("EMAIL_HOST", default="").strip(),
+    "port": env_int("EMAIL_PORT", 25),
+    "username": env.str("EMAIL_HOST_USER", default=""),
+    "password": env.str("EMAIL_HOST_PASSWORD", default=""),
+    "use_tls": env_bool("EMAIL_USE_TLS"),
+    "use_ssl": env_bool("EMAIL_USE_SSL"),
+    "timeout": seconds("EMAIL_TIMEOUT", "10").total_seconds(),
+}
+MAILERS: dict[str, dict[str, Any]] = {
+    "default": {"BACKEND": "django.core.mail.backends.smtp.EmailBackend", "OPTIONS": _smtp}
+}
 DEFAULT_FROM_EMAIL = env.str("DEFAULT_FROM_EMAIL", default="").strip()
-SENDS_MAIL = bool(EMAIL_HOST)
+SENDS_MAIL = bool(_smtp["host"])
 if SENDS_MAIL and "@" not in DEFAULT_FROM_EMAIL:
     raise ImproperlyConfigured("DEFAULT_FROM_EMAIL must be a sender address when EMAIL_HOST is set")
-if EMAIL_USE_TLS and EMAIL_USE_SSL:
+if _smtp["use_tls"] and _smtp["use_ssl"]:
     raise ImproperlyConfigured(
         "EMAIL_USE_TLS (STARTTLS) and EMAIL_USE_SSL are mutually exclusive: set the one that the"
         " mail server's port uses"
@@ -332,9 +337,9 @@ INSTALLED_APPS = [
     "django.contrib.contenttypes",
     "django.contrib.sessions",
     "django.contrib.messages",
+    "django.contrib.postgres",
     "django.contrib.staticfiles",
     "axes",
-    "csp",
     "django_otp",
     "django_otp.plugins.otp_totp",
     "django_otp.plugins.otp_static",
@@ -420,18 +425,16 @@ if SARVEX_SECOND_FACTOR not in {"optional", "staff"}:
 OTP_TOTP_ISSUER = "Sarvex"
 
 # Pages load only Sarvex's own script and style files, and nothing inline.
-CONTENT_SECURITY_POLICY = {
-    "DIRECTIVES": {
-        "default-src": ["'none'"],
-        "script-src": ["'self'"],
-        "style-src": ["'self'"],
-        "img-src": ["'self'"],
-        "font-src": ["'self'"],
-        "connect-src": ["'self'"],
-        "form-action": ["'self'"],
-        "frame-ancestors": ["'none'"],
-        "base-uri": ["'none'"],
-    }
+SECURE_CSP = {
+    "default-src": ["'none'"],
+    "script-src": ["'self'"],
+    "style-src": ["'self'"],
+    "img-src": ["'self'"],
+    "font-src": ["'self'"],
+    "connect-src": ["'self'"],
+    "form-action": ["'self'"],
+    "frame-ancestors": ["'none'"],
+    "base-uri": ["'none'"],
 }
 
 SESSION_COOKIE_SECURE = CSRF_COOKIE_SECURE = not SARVEX_INSECURE_HTTP

@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 60
     # As root on Debian, make installs the programs that it needs.
     container:
-      image: buildpack-deps:bookworm
+      image: python:3.14-bookworm
       # The crash tests need an init process to reap orphans, and Chromium needs shared memory.
       options: --init --shm-size=1g
     strategy:
@@ -45,7 +45,9 @@ jobs:
           fetch-depth: 0 # the upgrade tests run earlier releases
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update -q && apt-get install -q -y python3-venv
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       - run: make "$TARGET" ARGS="${SHARD:+--shard=$SHARD}"
         env:
           TARGET: ${{ matrix.target }}
@@ -68,4 +70,7 @@ jobs:
           token: ${{ secrets.SCHEMAS_TOKEN || github.token }}
           path: schemas
           persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: main/.python-version
       - run: make -C main conformance SCHEMAS=../schemas

@@ -159,7 +159,8 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[Any]:
         """Return the rows of all merchants."""
-        rows = super().get_queryset(request).select_related(*self.related_fields)
+        rows = super().get_queryset(request)
+        rows = rows.select_related(*self.related_fields) if self.related_fields else rows
         return rows.defer(*self.deferred_fields) if self.deferred_fields else rows
 
     def get_urls(self) -> list[URLPattern]:

@@ -16,7 +16,7 @@ from functools import lru_cache
 from django.conf import settings
 from django.core.exceptions import ValidationError
 from django.core.mail import EmailMultiAlternatives
-from django.core.mail.message import sanitize_address
+from django.core.mail.backends.smtp import EmailBackend
 
 from orders.base.emails import ascii_email
 from orders.mails.replies import MailRejected
@@ -99,7 +99,7 @@ def message_of(mail: Mail, *, shop_name: str, support_email: str) -> Message:
 def from_addresses(default: str, name: str = "") -> tuple[str, str]:
     """Return the From header and the envelope's sender. Raises `ValueError`."""
     default_name, address = parseaddr(default)
-    address = sanitize_address(address, "utf-8")
+    address = EmailBackend(alias="sender", host="").prep_address(address)
     name = " ".join((name or default_name).split())
     if name.isascii() and name.isprintable():
         return formataddr((name, address)), address

@@ -5,7 +5,7 @@ from __future__ import annotations
 import smtplib
 from contextlib import suppress
 
-from django.core.mail import get_connection
+from django.core.mail import mailers
 from django.core.mail.backends.smtp import EmailBackend
 
 from audit.masking import error_line
@@ -17,7 +17,7 @@ class Session:
     """Connects when needed, and disconnects after any failure."""
 
     def __init__(self) -> None:
-        self._backend = get_connection()
+        self._backend = mailers.default
 
     def send(self, message: Message) -> None:
         """Raises `NotSent` or `Refused`. After any other error, the email may have been sent."""

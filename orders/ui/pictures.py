@@ -1,18 +1,7 @@
 """Let a page show the merchant's product pictures."""
 
-from __future__ import annotations
+from django.conf import settings
+from django.views.decorators.csp import csp_override
 
-from collections.abc import Callable
-from typing import Any, ParamSpec
-
-from csp.decorators import csp_update
-from django.http import HttpResponse
-
-P = ParamSpec("P")
-
-
-def with_pictures(view: Callable[P, HttpResponse]) -> Callable[P, HttpResponse]:
-    """Allow images from any host, because merchants host their own product images."""
-    decorate: Any = csp_update({"img-src": ["*"]})  # typed for views without arguments
-    decorated: Callable[P, HttpResponse] = decorate(view)
-    return decorated
+# Merchants host their own product images, so any host is allowed.
+with_pictures = csp_override(settings.SECURE_CSP | {"img-src": ["'self'", "*"]})

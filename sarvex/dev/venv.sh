@@ -64,15 +64,14 @@ trap 'exit 143' TERM HUP
 echo $$ >.sarvex/venv.lock/pid
 is_installed "$stamp" && exit 0
 
-if [ ! -f .venv/created ] || ! .venv/bin/python -c '' 2>/dev/null; then
-    command -v "$python" >/dev/null 2>&1 || fail "$python not found: install Python 3.11 to 3.14, or run make PYTHON=..."
-    version=$("$python" -c 'import sys; print("%d.%d" % sys.version_info[:2])') || fail "$python does not run"
-    case $version in
-    3.11 | 3.12 | 3.13 | 3.14) ;;
-    *) fail "$python is Python $version; Sarvex needs 3.11 to 3.14: make PYTHON=python3.11 ..." ;;
-    esac
+needed=$(cat .python-version)
+version_of() { "$1" -c 'import sys; print("%d.%d" % sys.version_info[:2])'; }
+if [ ! -f .venv/created ] || [ "$(version_of .venv/bin/python 2>/dev/null)" != "$needed" ]; then
+    command -v "$python" >/dev/null 2>&1 || fail "$python not found: install Python $needed, or run make PYTHON=..."
+    version=$(version_of "$python") || fail "$python does not run"
+    [ "$version" = "$needed" ] || fail "$python is Python $version; Sarvex needs $needed: make PYTHON=python$needed ..."
     "$python" -c 'import venv, ensurepip' 2>/dev/null ||
-        fail "$python has no venv module: install it (Debian, Ubuntu: apt install python3-venv)"
+        fail "$python has no venv module: install it (Debian, Ubuntu: apt install python$needed-venv)"
     say "creating .venv with Python $version"
     rm -rf .venv
     "$python" -m venv --without-pip .venv || fail "$python -m venv .venv failed"

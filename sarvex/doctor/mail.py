@@ -7,8 +7,9 @@ import smtplib
 from contextlib import suppress
 
 from django.conf import settings
-from django.core.mail import EmailMessage, get_connection
+from django.core.mail import EmailMessage, mailers
 from django.core.mail.backends.base import BaseEmailBackend
+from django.core.mail.backends.smtp import EmailBackend
 
 from audit.masking import error_line
 from orders.mails import failures
@@ -30,7 +31,7 @@ def check_mail(*, recipient: str | None) -> list[Finding]:
         text = "EMAIL_HOST is not set: no receipts, invitations or password resets are sent"
         fix = f"Set EMAIL_HOST and DEFAULT_FROM_EMAIL ({HELP})."
         return [(problem if recipient else warning)(text, fix)]
-    connection = get_connection()
+    connection = mailers.default
     try:
         finding = _try_server(connection, recipient)
     finally:
@@ -84,7 +85,9 @@ def _try_envelope(smtp: smtplib.SMTP, server: str) -> Finding | None:
 
 
 def _try_server(connection: BaseEmailBackend, recipient: str | None) -> Finding:
-    server = f"{settings.EMAIL_HOST}:{settings.EMAIL_PORT}"
+    server = "the mail service"
+    if isinstance(connection, EmailBackend):
+        server = f"{connection.host}:{connection.port}"
     try:
         connection.open()
     except smtplib.SMTPAuthenticationError as error:
@@ -100,7 +103,7 @@ def _try_server(connection: BaseEmailBackend, recipient: str | None) -> Finding:
             return fault
         return ok(f"{server} accepts the connection; test delivery with --send-mail ADDRESS")
     try:
-        EmailMessage(SUBJECT, BODY, to=[recipient], connection=connection).send()
+        connection.send_messages([EmailMessage(SUBJECT, BODY, to=[recipient])])
     except (OSError, ValueError) as error:
         fix = "Check the address, and that the mail server lets DEFAULT_FROM_EMAIL send to it."
         return problem(f"{server} did not accept the test email: {error_line(error)}", fix)

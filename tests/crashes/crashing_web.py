@@ -10,6 +10,7 @@ from typing import NoReturn
 
 from granian import Granian
 from granian.constants import Interfaces, RuntimeModes
+from granian.server.mp import WorkerProcess
 
 from tests.crashes import crashing_wsgi
 from tests.crashes.respawn import respawn
@@ -19,6 +20,7 @@ TARGET = f"{crashing_wsgi.__name__}:application"
 
 def serve(port: int) -> NoReturn:
     """Run the Procfile's web server, sized for tests."""
+    WorkerProcess._spawn_method = "fork"
     Granian(
         TARGET,
         interface=Interfaces.WSGI,

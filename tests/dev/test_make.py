@@ -38,6 +38,7 @@ def create_checkout(folder: Path) -> Path:
     """Create a minimal checkout with empty lock files."""
     (folder / "sarvex/dev").mkdir(parents=True)
     shutil.copy(CHECKOUT / "sarvex/dev/venv.sh", folder / "sarvex/dev")
+    shutil.copy(CHECKOUT / ".python-version", folder)
     (folder / "requirements").mkdir()
     for kind in ("pip", "run", "test"):
         (folder / f"requirements/{kind}.txt").write_text("# nothing is needed here\n")
@@ -78,14 +79,14 @@ class TestMake:
     def test_says_which_python_is_needed(self, checkout: Path) -> None:
         old = program(checkout / "old", "echo 3.9")
 
-        error = f"sarvex: {old} is Python 3.9; Sarvex needs 3.11 to 3.14"
-        assert venv(checkout, python=old) == (1, f"{error}: make PYTHON=python3.11 ...\n")
+        error = f"sarvex: {old} is Python 3.9; Sarvex needs 3.14"
+        assert venv(checkout, python=old) == (1, f"{error}: make PYTHON=python3.14 ...\n")
         code, printed = venv(checkout, python="no-such-python")
         assert (code, printed.count("\n")) == (1, 1)
         assert "no-such-python not found" in printed
 
     def test_says_that_the_venv_module_is_missing(self, checkout: Path) -> None:
-        bare = program(checkout / "bare", 'case "$2" in *venv*) exit 1 ;; *) echo 3.11 ;; esac')
+        bare = program(checkout / "bare", 'case "$2" in *venv*) exit 1 ;; *) echo 3.14 ;; esac')
 
         code, printed = venv(checkout, python=bare)
 
@@ -100,6 +101,15 @@ class TestVenv:
         command: list[str | Path] = [python, "-c", "import sarvex; print(*sarvex.__path__)"]
         package_path = subprocess.check_output(command, cwd="/", text=True)
         assert package_path == f"{installed.resolve()}/sarvex\n"
+
+    def test_is_recreated_if_it_has_another_python(self, checkout):
+        (checkout / ".venv/bin").mkdir(parents=True)
+        (checkout / ".venv/created").touch()
+        program(checkout / ".venv/bin/python", "echo 3.11")
+
+        code, printed = venv(checkout)
+
+        assert (code, "creating .venv with Python 3.14" in printed) == (0, True)
 
     @pytest.mark.full_proof
     def test_is_updated_when_the_lock_changes(self, installed: Path) -> None:

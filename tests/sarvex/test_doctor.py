@@ -30,6 +30,7 @@ from tests.orders.webhooks.receivers import certificate_for
 from tests.support.database.database_roles import as_app_role
 from tests.support.database.databases import database_url_of
 from tests.support.deployment.processes import free_port, running, web_process
+from tests.support.deployment.smtp_settings import smtp_mailers, smtp_options
 from tests.support.runner.timeouts import TEST_TIMEOUT
 
 pytestmark = pytest.mark.slow
@@ -326,9 +327,8 @@ class TestMail:
                 return "550 no such user" if "gone@example.com" in envelope.rcpt_tos else "250 OK"
 
         server = Controller(Handler(), hostname="127.0.0.1", port=free_port())
-        settings.EMAIL_BACKEND = "django.core.mail.backends.smtp.EmailBackend"
         settings.SENDS_MAIL, settings.DEFAULT_FROM_EMAIL = True, "sarvex@example.com"
-        settings.EMAIL_HOST, settings.EMAIL_PORT = server.hostname, server.port
+        settings.MAILERS = smtp_mailers(server.hostname, server.port)
         server.start()
         yield received
         server.stop()
@@ -339,9 +339,9 @@ class TestMail:
         finding(doctor("--send-mail=bob@example.com"), "ok", "mail")
         assert [envelope.rcpt_tos for envelope in inbox] == [["bob@example.com"]]
 
-    def test_reports_a_rejected_message(self, doctor, inbox, settings):
+    def test_reports_a_rejected_message(self, doctor, inbox):
         assert "no such user" in finding(doctor("--send-mail=gone@example.com"), "problem", "mail")
-        settings.EMAIL_USE_TLS = True
+        smtp_options()["use_tls"] = True
         assert "STARTTLS" in finding(doctor(), "problem", "mail")
 
 

@@ -13,6 +13,7 @@ from sarvex.doctor.mail import check_mail
 from tests.orders.mails.servers import MailServer
 from tests.orders.webhooks.receivers import certificate_for
 from tests.support.deployment.processes import free_port
+from tests.support.deployment.smtp_settings import smtp_mailers, smtp_options
 
 # aiosmtpd warns about its own attribute, and about the AUTH without TLS that some cases need.
 pytestmark = [
@@ -36,15 +37,14 @@ def serve(settings, monkeypatch, tmp_path):
     monkeypatch.setenv("SSL_CERT_FILE", str(certificate))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate)
-    settings.EMAIL_BACKEND = "django.core.mail.backends.smtp.EmailBackend"
     settings.SENDS_MAIL, settings.DEFAULT_FROM_EMAIL = True, "sarvex@example.com"
-    settings.EMAIL_HOST, settings.EMAIL_PORT = "localhost", free_port()
+    settings.MAILERS = smtp_mailers("localhost", free_port())
 
     def start(handler=None, **options):
         server = Controller(
             handler or MailServer(),
             hostname="127.0.0.1",
-            port=settings.EMAIL_PORT,
+            port=smtp_options()["port"],
             tls_context=context,
             authenticator=authenticate,
             **options,
@@ -62,23 +62,23 @@ def fix_for(recipient):
     return finding.fix
 
 
-def test_each_fix_leads_to_the_next_until_mail_works(serve, settings, recipient):
+def test_each_fix_leads_to_the_next_until_mail_works(serve, recipient):
     serve(require_starttls=True, auth_required=True)
     assert TLS in fix_for(recipient)
 
-    settings.EMAIL_USE_TLS = True
+    smtp_options()["use_tls"] = True
     assert f"Set {CREDENTIALS}" in fix_for(recipient)
 
-    settings.EMAIL_HOST_USER, settings.EMAIL_HOST_PASSWORD = "sarvex", "wrong"
+    smtp_options().update(username="sarvex", password="wrong")
     assert f"Check {CREDENTIALS}" in fix_for(recipient)
 
-    settings.EMAIL_HOST_PASSWORD = "right"
+    smtp_options()["password"] = "right"
     assert [finding.status.name for finding in check_mail(recipient=recipient)] == ["OK"]
 
 
-def test_asks_for_tls_if_credentials_are_accepted_only_after_it(serve, settings, recipient):
+def test_asks_for_tls_if_credentials_are_accepted_only_after_it(serve, recipient):
     serve(auth_required=True)
-    settings.EMAIL_HOST_USER, settings.EMAIL_HOST_PASSWORD = "sarvex", "right"
+    smtp_options().update(username="sarvex", password="right")
 
     assert TLS in fix_for(recipient)
 
@@ -89,8 +89,8 @@ def test_asks_for_credentials_if_the_530_comes_after_the_recipient(serve, recipi
     assert f"Set {CREDENTIALS}" in fix_for(recipient)
 
 
-def test_names_the_credentials_if_smtp_cannot_encode_them(serve, settings, recipient):
+def test_names_the_credentials_if_smtp_cannot_encode_them(serve, recipient):
     serve(auth_require_tls=False)
-    settings.EMAIL_HOST_USER, settings.EMAIL_HOST_PASSWORD = "sarvex", "lösenord"
+    smtp_options().update(username="sarvex", password="lösenord")
 
     assert CREDENTIALS in fix_for(recipient)

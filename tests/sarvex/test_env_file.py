@@ -69,7 +69,7 @@ def test_parses_other_settings(load_settings):
     assert settings.SARVEX_METRICS_TOKEN == ""
     assert settings.DEFAULT_FROM_EMAIL == '"Acme, Inc." <shop@acme.example>'
     assert settings.PORT == 2
-    assert settings.EMAIL_HOST_PASSWORD == "$ecret ${x}"
+    assert settings.MAILERS["default"]["OPTIONS"]["password"] == "$ecret ${x}"
     assert settings.SARVEX_URL == "https://a.example"
 
 

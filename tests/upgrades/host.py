@@ -18,7 +18,7 @@ from pathlib import Path
 
 from tests.support.deployment.processes import started, wait_until_up
 from tests.support.runner.timeouts import TEST_TIMEOUT, eventually
-from tests.upgrades.releases import ROOT
+from tests.upgrades.releases import PACKAGES, ROOT
 
 PAGE = (ROOT / "docs/operators/upgrades.md").read_text("utf-8")
 UNITS, HOME = "/etc/systemd/system", "/var/lib/sarvex"
@@ -48,7 +48,7 @@ class Host:
         self.processes, self.cleanup = {}, ExitStack()
         for folder in ("/bin", "/opt", "/log", UNITS, HOME):
             self.path(folder).mkdir(parents=True)
-        for name, text in {"python3": RELAY, "systemctl": RELAY, "runuser": RUNUSER}.items():
+        for name, text in {"python3.14": RELAY, "systemctl": RELAY, "runuser": RUNUSER}.items():
             _write_program(root / "bin" / name, text)
 
     def close(self):
@@ -103,7 +103,7 @@ class Host:
 
     def _carry_out(self, program, *arguments):
         match Path(program).name, *arguments:
-            case "python3", "-m", "venv", folder:
+            case "python3.14", "-m", "venv", folder:
                 venv.create(folder, symlinks=True)
                 _write_program(Path(folder, "bin/pip"), RELAY)
             case "pip", "install", "--require-hashes", *_, lock:
@@ -146,7 +146,8 @@ def _install(source, environment):
             shutil.copytree(source / name, site_packages / name)
     if (locks := source / "requirements").exists():
         shutil.copytree(locks, environment / "share/sarvex", ignore=NOT_LOCKS, dirs_exist_ok=True)
-    (site_packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
+    dependencies = f"{source / PACKAGES}\n{sysconfig.get_path('purelib')}"
+    (site_packages / "dependencies.pth").write_text(dependencies)
     script = f"#!{environment}/bin/python\nfrom sarvex.cli import main\nmain()\n"
     _write_program(environment / "bin/sarvex", script)
 

@@ -13,6 +13,7 @@ from requests.structures import CaseInsensitiveDict
 
 from tests.support.deployment.processes import api_bases
 from tests.support.shops.shop import Reply
+from tests.upgrades.releases import PACKAGES
 from tests.upgrades.stored_data import set_clock
 
 DRIVER = Path(__file__).with_name("driver.py")
@@ -24,7 +25,7 @@ class Installation:
     def __init__(self, tree, *, home, environment):
         self.tree, self.home, self.environment = tree, home, environment
         self.log = home / "driver.log"
-        import_path = [str(tree), str(home), os.environ.get("PYTHONPATH")]
+        import_path = [str(tree), str(tree / PACKAGES), str(home), os.environ.get("PYTHONPATH")]
         self.env = {
             **os.environ,
             "DJANGO_SETTINGS_MODULE": "sarvex.settings",
@@ -78,7 +79,7 @@ class Installation:
         try:
             self.pipe.send((name, arguments, options))
             result, error = self.pipe.recv()
-        except (EOFError, ConnectionError):
+        except EOFError, ConnectionError:
             result, error = None, self.log.read_text()[-4000:] or "the process ended"
         assert not error, f"{name}{arguments} in {self.tree}:\n{error}"
         return result

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import subprocess
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -11,6 +12,8 @@ import pytest
 from tests.support.runner.proof import IS_FULL
 
 ROOT = Path(__file__).resolve().parents[2]
+# In a release's tree, this links to the packages that it needs in place of the current ones.
+PACKAGES = ".packages"
 
 
 @dataclass(frozen=True)
@@ -62,6 +65,9 @@ class Release:
                 pytrace=False,
             )
         subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
+        packages = Path(sys.prefix, "releases")
+        assert packages.is_dir(), "run `make test-system` once: it installs the releases' packages"
+        (folder / PACKAGES).symlink_to(packages)
         return folder
 
 

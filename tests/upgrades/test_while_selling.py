@@ -32,7 +32,7 @@ pytestmark = pytest.mark.timeout(600)
 CART = {"line_items": [{"sku": "MUG", "quantity": 1}]}
 INTERVAL = 0.25  # seconds between a client's rounds
 INSTALL = """
-python3 -m venv /opt/sarvex-$version
+python3.14 -m venv /opt/sarvex-$version
 /opt/sarvex-$version/bin/pip install /path/to/sarvex
 ln -sT /opt/sarvex-$version /opt/sarvex
 """

@@ -7,7 +7,6 @@ import re
 import shutil
 import subprocess
 import sys
-import sysconfig
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -79,11 +78,11 @@ def install(requirement, root, *options, extras=()):
     """Install what the package declares, at the locked versions so that runs are repeatable."""
     # Root's own Python may be in a folder that the unprivileged user cannot enter.
     account = server_account(root)
-    python = sys.executable if account.can("-x", sys.base_prefix) else "/usr/bin/python3"
+    python = Path(sys.executable).resolve()
+    python = python if account.can("-x", python) else Path("/usr/bin", python.name)
     run(python, "-m", "venv", "--without-pip", root)
     installation = Installation(root)
-    if installation.site_packages.parent.name == f"python{sysconfig.get_python_version()}":
-        copy_dependencies(installation.site_packages, extras)
+    copy_dependencies(installation.site_packages, extras)
     if extras:
         requirement = f"sarvex[{','.join(extras)}] @ {requirement}"
     lock = (CHECKOUT / "requirements" / "run.txt").read_text()

@@ -25,10 +25,7 @@ def table(columns: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
 
 
 def prose(text: str) -> str:
-    """Escape plain text, keeping its code spans and paragraphs.
-
-    Indentation is dropped, because Python strips it from docstrings only since 3.13.
-    """
+    """Escape plain text, keeping its code spans and paragraphs."""
     parts = re.split(r"(`[^`]*`|(?<![\w-])--[a-z][\w-]*)", text.strip())
     parts[::2] = [re.sub(r"[\\<*]|\b_", r"\\\g<0>", part) for part in parts[::2]]
     parts[1::2] = [f"`{part.strip('`')}`" for part in parts[1::2]]

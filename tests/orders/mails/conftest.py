@@ -12,6 +12,7 @@ from django.db.models.functions import Now
 from idempotency.delivery import deliver_due
 from idempotency.models import OutboxEvent
 from tests.orders.mails.servers import MailServer, mail_server
+from tests.support.deployment.smtp_settings import smtp_mailers
 
 
 @pytest.fixture
@@ -21,9 +22,7 @@ def mails(monkeypatch: pytest.MonkeyPatch) -> Iterator[MailServer]:
         for name, value in {
             "SENDS_MAIL": True,
             "OUTBOX_APART": ["mail.due", "mail.queued"],
-            "EMAIL_BACKEND": "django.core.mail.backends.smtp.EmailBackend",
-            "EMAIL_HOST": "127.0.0.1",
-            "EMAIL_PORT": server.port,
+            "MAILERS": smtp_mailers("127.0.0.1", server.port),
             "DEFAULT_FROM_EMAIL": "Sarvex <sarvex@example.com>",
             "SARVEX_URL": "https://sarvex.example.com",
         }.items():

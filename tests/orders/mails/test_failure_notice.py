@@ -14,6 +14,7 @@ from orders.models import Mail, Merchant
 from tests.orders.mails.servers import ACCEPTS, DISCONNECTS
 from tests.orders.mails.test_mailer import QUOTA, queue, retry, run_mailer
 from tests.support.deployment.processes import free_port
+from tests.support.deployment.smtp_settings import smtp_options
 from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
@@ -56,12 +57,12 @@ def test_lasts_from_a_server_fault_until_the_retry_succeeds(acme, mails, reply):
     assert not is_warned(acme)
 
 
-def test_ends_with_a_newer_email_while_the_failed_one_awaits_its_retry(acme, mails, settings):
-    settings.EMAIL_PORT = free_port()
+def test_ends_with_a_newer_email_while_the_failed_one_awaits_its_retry(acme, mails):
+    smtp_options()["port"] = free_port()
     send(acme, "ann@example.com")
     assert is_warned(acme)
 
-    settings.EMAIL_PORT = mails.port
+    smtp_options()["port"] = mails.port
     send(acme, "bob@example.com")
 
     assert not is_warned(acme)

@@ -300,7 +300,7 @@ def test_any_text_arrives_unchanged(acme, mails, name, subject):
 
 
 def test_a_custom_backend_gets_the_email(acme, mails, settings):
-    settings.EMAIL_BACKEND = "django.core.mail.backends.locmem.EmailBackend"
+    settings.MAILERS = {"default": {"BACKEND": "django.core.mail.backends.locmem.EmailBackend"}}
     rows = queue(acme)
 
     run_mailer()

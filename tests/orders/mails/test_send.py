@@ -9,7 +9,6 @@ import sys
 from datetime import timedelta
 
 import pytest
-from django.conf import settings
 from django.db import connection
 from django.utils import timezone
 
@@ -24,6 +23,7 @@ from sarvex.dev.servers import CHECKOUT
 from tests.orders.mails.servers import ACCEPTS, DISCONNECTS, HANGS, MailServer, text_of
 from tests.orders.printing.reading import buyer_path
 from tests.support.database.databases import database_url_of
+from tests.support.deployment.smtp_settings import smtp_options
 from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.support.shops.shop import Shop, new_key
 
@@ -164,7 +164,7 @@ class TestAMail:
         acme.let_time_pass(86_400)
         deliver()
 
-        assert (len(mails.received), timeouts) == (1, {settings.EMAIL_TIMEOUT})
+        assert (len(mails.received), timeouts) == (1, {smtp_options()["timeout"]})
         title, detail = history(mail)
         assert title == "Receipt to b@example.com may have been sent"
         assert "send another receipt" in detail
@@ -217,7 +217,7 @@ class TestAMail:
     def test_fails_after_a_day_of_retries(
         self, acme: Shop, mails: MailServer, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(settings, "EMAIL_PORT", 1)
+        monkeypatch.setitem(smtp_options(), "port", 1)
         mail = queued_receipt(acme)
         deliver()
         Mail.objects.filter(id=mail.id).update(created_at=timezone.now() - timedelta(days=2))
