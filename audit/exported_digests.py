@@ -42,7 +42,7 @@ def read_line(line: bytes) -> ExportedDigest | None:
     try:
         fields = orjson.loads(line)
         return ExportedDigest(int(fields["number"]), str(fields["digest"]))
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return None
 
 

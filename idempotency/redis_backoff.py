@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 import redis
 import structlog
@@ -12,12 +11,11 @@ from django.conf import settings
 
 log = structlog.get_logger(__name__)
 
-Result = TypeVar("Result")
 
 _backoff_until = 0.0  # on the monotonic clock
 
 
-def attempt(call: Callable[[], Result]) -> Result | None:
+def attempt[Result](call: Callable[[], Result]) -> Result | None:
     """Return the call's result, or None if Redis is down, hung or has failed recently."""
     global _backoff_until
     if time.monotonic() < _backoff_until:

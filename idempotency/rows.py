@@ -10,7 +10,7 @@ from copy import deepcopy
 from datetime import timedelta
 from functools import lru_cache
 from operator import itemgetter
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from django.db import models, transaction
 from django.db.models.base import ModelState
@@ -28,7 +28,6 @@ from idempotency.statements import (
 from idempotency.wake_ups import is_for_workers, wake_senders, wake_workers
 from idempotency.write_marks import mark_on_commit
 
-Row = TypeVar("Row", bound=models.Model)
 # The rows that one phase has created or changed.
 Rows = list[models.Model]
 
@@ -73,7 +72,7 @@ def deferred(build: Callable[[], dict[str, Any]]) -> Any:
     return _Deferred(build)
 
 
-def track_changes(row: Row, version: str = "") -> Row:
+def track_changes[Row: models.Model](row: Row, version: str = "") -> Row:
     """Start tracking changes to a row that was just read, and return the row.
 
     In-place changes, such as appending to a list, are not written: assign a new value.
@@ -97,7 +96,7 @@ def version_of(row: models.Model) -> str:
     return version
 
 
-def as_saved(row: Row) -> Row:
+def as_saved[Row: models.Model](row: Row) -> Row:
     """Return a copy of a row as it was last read or written, without its related objects."""
     saved = _as_read(row)
     copy = object.__new__(type(row))

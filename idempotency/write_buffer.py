@@ -12,7 +12,6 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from multiprocessing.util import Finalize
-from typing import Generic, TypeVar
 
 import structlog
 from django.db import DatabaseError, DataError, InterfaceError, connection
@@ -26,10 +25,8 @@ RETRY_AFTER = 1.0  # seconds, after a failed write
 # About 20 MB. Only a long PostgreSQL outage fills the buffer; the oldest items are then dropped.
 MAX_BUFFERED = 50_000
 
-Item = TypeVar("Item")
 
-
-class WriteBuffer(Generic[Item]):
+class WriteBuffer[Item]:
     """A buffer for one kind of item, with one writer thread in each process that uses it."""
 
     def __init__(

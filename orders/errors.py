@@ -6,7 +6,7 @@ More specific exceptions are defined next to the functions that raise them.
 
 from __future__ import annotations
 
-from typing import Annotated, Any, ClassVar, NamedTuple, TypeVar
+from typing import Annotated, Any, ClassVar, NamedTuple
 
 import orjson
 from django.db.models import Model, QuerySet
@@ -14,7 +14,6 @@ from django.db.models import Model, QuerySet
 from orders.base.json_documents import GIVEN, OPTIONAL, Component, Document
 
 PROBLEM_TYPE = "application/problem+json"
-Row = TypeVar("Row", bound=Model)
 
 
 class ErrorType(NamedTuple):
@@ -226,7 +225,7 @@ class NotFound(ServiceError):
     code = "not_found"
 
 
-def first_or_404(rows: QuerySet[Row], detail: str) -> Row:
+def first_or_404[Row: Model](rows: QuerySet[Row], detail: str) -> Row:
     """Return the first row, or raise `NotFound` with this message."""
     row = rows.first()
     if row is None:

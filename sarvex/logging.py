@@ -134,7 +134,7 @@ class _Output(logging.StreamHandler[TextIO]):
         try:
             self.stream.write(line + self.terminator)
             self.stream.flush()
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return  # the stream is closed
         finally:
             self.release()
@@ -145,7 +145,7 @@ class _Output(logging.StreamHandler[TextIO]):
         where = f"{record.pathname}:{record.lineno}"
         try:
             self.stream.write(orjson.dumps({**line, "where": where}).decode() + self.terminator)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return  # the stream is closed
 
 

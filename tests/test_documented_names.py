@@ -32,7 +32,7 @@ def dotted_names(page):
 def resolves(name):
     try:
         resolve_name(name)
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return False
     return True
 

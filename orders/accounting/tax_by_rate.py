@@ -95,7 +95,7 @@ def share_of(rates: ByRate, part: Taxed, *, whole_net: int, step: int) -> ByRate
     else:
         nets = [prorate(net, part.net, whole_net, step) for net in nets]
     taxes = spread(part.tax, taxes, step) if part.tax else [0] * len(taxes)
-    return _summed(zip(rates, map(Taxed, nets, taxes), strict=True))
+    return _summed(zip(rates, map(Taxed, nets, taxes, strict=False), strict=True))
 
 
 def less(rates: ByRate, *others: ByRate) -> ByRate:
@@ -146,7 +146,7 @@ class _Sale:
     def _by_part(self) -> list[ByRate] | None:
         """Return each part's rates, or None if the quote does not determine them."""
         if self._line_rates is not None:
-            lines = list(map(self._at_rates, self._parts, self._line_rates))
+            lines = list(map(self._at_rates, self._parts, self._line_rates, strict=False))
             return [*lines, less(self.stated, *lines)]
         known = list(zip(self._parts, self._part_rates, strict=False))
         if known and all(positions or not part.tax for part, positions in known):

@@ -6,19 +6,20 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
+from django.db.models import Model
 from django.http import HttpRequest, HttpResponse
 from django.urls import URLPattern, path, reverse
 
 from orders.admin.formatting import detail_url
 from orders.admin.lists import ReadOnlyModelAdmin
 from orders.admin.staff import viewer_of
-from orders.ui.forms.actions import Action, Row, serve
+from orders.ui.forms.actions import Action, serve
 from orders.ui.forms.available_actions import ActionLink
 
 Actions = Mapping[str, type[Action[Any]]]
 
 
-class RowAction(Action[Row]):
+class RowAction[Row: Model](Action[Row]):
     """An action on a row that has a detail page in the back office."""
 
     calls_provider = False  # to show its form

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import date
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar
 from urllib.parse import urlencode
 
 from django import forms
@@ -30,7 +30,6 @@ from orders.core.messages.wording import status_label
 from orders.core.paging import page_of
 from orders.errors import Invalid
 
-Row = TypeVar("Row", bound=Model)
 PER_PAGE = 50
 CURSOR_SEPARATOR = "~"  # separates a cursor's values in the URL
 FIRST_DAY, LAST_DAY = date(1, 1, 3), date(9998, 12, 31)
@@ -99,7 +98,7 @@ def choice_field(
 
 
 @dataclass(frozen=True)
-class Column(Generic[Row]):
+class Column[Row: Model]:
     """A computed column of a list or detail page."""
 
     short_description: str  # Django's name for the heading

@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection
 from datetime import datetime
 from functools import cache
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from django.db.models import Case, F, Func, Q, TextField, When
 from django.db.models.functions import Coalesce
@@ -42,7 +42,6 @@ NUMBERED_BY_MERCHANT = Q(metadata__has_key="merchant_order_id") & ~Q(metadata__m
 # to its own street have a separate allowance, because one gift can go to thousands of addresses.
 MAX_NEIGHBOURS = 50
 _DETAILS = tuple(dict.fromkeys(name for rule in RULES for name in rule.details))
-Result = TypeVar("Result")
 
 
 class Earlier(NamedTuple):
@@ -151,7 +150,9 @@ class Matches:
         return [each for each in others if each.key != row.key and first < each.created_at < last]
 
 
-def find(nearest: Matches, pick: Callable[[Matches], dict[str, Result]]) -> dict[str, Result]:
+def find[Result](
+    nearest: Matches, pick: Callable[[Matches], dict[str, Result]]
+) -> dict[str, Result]:
     """Return `pick`'s result by order id. A read that was cut short proves no absence."""
     found = pick(nearest)
     rest = nearest.unfinished - found.keys()

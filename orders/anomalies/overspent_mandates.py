@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from datetime import date
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from django.db.models import BigIntegerField, F, OuterRef, Subquery
+from django.db.models import BigIntegerField, F, OuterRef, QuerySet, Subquery
 from django.db.models.functions import Coalesce, Greatest
 
 from idempotency.statements import fetch_all
@@ -65,7 +65,7 @@ def overspent_mandates(page: Page) -> list[Anomaly]:
     unchecked = Reservation.objects.filter(UNCHECKED)
     excesses = _excesses(page)
     latest = unchecked.filter(mandate=OuterRef("pk")).order_by("-created_at").values("created_at")
-    rows = Mandate.objects.filter(pk__in=list(excesses)).annotate(
+    rows: QuerySet[Any] = Mandate.objects.filter(pk__in=list(excesses)).annotate(
         exceeded_at=Coalesce(Subquery(latest[:1]), "created_at")
     )
     return [

@@ -72,7 +72,7 @@ def from_jwk(jwk: Mapping[str, Any]) -> PublicKey:
         if key_type == ("EC", "P-256") and jwk.get("alg") in (None, "ES256"):
             x, y = (int.from_bytes(_decode(jwk[name])) for name in "xy")
             return ec.EllipticCurvePublicNumbers(x, y, ec.SECP256R1()).public_key()
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         raise InvalidKey(DAMAGED) from None
     raise UnsupportedKey(
         f"{UNSUPPORTED} The JWK's kty, crv and optional alg must be OKP, Ed25519 and EdDSA, or EC,"
@@ -98,7 +98,7 @@ def thumbprint(key: PublicKey) -> str:
 def _only_jwk(text: str) -> dict[str, Any]:
     try:
         document = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise InvalidKey("The JWK is not valid JSON.") from None
     jwks = document.get("keys", [document])
     if not isinstance(jwks, list) or len(jwks) != 1 or not isinstance(jwks[0], dict):
@@ -119,7 +119,7 @@ def _from_pem(text: str) -> PublicKey:
         key = load_der_public_key(b64decode("".join(blocks[0].split()), validate=True))
     except UnsupportedAlgorithm:
         raise UnsupportedKey(UNSUPPORTED) from None
-    except (IndexError, ValueError):
+    except IndexError, ValueError:
         raise InvalidKey(DAMAGED) from None
     if isinstance(key, Ed25519PublicKey):
         return key

@@ -39,6 +39,6 @@ def unseal(sealed: str, checkout_id: str) -> dict[str, Any]:
     """Return the checkout's fields; none if the text is another's, or its key has been retired."""
     try:
         sealed_id, fields = orjson.loads(zlib.decompress(decrypt_bytes(sealed)))
-    except (SecretUnreadable, zlib.error):
+    except SecretUnreadable, zlib.error:
         return {}
     return dict(fields) if sealed_id == checkout_id else {}

@@ -120,9 +120,9 @@ def keep_mandate_on_error(claim: Claim, mandate_id: str) -> Iterator[None]:
     """Save the mandate that a rejected request named, so that a retry gets no other."""
     try:
         yield
-    except (NotFound, RequestInProgress):  # not a new attempt on this checkout
+    except NotFound, RequestInProgress:  # not a new attempt on this checkout
         raise
-    except (ServiceUnavailable, KeyReused):
+    except ServiceUnavailable, KeyReused:
         # A second database error must not hide the first, which says whether work began.
         with suppress(NotFound, OperationalError, InterfaceError):
             if mandate_id:

@@ -138,7 +138,7 @@ def allows_sending(operation: Operation, *, begun_at: Stopwatch) -> bool:
             return False
         was_compared_since = time.monotonic() - _Watch.compared_at < begun_at.ago().total_seconds()
         return not (was_compared_since and closed_merchants().filter(id=operation.merchant_id))
-    except (OperationalError, InterfaceError):
+    except OperationalError, InterfaceError:
         return False
 
 

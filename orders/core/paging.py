@@ -10,7 +10,7 @@ from base64 import urlsafe_b64decode, urlsafe_b64encode
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime, timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 import orjson
 from django.core.exceptions import ValidationError
@@ -19,10 +19,9 @@ from django.db.models import Model, Q, QuerySet
 from orders.errors import Invalid
 
 DEFAULT_LIMIT, MAX_LIMIT = 20, 100
-Row = TypeVar("Row", bound=Model)
 
 
-def page_of(
+def page_of[Row: Model](
     rows: QuerySet[Row], *, order: tuple[str, ...], size: int, after: Sequence[str] = ()
 ) -> tuple[list[Row], list[str]]:
     """Return one page and the position of its last row. The position is empty on the last page.
@@ -41,7 +40,9 @@ def position_of(row: Model, order: tuple[str, ...]) -> list[str]:
     return [value.isoformat() if isinstance(value, datetime) else str(value) for value in values]
 
 
-def rows_after(rows: QuerySet[Row], place: Sequence[str], order: tuple[str, ...]) -> QuerySet[Row]:
+def rows_after[Row: Model](
+    rows: QuerySet[Row], place: Sequence[str], order: tuple[str, ...]
+) -> QuerySet[Row]:
     """Return the rows after a position in this order. Raises `Invalid`."""
     names = [name.lstrip("-") for name in order]
     with translate_cursor_errors():
@@ -85,7 +86,7 @@ def translate_cursor_errors() -> Iterator[None]:
         ) from error
 
 
-def page(
+def page[Row: Model](
     rows: QuerySet[Row],
     *,
     document: Callable[[Row], dict[str, Any]],

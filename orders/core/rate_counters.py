@@ -10,7 +10,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from functools import lru_cache
 from threading import Lock
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import redis
 import structlog
@@ -26,7 +26,6 @@ from idempotency.refresh_lock import refreshing
 
 log = structlog.get_logger(__name__)
 
-Result = TypeVar("Result")
 
 RATE_LIMITED = Counter("sarvex_rate_limited_total", "Requests refused with 429.", ["limit"])
 
@@ -157,7 +156,7 @@ class RateCounter:
         return RateLimitItemPerSecond(limit.amount, limit.seconds, namespace=namespace)
 
 
-def _run(call: Callable[[FixedWindowRateLimiter], Result]) -> Result:
+def _run[Result](call: Callable[[FixedWindowRateLimiter], Result]) -> Result:
     result = redis_backoff.attempt(lambda: call(_shared(redis_client().connection_pool)))
     if result is not None:
         return result

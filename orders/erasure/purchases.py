@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from django.db.models import Model, QuerySet
 
 from idempotency.models import IdempotencyRecord
 from orders.models import CheckoutSession, Operation, Order
-
-Row = TypeVar("Row", bound=Model)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,11 +71,11 @@ def lock_purchases(merchant_id: str, checkout_ids: set[str]) -> Purchases:
     )
 
 
-def locked(rows: QuerySet[Row]) -> list[Row]:
+def locked[Row: Model](rows: QuerySet[Row]) -> list[Row]:
     return list(rows.select_for_update(of=("self",), no_key=True).order_by("pk"))
 
 
-def rewrite(rows: Iterable[Row], fields_for: Callable[[Row], dict[str, Any]]) -> int:
+def rewrite[Row: Model](rows: Iterable[Row], fields_for: Callable[[Row], dict[str, Any]]) -> int:
     """Give each row and its object the fields that differ; return how many rows changed."""
     count = 0
     for row in rows:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import unicodedata
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Any
 
-from django.db.models import Q, Value
+from django.db.models import Q, QuerySet, Value
 from django.db.models.functions import Lower
 from django.db.models.lookups import Exact
 
@@ -77,11 +78,10 @@ def without_email(selection: Selection) -> tuple[set[str], set[str]]:
     An order can be a namesake's, and its details are still needed, so the caller only reports it.
     """
     name = name_key("buyer", "shipping_address")
+    tables: list[QuerySet[Any]] = [CheckoutSession.objects.all(), Order.objects.all()]
     checkouts, orders = (
-        model.objects.filter(merchant=selection.merchant_id).annotate(
-            email=BuyerEmail("buyer"), name=name
-        )
-        for model in (CheckoutSession, Order)
+        rows.filter(merchant=selection.merchant_id).annotate(email=BuyerEmail("buyer"), name=name)
+        for rows in tables
     )
     emails = [email.lower() for email in selection.emails]
     own = (rows.filter(email__in=emails) for rows in (checkouts, orders))

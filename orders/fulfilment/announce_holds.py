@@ -42,7 +42,7 @@ def announce_holds(*, time_limit: timedelta) -> None:
 
 def _candidates() -> set[str]:
     rows = OPEN.filter(noted_holds__isnull=False).values_list("pk", "noted_holds")
-    recorded = {(order_id, code) for order_id, codes in rows for code in codes}
+    recorded = {(order_id, code) for order_id, codes in rows for code in codes or ()}
     pairs = known_repeats().values_list("subject", KT("evidence__order_ids__0"))
     expected = {(order_id, Code.LIKELY_DUPLICATE) for pair in pairs for order_id in pair}
     expected |= set(hold_sources(OPEN))

@@ -129,7 +129,7 @@ def response_date(headers: Mapping[str, str]) -> datetime | None:
     """Return a response's `Date`."""
     try:
         responded_at = parsedate_to_datetime(headers["Date"])
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return None
     return responded_at if responded_at.tzinfo else responded_at.replace(tzinfo=UTC)
 

@@ -22,7 +22,7 @@ def parse_credentials(raw: bytes) -> dict[str, object]:
     except json.JSONDecodeError as error:
         where = f"line {error.lineno}, column {error.colno}"
         raise UnreadableCredentials(f"the input is not valid JSON ({where}: {error.msg})") from None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         document = None
     if not isinstance(document, dict):
         raise UnreadableCredentials('the input must be one JSON object: {"field": "value"}')

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 import orjson
 from django.contrib.postgres.fields import ArrayField
@@ -23,7 +23,6 @@ from idempotency.rows import track_changes
 from idempotency.statements import fetch_all
 from orders.base.inline import PlannedOnce, sql_of
 
-Row = TypeVar("Row", bound=models.Model)
 Query = Callable[..., models.QuerySet[Any, Any]]
 
 
@@ -89,7 +88,7 @@ def _compile(query: Query, *constants: Hashable) -> str:
     return re.sub(r"':(\w+)'", r"%(\1)s", sql_of(query(*constants)))
 
 
-def next_object(
+def next_object[Row: models.Model](
     model: type[Row], values: Iterator[Any], *, defer: tuple[str, ...] = (), version: str = ""
 ) -> Row:
     """Build a model instance, consuming one value for each column that is not deferred.

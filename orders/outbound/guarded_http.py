@@ -77,7 +77,7 @@ def request(
             for address in others:
                 try:
                     return send(address=address)
-                except (NewConnectionError, ConnectTimeoutError):
+                except NewConnectionError, ConnectTimeoutError:
                     continue
             return send(address=last)
     except (AddressRejected, OSError, HTTPError) as failure:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from django.db.models import Model
 from django.urls import URLPattern, path, register_converter
 from django.urls.converters import StringConverter
 
@@ -34,7 +35,7 @@ from orders.pages.shop_details import shop_details
 from orders.pages.sign_in import SetUpSecondFactor, SignIn, SignOut, VerifyCode
 from orders.pages.store.urls import STORE
 from orders.ui.email import own_email
-from orders.ui.forms.actions import Action, ActionView, Row
+from orders.ui.forms.actions import Action, ActionView
 from orders.ui.forms.webhook_actions import Delete, RedeliverSince
 from orders.ui.spending.approvals import approval_page
 from orders.ui.urls import shared_paths
@@ -73,7 +74,7 @@ def _key(viewer: Viewer, prefix: str) -> ApiKey:
     return first_or_404(keys, "No such key.")
 
 
-def _action(
+def _action[Row: Model](
     route: str, action_class: type[Action[Row]], find: Callable[..., Row], name: str
 ) -> URLPattern:
     return path(route, for_viewers(ActionView(action_class, find)), name=name)

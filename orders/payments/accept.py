@@ -6,7 +6,6 @@ Each `MoneyRequest` supplies its own `read` and `decide` steps. The rest of the 
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import TypeVar
 
 from django.db import IntegrityError, InterfaceError, OperationalError, connection, transaction
 
@@ -46,14 +45,12 @@ from orders.payments.retries import keys
 from orders.payments.retries.duplicates import respond_to_duplicate, wait_for_original
 from orders.payments.submit import submit
 
-SnapshotT = TypeVar("SnapshotT")
-
 # A concurrent retry may claim a released key first, and this request then waits for that retry. The
 # rounds run out only if every such attempt ended as not sent.
 MAX_ROUNDS = 3
 
 
-def move_money(
+def move_money[SnapshotT](
     request: MoneyRequest[SnapshotT], claim: Claim, *, respond_async: bool = False, now: datetime
 ) -> ActionResponse:
     """Run a money request once: accept and submit it, or return an earlier attempt's result.
@@ -99,7 +96,7 @@ def move_money(
     )
 
 
-def accept(
+def accept[SnapshotT](
     request: MoneyRequest[SnapshotT],
     claim: Claim,
     *,
@@ -154,7 +151,7 @@ def accept(
             return Submission(
                 operation=operation, handler=handler, begun_at=begun_at, record=record
             )
-        except (NeedsLocks, ServiceError):
+        except NeedsLocks, ServiceError:
             # Without locks even an error may be stale, or the key may have been taken meanwhile.
             if read_unlocked is None:
                 raise
@@ -164,7 +161,7 @@ def accept(
             prerequisite.resolve()
         except IntegrityError as error:
             _raise_unless_lost_race(error)
-        except (OperationalError, InterfaceError):
+        except OperationalError, InterfaceError:
             connection.close()
             return _recover_intent(operation_id, planned=operation, begun_at=begun_at)
 

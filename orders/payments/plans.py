@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
 from idempotency.claims import ClaimedKey
 from idempotency.guarded import Guard
@@ -84,7 +84,7 @@ class Plan:
         return target
 
 
-class MoneyRequest(Protocol, Generic[SnapshotT]):
+class MoneyRequest[SnapshotT](Protocol):
     """A request that creates an operation, such as a charge or refund."""
 
     @property
@@ -109,7 +109,7 @@ class MoneyRequest(Protocol, Generic[SnapshotT]):
 
 
 @dataclass(frozen=True, kw_only=True)
-class UnlockedRead(Generic[SnapshotT]):
+class UnlockedRead[SnapshotT]:
     """A snapshot for an unused key, read without locks, and the guard that covers all of it."""
 
     context: AttemptContext

@@ -38,7 +38,7 @@ def _save(operation: Operation, prepared: str) -> bool:
     submitting = Operation.objects.filter(id=operation.id, status=Operation.Status.SUBMITTING)
     try:
         is_saved = bool(submitting.update(prepared=prepared))
-    except (OperationalError, InterfaceError):
+    except OperationalError, InterfaceError:
         return False
     finally:
         connection.close()

@@ -38,7 +38,7 @@ def after_ruling_out(outcome: Outcome, operation: Operation, handler: Handler) -
     )
     with suppress(OperationalError, InterfaceError, ProviderUnreadable):
         earlier = unanswered.first()
-        request = earlier and look_up_request_for(earlier)
+        request = look_up_request_for(earlier) if earlier else None
         connection.close()
         if request is None or handler.rule_out(request):
             return outcome

@@ -103,7 +103,7 @@ def submit(
     if known_outcome is None and (operation.retry_count or operation.reference):
         try:
             known_outcome = _earlier_outcome(operation, handler)
-        except (OperationalError, InterfaceError):
+        except OperationalError, InterfaceError:
             connection.close()
             return pending_response(
                 operation
@@ -180,7 +180,7 @@ def _resolve_replayed_error(operation: Operation, error: Outcome) -> Outcome:
     try:
         request = look_up.look_up_request_for(operation)
         has_waited = absences.has_waited_out_error(operation)
-    except (OperationalError, InterfaceError):
+    except OperationalError, InterfaceError:
         connection.close()
         return error
     connection.close()

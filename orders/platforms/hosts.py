@@ -100,6 +100,6 @@ def _problem(response: guarded_http.Response, keys: object) -> str:
     try:
         if orjson.loads(response.body)["keys"] == keys:
             return ""
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return "The response is not your UCP profile."
     return "It returned a profile with other keys. The proxy must keep the Host header."

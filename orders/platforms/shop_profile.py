@@ -41,7 +41,7 @@ def clean_link(value: str) -> str:
         parts = urlsplit(url)
         is_valid = url.isprintable() and "@" not in parts.netloc
         url = iri_to_uri(urlunsplit(parts._replace(netloc=punycode(parts.netloc))))
-    except (ValidationError, ValueError):
+    except ValidationError, ValueError:
         is_valid = False
     if not is_valid:
         raise ValueError(

@@ -65,7 +65,10 @@ def _charged_twice() -> list[Ids]:
     contradicted = Operation.objects.filter(
         ~Q(contradicted_by=Inline("")), contradiction_ended_at=None, checkout__isnull=False
     )
-    checkouts = (contradicted.values("checkout"), OrphanCharge.held().values("checkout_session_id"))
+    checkouts: list[Ids] = [
+        contradicted.values_list("checkout"),
+        OrphanCharge.held().values_list("checkout_session_id"),
+    ]
     return [Order.objects.filter(checkout__in=ids).values_list("pk") for ids in checkouts]
 
 

@@ -13,7 +13,7 @@ from datetime import datetime
 from functools import cache, reduce
 from itertools import compress, takewhile
 from operator import or_
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
 from django.db.models import (
@@ -67,7 +67,6 @@ from orders.purchases.purchase_conditions import (
     SHIPPING_FLAGS,
 )
 
-Row = TypeVar("Row", Order, CheckoutSession)
 Operations = Mapping[str, list[Operation]]
 
 # The flags whose messages need related rows.

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from django.conf import settings
 from django.db import transaction
@@ -18,8 +18,6 @@ from django.db.models import Q, QuerySet, Value
 from orders.handlers.registry import for_configured_handler, merchants_using
 from orders.models import BalanceReading, Merchant, ProviderComparison
 from orders.models.compiled import all_rows
-
-Cursor = TypeVar("Cursor", ProviderComparison, BalanceReading)
 
 # A provider may forget an idempotency key after a day. Period plus delay must stay below that, so
 # that a charge lost in a restore is found before a retry could repeat it.
@@ -51,13 +49,17 @@ def next_step(step: timedelta, *, took: timedelta) -> timedelta:
     return min(step * 2, MAX_STEP) if took < BATCH_DURATION / 4 else step
 
 
-def without_cursor(model: type[Cursor]) -> Iterator[tuple[Merchant, str]]:
+def without_cursor[Cursor: (ProviderComparison, BalanceReading)](
+    model: type[Cursor],
+) -> Iterator[tuple[Merchant, str]]:
     """Yield each merchant and handler that has no cursor of this kind yet."""
     for merchant_id, handler in all_rows(_missing, model, *settings.PAYMENT_HANDLERS.items()):
         yield Merchant.objects.get(id=merchant_id), handler
 
 
-def _missing(model: type[Cursor], *handlers: tuple[str, str]) -> QuerySet[Merchant, Any]:
+def _missing[Cursor: (ProviderComparison, BalanceReading)](
+    model: type[Cursor], *handlers: tuple[str, str]
+) -> QuerySet[Merchant, Any]:
     first, *others = (
         merchants_using(name)
         .exclude(id__in=model.objects.filter(handler=name).values("merchant"))
@@ -67,7 +69,7 @@ def _missing(model: type[Cursor], *handlers: tuple[str, str]) -> QuerySet[Mercha
     return first.union(*others)
 
 
-def lease_due(
+def lease_due[Cursor: (ProviderComparison, BalanceReading)](
     model: type[Cursor], *, lease: timedelta, now: datetime, time_limit: timedelta
 ) -> Iterator[tuple[Cursor, datetime]]:
     """Yield due cursors with the current time, oldest first, until none is due or time is up.

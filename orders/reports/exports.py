@@ -312,7 +312,9 @@ def csv_lines(rows: Iterable[list[str]], *, separator: str = ",") -> Iterator[by
         line.truncate()
 
 
-def iter_batches(rows: QuerySet[Row], order: tuple[str, ...]) -> Iterator[list[Row]]:
+def iter_batches[
+    Row: (Order, Operation, MutationAttempt, BalanceTransaction, CheckoutSession, JournalRow)
+](rows: QuerySet[Row], order: tuple[str, ...]) -> Iterator[list[Row]]:
     """Yield all rows in order, in batches of one query each.
 
     A slow download then holds no cursor or pooled connection, and a large export stays within the

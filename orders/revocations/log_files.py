@@ -94,7 +94,7 @@ def _read(file: BufferedReader, name: str, logs: Logs) -> None:
                     found.add(row)
                 else:
                     logs.rejected[text] = f"{name}:{number}"
-    except (OSError, EOFError, zlib.error, lzma.LZMAError):
+    except OSError, EOFError, zlib.error, lzma.LZMAError:
         logs.notes.append(f"Warning: {name} is damaged, and was read only up to line {number}")
     last = f", the last of {max(row.created_at for row in found):%F %T} UTC" if found else ""
     logs.notes.append(f"{name}: {len(found)} revocation entries{last}")

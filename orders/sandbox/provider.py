@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Protocol
 
 from aiohttp import web
 
@@ -36,10 +36,7 @@ class ProviderEvent(Protocol):
     body: bytes
 
 
-A = TypeVar("A", bound=ProviderAccount)
-
-
-class Provider(ABC, Generic[A]):
+class Provider[A: ProviderAccount](ABC):
     name: str
     behaviours: tuple[str, ...]
     methods: tuple[str, ...]
@@ -76,7 +73,7 @@ class Provider(ABC, Generic[A]):
     def resume(self) -> None:
         """Schedule the work that the journal left unfinished."""
 
-    def clock_moved(self) -> None:
+    def clock_moved(self) -> None:  # noqa: B027 (optional)
         """Expire objects that are past their deadline."""
 
     @abstractmethod

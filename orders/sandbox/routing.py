@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def match(table: Mapping[tuple[str, str], T], method: str, path: str) -> tuple[T, str] | None:
+def match[T](table: Mapping[tuple[str, str], T], method: str, path: str) -> tuple[T, str] | None:
     """Return the entry for a path without its first segment, and the id that `*` matched."""
     parts = path.strip("/").split("/")[1:]
     if (method, "/".join(parts)) in table:

@@ -43,7 +43,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, ClassVar, Literal, TypeVar
+from typing import Any, ClassVar, Literal
 
 from .messages import Rejected, Request, Response
 from .state import Account, Event
@@ -64,7 +64,6 @@ __all__ = [
 ]
 
 Kind = Literal["charge", "capture", "void", "refund", "payout", "read", "other"]
-F = TypeVar("F", bound=Callable[..., Any])
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +83,7 @@ class TokenRequest:
     method: str = "card"  # one of `Simulator.methods`
 
 
-def action(method: F) -> F:
+def action[F: Callable[..., Any]](method: F) -> F:
     """Serve a simulator's method on the control path."""
     method.is_action = True  # type: ignore[attr-defined]
     return method

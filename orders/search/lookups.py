@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from typing import TypeVar
 
 from django.conf import settings
 from django.db.models import Case, Model, Q, QuerySet, Value, When
@@ -49,8 +48,6 @@ from orders.models.buyers import BuyerEmail, RequestedBuyerEmail
 from orders.models.checkouts import MerchantOrderId
 from orders.models.orders import key_digest
 from orders.search.merchant_scope import Merchants, owned_by, probing
-
-Row = TypeVar("Row", bound=Model)
 
 MAX_MATCHES = 200
 # The foreign key from an operation, by id prefix.
@@ -134,7 +131,7 @@ def _with_sent_key(matches: IdMatches, text: str, merchants: Merchants) -> IdMat
     )
 
 
-def _merged(rows: list[Row], more: list[Row]) -> list[Row]:
+def _merged[Row: Model](rows: list[Row], more: list[Row]) -> list[Row]:
     return list(dict.fromkeys([*rows, *more]))
 
 
@@ -235,7 +232,8 @@ def _by_id_format(text: str, merchants: Merchants) -> IdMatches:
     matching = list(
         Operation.objects.filter(operations, owned_by(merchants)).order_by("-id")[:MAX_MATCHES]
     )
-    orders |= Q(id__in={row.order_id for row in [*matching, *movements]} - {None})
+    of_orders = {row.order_id for row in matching} | {row.order_id for row in movements}
+    orders |= Q(id__in=of_orders - {None})
     keys = {*named_keys, *(operation.idempotency_key for operation in matching)} - {""}
     ids = Order.objects.filter(orders, owned_by(merchants)).values_list("id", flat=True)
     return IdMatches(
@@ -285,7 +283,9 @@ def _lost_refunds(keys: list[str], merchants: Merchants) -> list[ExternalMovemen
     return list(matching.select_related("order").order_by("-id")[:MAX_MATCHES])
 
 
-def _key_digests(keys: list[str], lost: QuerySet[Row], merchants: Merchants) -> list[str]:
+def _key_digests[Row: Model](
+    keys: list[str], lost: QuerySet[Row], merchants: Merchants
+) -> list[str]:
     """Return each key's digest at each merchant with `lost` rows, which keep only the digest."""
     if merchants is None:
         merchants = list(lost.order_by().values_list("merchant", flat=True).distinct())

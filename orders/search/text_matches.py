@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import reduce
 from operator import or_
-from typing import Any, TypeVar
+from typing import Any
 from zoneinfo import ZoneInfo
 
 from django.db.models import BooleanField, F, Field, Func, Q, QuerySet
@@ -29,8 +29,6 @@ from orders.search.searchable_fields import total_term
 from orders.search.similar_names import similar_names
 from orders.search.unindexed import CHECKOUTS, ORDERS, Unindexed
 from orders.search_words import query
-
-Row = TypeVar("Row", Order, CheckoutSession)
 
 # With this many matches in a million rows, a scan from the newest row fills a page quickly.
 SCAN_THRESHOLD = 5_000
@@ -112,7 +110,7 @@ class Scope:
         return None if self.everywhere else self.merchants
 
 
-def matching(
+def matching[Row: (Order, CheckoutSession)](
     rows: QuerySet[Row], text: str, *, merchants: Sequence[str] | None, time_zone: str = "UTC"
 ) -> QuerySet[Row]:
     """Filter orders or checkouts by a search query. The caller sorts them.

@@ -81,8 +81,8 @@ def _checkout_terms(rows: QuerySet[CheckoutSession]) -> list[Terms]:
     latest = (
         charges.only("status", *_ATTEMPT_FIELDS).alias(rank=rank).filter(rank__lte=MAX_ATTEMPTS)
     )
-    attempts = defaultdict(list)
-    by_id = {checkout.id: checkout for checkout in checkouts}
+    attempts: defaultdict[str | None, list[Any]] = defaultdict(list)
+    by_id: dict[str | None, CheckoutSession] = {checkout.id: checkout for checkout in checkouts}
     for charge in latest:
         charge.checkout = by_id[charge.checkout_id]  # or `charge.buyer` would query it
         attempts[charge.checkout_id].append(charge)

@@ -109,7 +109,7 @@ class StoreSender:
         return self._database_thread.submit(_reconnecting, work).result()
 
 
-def _reconnecting(work: Callable[[], Result]) -> Result:
+def _reconnecting[Result](work: Callable[[], Result]) -> Result:
     try:
         return work()
     except Error:

@@ -314,7 +314,7 @@ class _Sync:
             except WriteUnconfirmed:
                 self._database(partial(writes.record_unconfirmed, self._lease))
                 raise
-            except (StoreUnavailable, WriteRejected):
+            except StoreUnavailable, WriteRejected:
                 self._database(partial(writes.clear_intent, self._lease))
                 raise
         self._lease.row.unconfirmed_write = ""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Any, TypeVar
+from typing import Any
 
 from django.http import HttpRequest, HttpResponseBase
 from django.template.response import SimpleTemplateResponse
@@ -12,7 +12,6 @@ from django.template.response import SimpleTemplateResponse
 from audit.snapshot import consistent_snapshot
 
 View = Callable[..., HttpResponseBase]
-AnyView = TypeVar("AnyView", bound=View)
 
 
 def from_one_snapshot(view: View) -> View:
@@ -32,7 +31,7 @@ def from_one_snapshot(view: View) -> View:
     return reading
 
 
-def writes_on_get(view: AnyView) -> AnyView:
+def writes_on_get[AnyView: View](view: AnyView) -> AnyView:
     """Exempt a view that must write, or call another service, before it responds to a GET."""
     view.writes_on_get = True  # type: ignore[attr-defined]
     return view

@@ -38,7 +38,7 @@ class Clock:
         def local(match: re.Match[str]) -> str:
             try:
                 return self.brief(datetime.fromisoformat(match[0]))
-            except (ValueError, OverflowError):  # a message can quote a client's text
+            except ValueError, OverflowError:  # a message can quote a client's text
                 return match[0]
 
         return SafeString(API_TIME.sub(local, escape(text)))

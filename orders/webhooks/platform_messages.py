@@ -42,7 +42,7 @@ def prepare(delivery: WebhookDelivery, *, now: datetime) -> dict[str, str] | Non
         if not _ensure_body(delivery, webhook_format):
             return None
         return webhook_format.headers(delivery, now=now)
-    except (NotSendable, DatabaseFailure):
+    except NotSendable, DatabaseFailure:
         raise
     except SecretUnreadable as error:
         raise NotSendable("The signing key cannot be decrypted. Contact the operator.") from error

@@ -77,6 +77,6 @@ def retry_after(headers: Mapping[str, str], *, now: datetime) -> timedelta:
 def _date(value: str) -> datetime | None:
     try:
         moment = parsedate_to_datetime(value)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return moment if moment.tzinfo else moment.replace(tzinfo=UTC)

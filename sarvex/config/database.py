@@ -64,7 +64,7 @@ def _parse(url: str) -> dict[str, Any]:
         if not re.fullmatch(r"[\d,]*", ports := str(conninfo.get("port", ""))):
             raise ValueError  # noqa: TRY301
         return env.db_url_config(f"{start}host{end}") | {"HOST": conninfo["host"], "PORT": ports}
-    except (ValueError, KeyError, ProgrammingError):
+    except ValueError, KeyError, ProgrammingError:
         # The unreadable part may belong to the password.
         raise _invalid(
             "cannot be read: in its password, write / as %2F, @ as %40 and : as %3A"

@@ -77,7 +77,7 @@ def _legacy_keys() -> tuple[str, list[str], list[str]]:
             [key.strip() for key in old.list("SECRET_KEY_FALLBACKS", default=[])],
             old.list("SARVEX_ENCRYPTION_KEYS", default=[]),
         )
-    except (UnicodeDecodeError, RecursionError):
+    except UnicodeDecodeError, RecursionError:
         return "", [], []  # earlier releases could not start with this file
 
 

@@ -58,7 +58,7 @@ def _options(url: str) -> dict[str, Any]:
     try:
         options: dict[str, Any] = parse_url(url)  # type: ignore[no-untyped-call]
         ConnectionPool(**options).make_connection()  # checks the options, and does not connect
-    except (TypeError, ValueError, RedisError):
+    except TypeError, ValueError, RedisError:
         # The unreadable part may belong to the password.
         raise _invalid(
             "cannot be read: percent-encode its password, and check its port and options"

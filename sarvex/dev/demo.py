@@ -191,7 +191,7 @@ def read(home: Path) -> Demo | None:
         woo, gallery = WooDemo(**fields.get("woo", {})), Gallery(**fields.get("gallery", {}))
         errand = ErrandShop(**fields.get("errand", {}))
         return Demo(**fields | {"woo": woo, "gallery": gallery, "errand": errand})
-    except (OSError, ValueError, TypeError, AttributeError):
+    except OSError, ValueError, TypeError, AttributeError:
         return None
 
 

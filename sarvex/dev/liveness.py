@@ -27,7 +27,7 @@ def runs_in(pid: int, folder: Path) -> bool:
             working_folder = Path(f"/proc/{pid}/cwd").readlink()
         else:
             working_folder = Path(psutil.Process(pid).cwd())
-    except (OSError, psutil.Error):
+    except OSError, psutil.Error:
         return False
     return working_folder == folder.resolve()
 

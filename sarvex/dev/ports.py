@@ -22,7 +22,7 @@ def is_ready(port: int, path: str) -> bool:
     try:
         connection.request("GET", path)
         return connection.getresponse().status == 200
-    except (OSError, http.client.HTTPException):
+    except OSError, http.client.HTTPException:
         return False
     finally:
         connection.close()
@@ -66,7 +66,7 @@ def port_for(home: Path, name: str) -> int:
     path = home / "ports.json"
     try:
         ports: dict[str, int] = json.loads(path.read_text("utf-8"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         ports = {}
     if name in ports and is_free(ports[name]):
         return ports[name]

@@ -42,5 +42,5 @@ def request(
             connection.request(method, path, content, headers)
             response = connection.getresponse()
             return Response(response.status, response.read())
-    except (OSError, HTTPException):
+    except OSError, HTTPException:
         return Response(0)

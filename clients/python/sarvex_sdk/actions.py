@@ -94,7 +94,7 @@ class Payment:
                 yield from self._current_order(order.order_id)
         except errors.AlreadyPaidError as error:
             return (yield from self._paid_order(error))
-        except (errors.UnfinishedError, errors.AuthenticationError, errors.ConflictError):
+        except errors.UnfinishedError, errors.AuthenticationError, errors.ConflictError:
             raise
         except errors.SarvexError as error:
             return (yield from self._after_rejection(error))

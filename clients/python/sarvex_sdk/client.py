@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mappin
 from copy import deepcopy
 from dataclasses import dataclass
 from inspect import Signature, signature
-from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack
+from typing import Any, Concatenate, Self, Unpack
 
 import httpx
 
@@ -17,13 +17,10 @@ from sarvex_sdk.objects import Checkout, Operation, Order, SarvexObject
 from sarvex_sdk.retries import Call, Flow
 from sarvex_sdk.transport import Job, Transport
 
-P = ParamSpec("P")
-T = TypeVar("T")
-S = TypeVar("S", bound="Service")
 PAGE_SIZE = 100
 
 
-def both(
+def both[S: "Service", **P, T](
     flow: Callable[Concatenate[S, Call, P], Flow[T]],
 ) -> tuple[Callable[Concatenate[S, P], T], Callable[Concatenate[S, P], Coroutine[Any, Any, T]]]:
     """Turn a flow into a blocking method and an async one."""
@@ -46,7 +43,7 @@ def both(
 
 
 @dataclass
-class Listing(Generic[T]):
+class Listing[T]:
     """A list for `for` or `async for`. It fetches pages as needed, up to `limit` rows in all."""
 
     transport: Transport

@@ -6,14 +6,12 @@ import asyncio
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import httpx
 
 from sarvex_sdk.errors import UnfinishedError
 from sarvex_sdk.retries import Call, Flow, Request
-
-T = TypeVar("T")
 
 
 @dataclass(kw_only=True)
@@ -49,7 +47,7 @@ class Transport:
 
 
 @dataclass(frozen=True)
-class Job(Generic[T]):
+class Job[T]:
     """A call that can run again from its start, because its idempotency keys stay the same."""
 
     transport: Transport

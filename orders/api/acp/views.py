@@ -135,7 +135,7 @@ def _run(action: Action, request: checkouts.Request) -> ActionResponse:
     try:
         action.shape.check(request.body, "$")
         return action.run(request)
-    except (InvalidField, ValidationError):
+    except InvalidField, ValidationError:
         # A used key with another body is a conflict, even if that body is invalid.
         if (key := request.used_key()) and not key.is_past_window:
             claim = request.call.claim(request.route, request.checkout_id)

@@ -40,7 +40,7 @@ def onboarding_page(request: HttpRequest, route: str, step: Step) -> HttpRespons
         if renewal.is_revoked():
             return _page("invalid", status=404)
         return step(request, renewal)
-    except (ProviderUnreadable, ServiceUnavailable, OperationalError, InterfaceError):
+    except ProviderUnreadable, ServiceUnavailable, OperationalError, InterfaceError:
         log.warning("onboarding_page_unavailable", exc_info=True)
         return _page("unavailable", status=503)
 

@@ -148,7 +148,7 @@ def _earlier_order(caller: Caller, checkout_id: str, order_id: str) -> dict[str,
         document = with_requests(document, requests) if requests else document
         result = _completed(caller, order.checkout, document)
         status, state = read_status(caller, order, facts_of_orders([order])[order.id])
-    except (NotFound, OperationalError, InterfaceError):  # a cached order can outlive a restore
+    except NotFound, OperationalError, InterfaceError:  # a cached order can outlive a restore
         return pending(checkout_id)
     has_changed = state.change or state.is_edited
     return result | status | {"next_step": order_step(state)} if has_changed else result
@@ -199,7 +199,7 @@ def _after_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> d
         return _superseded(caller, checkout_id) or _error(caller, checkout_id, problem)
     except NotFound:
         return error_document(problem)
-    except (ServiceError, OperationalError, InterfaceError):
+    except ServiceError, OperationalError, InterfaceError:
         return pending(checkout_id)
 
 

@@ -77,7 +77,7 @@ def buyer_advice(
             return None
         checkout = access.checkout(principal, checkout_id)
         require_own_cart(checkout, actor=principal.actor)
-    except (NotFound, CartNotOwned, OperationalError, InterfaceError):
+    except NotFound, CartNotOwned, OperationalError, InterfaceError:
         return None
     base_url = optional_public_url(request)
     is_needed = checkout.amount_total or cause == RepeatedPurchase.code

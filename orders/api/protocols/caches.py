@@ -6,12 +6,9 @@ from collections import OrderedDict
 from collections.abc import Callable, Hashable
 from threading import Lock
 from time import monotonic
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from idempotency.refresh_lock import refreshing
-
-K = TypeVar("K", bound=Hashable)
-V = TypeVar("V")
 
 # As for API keys: a change applies everywhere within five seconds.
 SECONDS = 3.0
@@ -19,7 +16,7 @@ SECONDS = 3.0
 _caches: list[ExpiringCache[Any, Any]] = []
 
 
-class ExpiringCache(Generic[K, V]):
+class ExpiringCache[K: Hashable, V]:
     """A thread-safe mapping whose entries expire. When it is full, the oldest entry is evicted."""
 
     def __init__(self, *, size: int = 10_000, seconds: float = SECONDS) -> None:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Model, QuerySet
 from rest_framework.response import Response
 
 from orders.api.rest.endpoints import Endpoint
-from orders.core.paging import Row, page
+from orders.core.paging import page
 
 
-def list_response(
+def list_response[Row: Model](
     view: Endpoint,
     rows: QuerySet[Row],
     document: Callable[[Row], dict[str, Any]],

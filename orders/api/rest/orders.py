@@ -32,7 +32,7 @@ def parse_timestamp(name: str, text: str) -> datetime:
         if parsed is not None and parsed.tzinfo is not None:
             # PostgreSQL rejects offsets beyond 16 hours, while RFC 3339 allows up to 24.
             return parsed.astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         pass
     message = "Must be an RFC 3339 timestamp with an offset, such as 2026-01-31T12:00:00Z."
     raise Invalid(f"{name}: {message}", errors={name: [message]})

@@ -87,7 +87,7 @@ def _braintree_nonce(token: str) -> str:
     """Return the nonce in Google Pay's token for Braintree, or any other token as it is."""
     try:
         return str(orjson.loads(token)["androidPayCards"][0]["nonce"])
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return token
 
 

@@ -87,7 +87,7 @@ def platform_profile(url: str, *, merchant_id: str, refresh: bool = False) -> di
     fallback = profile if expires_at and timezone.now() < expires_at + MAX_STALENESS else None
     try:
         return _document(_fetch_once(key, fallback=fallback, refresh=refresh))
-    except (ProfileError, ServiceUnavailable):
+    except ProfileError, ServiceUnavailable:
         if fallback is None:
             raise
         return _document(fallback)

@@ -71,7 +71,7 @@ def _webhook_url(profile: dict[str, Any], version: str) -> str:
     try:
         entries = profile.get("ucp", profile)["capabilities"][ORDER]
         url = next(row for row in entries if row["version"] == version)["config"]["webhook_url"]
-    except (KeyError, TypeError, StopIteration):
+    except KeyError, TypeError, StopIteration:
         return ""
     return url if isinstance(url, str) else ""
 

@@ -192,7 +192,7 @@ class Time(Text):
             parsed: datetime | None = parse_datetime(text.upper())
             if parsed and parsed.tzinfo:
                 return parsed.astimezone(UTC)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             pass
         raise serializers.ValidationError(
             "Must be an RFC 3339 time with an offset, such as 2027-01-31T23:59:59Z."

@@ -144,7 +144,7 @@ class WorkbookReader:
             return number_cell(value, style, is_formula=is_formula)
         try:
             return date_cell(from_excel(value, self._epoch))
-        except (OverflowError, ValueError):
+        except OverflowError, ValueError:
             return "#VALUE!"
 
     def _number_formats(self) -> Iterator[NumberFormat | None]:

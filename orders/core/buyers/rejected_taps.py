@@ -32,7 +32,7 @@ def _affect_account(taps: list[dict[str, Any]]) -> bool:
     return any(tap["is_rule"] for tap in taps) or len({tap["consent"] for tap in taps}) > 1
 
 
-def _rejected() -> QuerySet[Operation, dict[str, Any]]:
+def _rejected() -> QuerySet[Operation, Any]:
     """A rejection counts until the merchant saves the credentials again, or `RETRY_AFTER` ends."""
     taps = Operation.objects.filter(handler_request__has_keys=["saved_method", "browser"])
     recent = taps.filter(misconfigured=True, settled_at__gt=Now() - RETRY_AFTER)

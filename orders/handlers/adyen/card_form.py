@@ -88,5 +88,5 @@ class AdyenCardForm(CardForm):
         try:
             cards = (method for method in response["paymentMethods"] if method["type"] == "scheme")
             return list(dict.fromkeys(brand for card in cards for brand in card["brands"]))
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             return []

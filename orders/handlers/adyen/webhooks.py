@@ -86,7 +86,7 @@ def _parse(raw: bytes) -> tuple[bool, list[dict[str, Any]]]:
         body = orjson.loads(raw)
         is_live = {"true": True, "false": False}[body["live"]]
         items = [_item(entry["NotificationRequestItem"]) for entry in body["notificationItems"]]
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         items = []
     if not items:
         raise ForgedEvent("The body is not an Adyen webhook in JSON format.", reason="unreadable")

@@ -38,7 +38,7 @@ def read_event(raw: bytes, secrets: Mapping[str, str]) -> ProviderEventData:
     payload = _verified_payload(raw, secrets)
     try:
         root = ET.fromstring(base64.b64decode(payload).strip())  # noqa: S314 (verified above)
-    except (ValueError, LookupError, ET.ParseError):
+    except ValueError, LookupError, ET.ParseError:
         raise ForgedEvent("The payload is not base64-encoded XML.", reason="unreadable") from None
     kind, subject = _text(root, "kind"), root.find("subject/*")
     if not kind or subject is None:

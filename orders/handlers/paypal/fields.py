@@ -30,7 +30,7 @@ def timestamp(document: object, *path: str) -> datetime | None:
     try:
         value = datetime.fromisoformat(text(document, *path))
         return value.astimezone(UTC) if value.tzinfo else None
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
 
 

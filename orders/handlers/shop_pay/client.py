@@ -138,5 +138,5 @@ def throttle_delay(cost: Any) -> float:
         bucket = cost["throttleStatus"]
         missing = cost["requestedQueryCost"] - bucket["currentlyAvailable"]
         return min(max(float(missing / bucket["restoreRate"]), 0.0), MAX_THROTTLE_DELAY)
-    except (LookupError, TypeError, ZeroDivisionError):
+    except LookupError, TypeError, ZeroDivisionError:
         return 0.0

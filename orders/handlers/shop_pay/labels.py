@@ -30,7 +30,7 @@ def read_order(name: str, metafield: str = "") -> dict[str, str]:
         return {}
     try:
         saved = orjson.loads(metafield).items()
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         saved = ()
     metadata = {key: value for key, value in saved if isinstance(value, str)}
     metadata["sarvex_operation"] = match[1]

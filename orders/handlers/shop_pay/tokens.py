@@ -45,7 +45,7 @@ class Session:
             codes = (total["currencyCode"], self.payment_request["presentmentCurrency"])
             is_same_currency = codes == (currency.upper(), currency.upper())
             return is_same_currency and AMOUNTS.from_text(total["amount"], currency) == amount
-        except (LookupError, TypeError, ValueError):
+        except LookupError, TypeError, ValueError:
             return False
 
 
@@ -57,7 +57,7 @@ def parse(text: str) -> Session:
         payment_request = _input(document["paymentRequest"])
         is_valid = SESSION_TOKEN.fullmatch(token) and SOURCE_IDENTIFIER.fullmatch(source)
         is_confirmed = bool(payment_request.get("paymentMethod"))
-    except (LookupError, TypeError, ValueError, AttributeError, RecursionError):
+    except LookupError, TypeError, ValueError, AttributeError, RecursionError:
         is_valid = None
     if not is_valid:
         raise InvalidToken(

@@ -36,7 +36,7 @@ def token_id(token: str) -> str:
         return token
     try:
         value = json.loads(token).get("id")
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return ""
     return value if isinstance(value, str) and re.fullmatch(r"tok_\w+", value, re.ASCII) else ""
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from typing import Any
 
 from orders.base.storable import text
 from orders.currencies import MAX_AMOUNT
@@ -16,8 +16,6 @@ from orders.handlers.issuing import (
     UnreadableRequest,
 )
 from orders.handlers.stripe.documents import id_of, metadata_value, nested, optional_text
-
-Value = TypeVar("Value")
 
 STATUSES = ("pending", "closed", "reversed", "expired")
 MAX_ID_LENGTH, MAX_SELLER_LENGTH = 200, 200
@@ -104,7 +102,7 @@ def transaction_of(transaction: dict[str, Any]) -> ProviderTransaction | None:
     )
 
 
-def _required(document: Any, name: str, kind: type[Value]) -> Value:
+def _required[Value](document: Any, name: str, kind: type[Value]) -> Value:
     value = document.get(name) if isinstance(document, dict) else None
     if type(value) is not kind:
         raise ValueError(f"The field {name} is missing or malformed.")

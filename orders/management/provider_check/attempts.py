@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from time import monotonic, sleep
-from typing import Any, TypeVar
+from typing import Any
 
 from django.conf import settings
 from django.utils import timezone
@@ -25,8 +25,6 @@ from orders.handlers.look_up_request import CLOCK_SLACK, LookUpRequest, Span
 from orders.handlers.payment_forms import Browser
 from orders.handlers.registry import default_method_of
 from orders.management.provider_check.purchase import Purchase
-
-T = TypeVar("T")
 
 POLL_INTERVAL = 0.5  # seconds
 PROGRESS_DELAY, PROGRESS_INTERVAL = 2.0, 30.0  # seconds
@@ -157,7 +155,7 @@ class Attempt:
         )
 
 
-def poll(
+def poll[T](
     find: Callable[[], T | None],
     subject: str,
     *,

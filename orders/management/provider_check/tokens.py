@@ -39,7 +39,7 @@ def sandbox_account(merchant: Merchant, handler: str) -> ProviderControl | None:
             credentials = account.credentials()
             if any(credentials.get(field) == stored[field] for field in secrets[:1]):
                 return account
-    except (SandboxError, requests.RequestException):
+    except SandboxError, requests.RequestException:
         return None  # the URL belongs to something else, such as a proxy
     return None
 

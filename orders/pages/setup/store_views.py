@@ -85,7 +85,7 @@ def callback(request: HttpRequest) -> HttpResponse:
         body = json.loads(request.body)
         state, scope = str(body["user_id"]), body["key_permissions"]
         key = {name: body[name] for name in WooCommerce.secret_names}
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         return HttpResponse(status=400)
     if scope != SCOPE or any(error_in(name, value) for name, value in key.items()):
         return HttpResponse(status=400)

@@ -87,7 +87,7 @@ def unresolved() -> Iterator[tuple[Operation, str]]:
 def _staff_reason(operation: Operation) -> str:
     try:
         handler_class = import_string(settings.PAYMENT_HANDLERS[operation.handler])
-    except (KeyError, ImportError):
+    except KeyError, ImportError:
         return f"the {operation.handler} handler is not installed"
     if not implements(handler_class, "ask_time"):
         return f"the {operation.handler} handler does not report the provider's time"

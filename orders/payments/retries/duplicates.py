@@ -41,7 +41,7 @@ def wait_for_original(claim: Claim, first: Flight, *, now: datetime) -> ActionRe
         key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
         has_ended = key and key.fingerprint == claim.fingerprint and key.state != State.OPEN
         return _response_after_wait(claim, key, now=now) if key and has_ended else None
-    except (OperationalError, InterfaceError, Operation.DoesNotExist):
+    except OperationalError, InterfaceError, Operation.DoesNotExist:
         # A 202 is safe to repeat without the database. "Not sent" is not, because another request
         # may have retried since.
         return first.response if first.response.status == HTTPStatus.ACCEPTED else None

@@ -63,7 +63,7 @@ def handle(account: Account, request: Request) -> Response:
             nonce = nonces.create(account, str(body["behaviour"]))
         else:
             nonce = verify(account, body)
-    except (ApiError, KeyError):
+    except ApiError, KeyError:
         return Response.json(422, {"error": {"message": "The request is invalid."}}, CORS)
     return Response.json(201, {"nonce": nonce}, CORS)
 

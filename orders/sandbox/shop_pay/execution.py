@@ -60,7 +60,7 @@ class Operation:
             (root,) = operation.selection_set.selections
             named = {fragment.name.value: fragment for fragment in fragments}
             return cls(root, named, dict(body.get("variables") or {}))
-        except (LookupError, TypeError, ValueError, AttributeError):
+        except LookupError, TypeError, ValueError, AttributeError:
             return None
 
     @property

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from ..clock import Clock
 from ..encoding import encoded
@@ -55,10 +55,7 @@ class Identifiable(Protocol):
     created: int
 
 
-T = TypeVar("T", bound=Identifiable)
-
-
-class Table(Generic[T]):
+class Table[T: Identifiable]:
     """Records in creation order, indexed by id and time."""
 
     def __init__(self) -> None:

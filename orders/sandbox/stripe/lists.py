@@ -7,19 +7,18 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
 from .accounts import Identifiable, Table
 from .errors import invalid, no_such
 from .forms import Form, integer, nested, only, string
 from .rendering import Document, render
 
-T = TypeVar("T", bound=Identifiable)
 COMMON = frozenset({"limit", "starting_after", "created"})
 _MAX_TIMESTAMP = 1 << 60
 
 
-def page(
+def page[T: Identifiable](
     table: Table[T],
     form: Form,
     *,

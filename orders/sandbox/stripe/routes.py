@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TypeVar
 
 from ..routing import match
 from . import (
@@ -23,8 +22,6 @@ from .errors import ApiError
 from .issuing import routes as issuing
 from .readings import retriever
 from .records import Charge, Customer, Dispute, FraudWarning, Review
-
-T = TypeVar("T")
 
 API: dict[tuple[str, str], Endpoint] = {
     ("GET", "account"): Endpoint(readings.retrieve_account, "account"),
@@ -78,7 +75,7 @@ API: dict[tuple[str, str], Endpoint] = {
 }
 
 
-def find(table: Mapping[tuple[str, str], T], method: str, path: str) -> tuple[T, str]:
+def find[T](table: Mapping[tuple[str, str], T], method: str, path: str) -> tuple[T, str]:
     """Return the matching route, and the id that its `*` matched.
 
     Raises: ApiError 404 for an unknown route.

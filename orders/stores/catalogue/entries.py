@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import datetime
 from decimal import Decimal
-from typing import Any, TypeVar
+from typing import Any
 
 from django.db import IntegrityError, transaction
 
@@ -22,7 +22,6 @@ from orders.stores.catalogue.price_changes import InvalidPrice, resolve_prices
 from orders.stores.catalogue.rate_defaults import rate_defaults
 
 Entry = Product | ShippingOption | TaxRate | DiscountCode
-E = TypeVar("E", bound=Entry)
 
 _ONE_DISCOUNT = "Set either a percentage or an amount, but not both."
 # Constraint name → the field to report, and the message.
@@ -38,7 +37,7 @@ _VIOLATIONS = {
 }
 
 
-def create_entry(
+def create_entry[E: Entry](
     kind: type[E],
     *,
     merchant: Merchant,
@@ -66,7 +65,7 @@ def create_entry(
     return created
 
 
-def update_entry(
+def update_entry[E: Entry](
     entry: E,
     *,
     changes: Mapping[str, Any],
@@ -129,7 +128,7 @@ def entry_type(kind: type[Entry]) -> str:
     return str(kind._meta.verbose_name).replace(" ", "_")
 
 
-def _locked(entry: E) -> E:
+def _locked[E: Entry](entry: E) -> E:
     rows: Any = type(entry)._default_manager.select_for_update(no_key=True)
     current: E | None = rows.filter(pk=entry.pk).first()
     if current is None:

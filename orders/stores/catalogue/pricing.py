@@ -77,11 +77,13 @@ def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
     payable, discounts = listed, []
     for code in codes:
         before, payable = payable, _discounted(payable, code, step)
-        amount = sum(map(Tax.net, taxes, before)) - sum(map(Tax.net, taxes, payable))
+        amount = sum(map(Tax.net, taxes, before, strict=False)) - sum(
+            map(Tax.net, taxes, payable, strict=False)
+        )
         discounts.append(
             AppliedDiscount(code=code.code, amount=amount, id=code.id, uses_left=code.max_uses)
         )
-    lines = tuple(map(_line, cart.items, products, units, taxes, payable))
+    lines = tuple(map(_line, cart.items, products, units, taxes, payable, strict=False))
 
     offered = _shipping_rates(region.options, subtotal=sum(payable))
     chosen = _chosen_rate(offered, cart.shipping_option)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 from decimal import Decimal
-from typing import Any, TypeVar
+from typing import Any
 
 import orjson
 from django.db import models
@@ -20,8 +20,6 @@ from orders.stores.catalogue.regions import rate_countries
 from orders.stores.catalogue.sales import SALE_TIMES
 from orders.stores.catalogue.unrated import IS_UNRATED
 from orders.stores.quotes import Cart, Quote
-
-Entry = TypeVar("Entry", bound=models.Model)
 
 # A column of any query on `orders_merchant AS m` whose first parameters are `parameters_for`.
 # Lists are JSON and each lookup has an OFFSET, so that one prepared plan serves every cart.
@@ -122,7 +120,7 @@ def load_snapshot(column: str, *, currency: str) -> Snapshot:
     return Snapshot(prices=prices, held=held, read_at=datetime.fromisoformat(read_at))
 
 
-def _entry(model: type[Entry], fields: dict[str, Any]) -> Entry:
+def _entry[Entry: models.Model](model: type[Entry], fields: dict[str, Any]) -> Entry:
     """Return an instance that is only for reading. `Model.__init__` costs more than pricing it."""
     entry = object.__new__(model)
     vars(entry).update(fields)

@@ -109,7 +109,7 @@ def find_json(content: bytes) -> Any:
             break
         try:
             value, end = json.JSONDecoder().raw_decode(text, start)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             if DOCUMENT_START.match(text, start):
                 break  # A part of a truncated document must not be parsed as complete.
             continue

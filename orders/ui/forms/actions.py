@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Any, ClassVar, Generic, TypeVar
+from typing import Any, ClassVar
 
 from django.conf import settings
 from django.contrib import messages
@@ -41,8 +41,6 @@ EXPIRED = (
     " fill it in again."
 )
 
-Row = TypeVar("Row", bound=Model)
-
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Button:
@@ -63,7 +61,7 @@ class Button:
         return label in ("", self.label)
 
 
-class Action(Generic[Row]):
+class Action[Row: Model]:
     """An action that a user can perform on a row.
 
     `route` identifies it in fingerprints and the request log. Subclasses implement the action in
@@ -173,7 +171,7 @@ class Action(Generic[Row]):
 
 
 @dataclass(frozen=True)
-class ActionView(Generic[Row]):
+class ActionView[Row: Model]:
     """An action's view in both UIs. `find` loads the row from the URL parameters."""
 
     action: type[Action[Row]]

@@ -101,7 +101,7 @@ class EraseCustomer(Action[CheckoutSession]):
             return Preview(self._erase(force=True))
         except ErasureRejected as error:
             return Preview(violations=[obstacle.message for obstacle in error.obstacles])
-        except (OperationalError, _TooSlow):
+        except OperationalError, _TooSlow:
             return Preview(violations=[f"The preview did not finish in time. {USE_COMMAND}"])
 
     def counts(self) -> list[tuple[str, int]]:

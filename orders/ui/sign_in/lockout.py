@@ -8,7 +8,7 @@ from axes.handlers.database import AxesDatabaseHandler
 from django.http import HttpRequest, QueryDict
 
 
-class CountingHandler(AxesDatabaseHandler):  # type: ignore[misc]
+class CountingHandler(AxesDatabaseHandler):
     """The django-axes database handler, without form data or user agents.
 
     It keeps one row per username and IP address. The user agent is part of a row's key, so an

@@ -11,7 +11,7 @@ from django.db.models import Model
 from idempotency.responses import ActionResponse, Claim
 from orders.errors import NotFound
 from orders.models import Merchant
-from orders.ui.forms.actions import Action, Row
+from orders.ui.forms.actions import Action
 from orders.ui.forms.available_actions import ActionLink
 from orders.ui.spending.links import PAGES, url_of
 from orders.ui.viewer import Viewer
@@ -20,7 +20,7 @@ from orders.ui.viewer import Viewer
 INCREASE_PERMISSION = "orders.add_mandate"
 
 
-class SpendingAction(Action[Row]):
+class SpendingAction[Row: Model](Action[Row]):
     """An action on a mandate, card, beneficiary or approval. `name` is its URL name."""
 
     name: ClassVar[str]

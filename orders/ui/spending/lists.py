@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from django.core.exceptions import BadRequest
 from django.db.models import Model, QuerySet
@@ -18,7 +18,6 @@ from orders.ui.spending.actions import INCREASE_PERMISSION
 from orders.ui.tabs import empty_tabs
 from orders.ui.viewer import Viewer
 
-Row = TypeVar("Row", bound=Model)
 PAGE_SIZE = 25
 TABS = {
     "mandates": "Mandates",
@@ -38,7 +37,7 @@ CREATABLE = {"cards", "beneficiaries"}
 
 
 @dataclass(frozen=True)
-class Page(Generic[Row]):
+class Page[Row: Model]:
     """One page of a list, with the URLs of its first and next pages where they exist."""
 
     rows: list[Row]
@@ -46,18 +45,18 @@ class Page(Generic[Row]):
     older: str
 
 
-def visible(viewer: Viewer, rows: QuerySet[Row]) -> QuerySet[Row]:
+def visible[Row: Model](viewer: Viewer, rows: QuerySet[Row]) -> QuerySet[Row]:
     """Return the rows of the viewer's merchant, or all rows for staff."""
     return rows if viewer.merchant is None else rows.filter(merchant=viewer.merchant)
 
 
-def find(viewer: Viewer, rows: QuerySet[Row], object_id: str) -> Row:
+def find[Row: Model](viewer: Viewer, rows: QuerySet[Row], object_id: str) -> Row:
     """Return one visible row. Raises `NotFound`."""
     rows = visible(viewer, rows).select_related("merchant").filter(pk=object_id)
     return first_or_404(rows, f"No such {rows.model._meta.verbose_name}.")
 
 
-def paginate(
+def paginate[Row: Model](
     request: HttpRequest, rows: QuerySet[Row], *, order: str = "-id", parameter: str = "older"
 ) -> Page[Row]:
     """Return the page after the query's cursor. Raises `BadRequest` for an invalid cursor."""
@@ -74,7 +73,7 @@ def paginate(
     )
 
 
-def list_page(request: HttpRequest, viewer: Viewer, rows: QuerySet[Row]) -> Page[Row]:
+def list_page[Row: Model](request: HttpRequest, viewer: Viewer, rows: QuerySet[Row]) -> Page[Row]:
     """Return a page of the visible rows, filtered by the optional `merchant` parameter."""
     rows = visible(viewer, rows)
     if merchant_id := request.GET.get("merchant", ""):

@@ -6,7 +6,6 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
-from typing import TypeVar
 
 from celery import Celery
 from kombu import pools
@@ -29,9 +28,6 @@ SELECT count(*),
        percentile_cont(0.99) WITHIN GROUP (ORDER BY delivered_at - created_at)
 FROM idempotency_outboxevent WHERE topic = 'sync.order.created' AND id > %s
 """
-
-
-Written = TypeVar("Written")
 
 
 @dataclass(frozen=True)
@@ -104,7 +100,7 @@ def _drain(stack: Stack, goods: Workloads) -> Drain:
     return drain
 
 
-def _measure_lag(goods: Workloads, write: Callable[[], Written]) -> tuple[Written, Lag]:
+def _measure_lag[Written](goods: Workloads, write: Callable[[], Written]) -> tuple[Written, Lag]:
     """Call `write`, and return its result with the delivery lag of its events."""
     goods.vacuum()
     newest = goods.database.execute("SELECT max(id) FROM idempotency_outboxevent").fetchone()

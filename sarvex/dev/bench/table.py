@@ -218,5 +218,5 @@ def _targets(figures: Figures) -> list[str]:
         return []
     rows.insert(0, ("speed target", "measured", "target", "result"))
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    table = ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    table = ["  ".join(map(str.ljust, row, widths, strict=False)).rstrip() for row in rows]
     return [*targets.notes(figures), "", *table]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import TypeVar
 
 from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.stack import Server, Stack
@@ -25,10 +24,7 @@ class Cost:
         return 1000 * self.cpu / (self.result.answers or 1)
 
 
-Row = TypeVar("Row", bound=Cost)
-
-
-def run_round(
+def run_round[Row: Cost](
     stack: Stack, web: Server, rows: Sequence[Row], send: Callable[[Row], Result]
 ) -> None:
     """Call `send` for each row `SLICES` times, and add up its results and CPU."""

@@ -267,7 +267,7 @@ def _database_url(text: str) -> str:
         is_valid = re.fullmatch(r"postgres(ql)?://[^/?#\s]*/[^/?#@\s]+(\?[^#\n]*)?", text)
         if is_valid and "host" in _parameters(text) and _role_url(text, "role"):
             return text
-    except (ImproperlyConfigured, ValueError):
+    except ImproperlyConfigured, ValueError:
         pass
     raise ArgumentTypeError(
         "must be postgresql://ADMIN:PASSWORD@HOST:PORT/DATABASE. In the password, write / as %2F,"

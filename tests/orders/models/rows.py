@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import secrets
 from datetime import timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from django.utils import timezone
 
@@ -212,7 +212,6 @@ def a_provider_comparison(**fields: Any) -> ProviderComparison:
 
 
 Row = Order | Operation | CheckoutSession
-AnyRow = TypeVar("AnyRow", bound=Row)
 
 
 def move(row: Row, status: str) -> None:
@@ -235,7 +234,7 @@ def move(row: Row, status: str) -> None:
     assert sql(statement, status, row.pk) == 1
 
 
-def advance_to(row: AnyRow, status: str) -> AnyRow:
+def advance_to[AnyRow: Row](row: AnyRow, status: str) -> AnyRow:
     """Move a new row to a status through allowed transitions, and reload it."""
     for step in STATUS_PATHS[type(row)][status]:
         move(row, step)

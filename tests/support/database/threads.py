@@ -42,7 +42,7 @@ class Threads(ThreadPoolExecutor):
         return super().submit(call)
 
 
-def at_once(*calls: Callable[[], Result]) -> list[Result]:
+def at_once[Result](*calls: Callable[[], Result]) -> list[Result]:
     """Make all calls at the same moment, each from its own thread, and return their results.
 
     If a call raises an error, so does this.

@@ -44,7 +44,7 @@ def read_ticket(checkout_id: str, secret: str, *, now: datetime) -> Ticket | Non
     """Return None if the ticket is forged or has expired."""
     try:
         tag, seconds, _ = _signer(checkout_id).unsign(bytes.fromhex(secret).decode()).split(":")
-    except (ValueError, signing.BadSignature):
+    except ValueError, signing.BadSignature:
         return None
     issued_at = datetime.fromtimestamp(int(seconds), UTC)
     is_current = now < issued_at + LIFETIME

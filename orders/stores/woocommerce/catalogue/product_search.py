@@ -187,7 +187,7 @@ class Search:
         self, sources: Sequence[Source], offsets: Sequence[int]
     ) -> tuple[list[Record], list[int] | None]:
         """Merge the sources by id, up to where all were read, so no product is in two batches."""
-        pages = list(map(self._page, sources, offsets))
+        pages = list(map(self._page, sources, offsets, strict=False))
         end = min((page[-1]["id"] for page in pages if len(page) == PAGE_SIZE), default=math.inf)
         taken = [[record for record in page if record["id"] <= end] for page in pages]
         records = {record["id"]: record for page in taken for record in page}

@@ -65,7 +65,7 @@ class Rounding:
     def fit(self, targets: Sequence[Target], *, total: Decimal, tax: Decimal) -> list[Decimal]:
         """Return each line's net amount. If more than rounding differs, it is the quoted one."""
         amounts = [self._fit_line(target) for target in targets]
-        shares = list(map(self._share, targets, amounts))
+        shares = list(map(self._share, targets, amounts, strict=False))
         gross, taxes = _sums(shares)
         if max(abs(gross - total), abs(taxes - tax)) > self.unit * (len(targets) + 2):
             return [target.amount for target in targets]

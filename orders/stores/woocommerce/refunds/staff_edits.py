@@ -226,17 +226,18 @@ def _deducted_amounts(
     charged = [line.amount + line.tax for line in own if line.kind == ITEMS]
     charged.append(sum(max(line.amount + line.tax, 0) for line in others))
     edited = _balances(order, record, (), indexes)
-    amounts = {TOTAL: list(map(sub, charged, edited))}
+    amounts = {TOTAL: list(map(sub, charged, edited, strict=False))}
     if order.quote is None:  # the merchant's prices are net, and the shop may have taxed them
         untaxed = {kind: [line | {"taxes": []} for line in record[kind]] for kind in KINDS}
         net = [
-            max(amount, 0) for amount in map(sub, charged, _balances(order, untaxed, (), indexes))
+            max(amount, 0)
+            for amount in map(sub, charged, _balances(order, untaxed, (), indexes), strict=False)
         ]
         lowered = max(order.total - minor(record["total"], order.currency), 0)
         amounts[TOTAL] = spread(lowered, net) if any(net) else net
     for refund in refunds:
         amounts[str(refund["id"])] = list(
-            map(sub, edited, _balances(order, record, [refund], indexes))
+            map(sub, edited, _balances(order, record, [refund], indexes), strict=False)
         )
     return amounts
 
