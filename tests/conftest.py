@@ -16,7 +16,6 @@ import hypothesis
 import pytest
 import uuid6
 from django.conf import settings
-from django.contrib.auth.hashers import PBKDF2PasswordHasher
 from django.db import connection
 from django.test.client import ClientHandler
 from hypothesis.internal.conjecture import providers
@@ -30,6 +29,7 @@ from orders.clock import Stopwatch
 from orders.handlers.stripe.client import clock_at
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
+from orders.ui.sign_in.hashing import QueuedPasswordHasher
 from sarvex.database.pool import Pool
 from tests.support.database.cleaning import Snapshot
 from tests.support.database.databases import own_database
@@ -89,7 +89,7 @@ def alone(database: str) -> Iterator[None]:
 def cheap_passwords() -> Iterator[None]:
     """Derive passwords in one round: a million, as in production, take half a second each."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(PBKDF2PasswordHasher, "iterations", 1)
+        patch.setattr(QueuedPasswordHasher, "iterations", 1)
         yield
 
 

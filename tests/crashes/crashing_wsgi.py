@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from importlib import import_module
 
-from django.contrib.auth.hashers import PBKDF2PasswordHasher
 from django.urls import reverse
 
+from orders.ui.sign_in.hashing import QueuedPasswordHasher
 from sarvex.wsgi import application
 from tests.crashes import points
 
@@ -14,6 +14,6 @@ from tests.crashes import points
 reverse("openapi")
 import_module("sarvex.health")._migrated = True
 points.install()
-PBKDF2PasswordHasher.iterations = 1  # as in the `cheap_passwords` fixture
+QueuedPasswordHasher.iterations = 1  # as in the `cheap_passwords` fixture
 
 __all__ = ["application"]

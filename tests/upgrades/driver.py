@@ -23,7 +23,7 @@ import time_machine
 import uuid6
 from django.conf import settings
 from django.contrib.auth import get_user_model
-from django.contrib.auth.hashers import PBKDF2PasswordHasher
+from django.contrib.auth.hashers import get_hasher
 from django.core.management import CommandError, call_command
 from django.db import connection
 from django.db.models.signals import class_prepared
@@ -170,7 +170,7 @@ def serve(pipe):
     gc.set_threshold(100_000)  # imports and migrations allocate many long-lived objects
     django.setup()
     class_prepared.connect(_disconnect_historical_fields)
-    PBKDF2PasswordHasher.iterations = 1
+    type(get_hasher()).iterations = 1
     while True:
         name, arguments, options = pipe.recv()
         try:

@@ -16,6 +16,9 @@ PRIORITY = 10
 class QueuedPasswordHasher(PBKDF2PasswordHasher):
     """Django's PBKDF2 hasher, run in one low-priority thread per process."""
 
+    # Django's default rises with each release. Rewriting a user's hash ends their sessions.
+    iterations = 1_000_000
+
     def encode(self, password: str, salt: str, iterations: int | None = None) -> str:
         """Queue the password on the hashing thread, and wait for the result."""
         return _thread.submit(super().encode, password, salt, iterations).result()

@@ -6,12 +6,11 @@
 from datetime import timedelta
 from importlib import import_module
 
-from django.contrib.auth.hashers import PBKDF2PasswordHasher
-
+from orders.ui.sign_in.hashing import QueuedPasswordHasher
 from sarvex.wsgi import application
 
 # This module can be imported only after Django's setup.
 import_module("orders.cards.authorize").LOCK_TIMEOUT = timedelta(seconds=30)
-PBKDF2PasswordHasher.iterations = 1  # as in the `cheap_passwords` fixture
+QueuedPasswordHasher.iterations = 1  # as in the `cheap_passwords` fixture
 
 __all__ = ["application"]
