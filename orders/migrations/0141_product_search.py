@@ -5,17 +5,23 @@ products. `orders.stores.catalogue.search` describes the terms. Nothing here dep
 database's locale.
 """
 
+import re
 import unicodedata
 
 import django.contrib.postgres.indexes
 from django.db import migrations
 
+# Without those that Unicode 16 and 17 added, so that every Python creates the same function.
+LATER = re.compile(
+    r"[\u1c89\ua7cb-\ua7ce\ua7d2\ua7d4\ua7da\ua7dc\U00010d50-\U00010d65\U00016ea0-\U00016eb8]"
+)
 CAPITALS = "".join(
     letter
     for letter in map(chr, range(128, 0x20000))
     if letter.casefold() != letter
     and len(letter.casefold()) == 1
     and unicodedata.is_normalized("NFKD", letter)
+    and not LATER.match(letter)
 )
 CJK = (
     r"\u3005\u3041-\u30fa\u30fc-\u30ff\u3400-\u9fff\uac00-\ud7a3\uf900-\ufaff\U00020000-\U0003ffff"

@@ -6,12 +6,15 @@ document.querySelectorAll("[data-copy]").forEach((element) => {
   const button = document.createElement("button");
   button.type = "button";
   button.className = "copy-button no-print";
-  button.textContent = "Copy";
-  button.setAttribute("aria-label", `Copy the ${element.dataset.copy}`);
+  const label = (text) => {
+    button.textContent = text;
+    button.setAttribute("aria-label", `${text} the ${element.dataset.copy}`);
+  };
+  label("Copy");
   button.addEventListener("click", async () => {
     await navigator.clipboard.writeText(element.textContent);
-    button.textContent = "Copied";
-    setTimeout(() => (button.textContent = "Copy"), 2000);
+    label("Copied");
+    setTimeout(() => label("Copy"), 2000);
   });
   if (navigator.clipboard) element.after(button);
 });

@@ -23,6 +23,13 @@ pytestmark = pytest.mark.timeout(600)
 REMOVED_FLAGS = {
     ("set_merchant", "--shipping-holds", value) for value in ("takes a value", "payment", "all")
 }
+REMOVED_SETTINGS = {
+    "CONTENT_SECURITY_POLICY", "EMAIL_BACKEND", "EMAIL_HOST", "EMAIL_HOST_PASSWORD",
+    "EMAIL_HOST_USER", "EMAIL_PORT", "EMAIL_SSL_CERTFILE", "EMAIL_SSL_KEYFILE", "EMAIL_TIMEOUT",
+    "EMAIL_USE_SSL", "EMAIL_USE_TLS", "FORMS_URLFIELD_ASSUME_HTTPS",
+}  # fmt: skip
+# argparse before Python 3.12 called these required, although they could be empty.
+NEVER_REQUIRED = {("check", "requires", ("args",)), ("redeliver", "requires", ("event_ids",))}
 PRIVATE_SETTINGS = {"_PERIODIC_TASKS"}
 # The routes below /orders and /admin that the last release's user docs show.
 DOCUMENTED_PAGES = re.compile(
@@ -50,7 +57,8 @@ def repeated():
 )
 def test_nothing_was_removed(old, interface, kind):
     assert old.interface[kind]
-    assert old.interface[kind] - interface[kind] - REMOVED_FLAGS - PRIVATE_SETTINGS == set()
+    allowed = REMOVED_FLAGS | REMOVED_SETTINGS | NEVER_REQUIRED | PRIVATE_SETTINGS
+    assert old.interface[kind] - interface[kind] - allowed == set()
 
 
 @pytest.fixture(scope="session")

@@ -71,8 +71,8 @@ class TestQueryPlan:
             with connection.cursor() as cursor:
                 cursor.execute("EXPLAIN " + listing[0])
                 plan = "\n".join(line for (line,) in cursor.fetchall())
-            # The audit log's subplans (u0) select the latest entry of each attempt.
-            lines = [line for line in plan.splitlines() if " u0" not in line]
+            # The audit log's subplans (U0) select the latest entry of each attempt.
+            lines = [line for line in plan.splitlines() if ' "U0' not in line]
             assert any("Index" in line for line in lines), plan
             assert not any("Seq Scan" in line for line in lines), plan
             if "_id=" not in path and "_key=" not in path:
