@@ -16,6 +16,7 @@ from orders.handlers.connections import deadline_pools, response_deadline
 from orders.handlers.exchanges import begin_exchange
 from orders.handlers.transport import CONNECT_TIMEOUT, clock_at, is_not_connected, response_date
 
+API_VERSION = "2026-10-28.endive"  # of the schemas that `make conformance` checks, not the SDK's
 TIME_TIMEOUT = timedelta(seconds=2)  # short, because the `ask_time` request is trivial
 
 
@@ -76,6 +77,7 @@ def cached_client(secret_key: str, url: str, timeout: timedelta) -> stripe.Strip
         secret_key,
         http_client=_HttpClient(url, timeout),
         max_network_retries=0,
+        stripe_version=API_VERSION,
         base_addresses=base_urls,  # type: ignore[arg-type]
     )
 

@@ -95,6 +95,6 @@ class StripeIssuer(CardIssuer):
     @staticmethod
     def response_to(*, approved: bool) -> tuple[bytes, dict[str, str]]:
         """Return the decision with the `Stripe-Version` header, which Stripe requires."""
-        version = lazy.issuing_spending.API_VERSION
+        version = lazy.client.API_VERSION
         headers = {"Content-Type": "application/json", "Stripe-Version": version}
         return orjson.dumps({"approved": approved}), headers

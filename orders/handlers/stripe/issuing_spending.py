@@ -13,8 +13,6 @@ from orders.handlers.stripe.documents import id_of
 from orders.handlers.stripe.issuing_documents import authorization_of, transaction_of
 from orders.handlers.stripe.lists import Listing, wrap_read_errors
 
-API_VERSION: str = stripe.api_version
-
 
 def authorization(client: stripe.StripeClient, reference: str) -> ProviderAuthorization:
     """Retrieve an authorisation."""

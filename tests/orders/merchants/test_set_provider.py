@@ -96,7 +96,7 @@ class TestBadInput:
             (SECRET.encode(), "not valid JSON (line 1, column 1"),
             (valid.encode()[:-2], "not valid JSON"),
             ([SECRET], "must be one JSON object"),
-            (b"[" * 50_000, "must be one JSON object"),
+            (b"[" * 25_000 + b"]" * 25_000, "must be one JSON object"),
             (b" " * 70_000 + valid.encode(), "is larger than"),
             (f'{valid[:-1]}, "secret_key": "sk_other"}}'.encode(), "contains a field twice"),
             (valid.encode("utf-16")[:-1], "not valid UTF-8 or UTF-16"),

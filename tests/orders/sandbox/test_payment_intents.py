@@ -7,9 +7,18 @@ from typing import Any
 
 import pytest
 import stripe
+from stripe import api_version
 
+from orders.handlers.stripe.client import client_for
 from orders.sandbox.client import SandboxControl
+from orders.sandbox.stripe.accounts import API_VERSION
 from tests.orders.sandbox.server import StripeAccount, at_once, error_body, header
+
+
+def test_sarvex_requests_the_version_that_is_simulated(stripe):
+    response = client_for("sk_test_version", stripe.base_url).v1.payment_intents.list()
+
+    assert header(response, "Stripe-Version") == API_VERSION
 
 
 class TestPayment:
@@ -21,7 +30,7 @@ class TestPayment:
         assert paid.metadata["sarvex_order"] == "o1"
         assert str(paid.latest_charge).startswith("ch_")
         assert str(header(paid, "Request-Id")).startswith("req_")
-        assert header(paid, "Stripe-Version") == "2026-10-28.endive"
+        assert header(paid, "Stripe-Version") == api_version
         assert (
             stripe_account.client.v1.payment_intents.retrieve(paid.id).to_dict() == paid.to_dict()
         )

@@ -256,8 +256,8 @@ class TestAcp:
         load = CheckoutSession.from_db.__func__
         checkout_id = acme.order(poisoned)["checkout_session_id"]
 
-        def corrupt(cls, *args):
-            checkout = load(cls, *args)
+        def corrupt(cls, *args, **options):
+            checkout = load(cls, *args, **options)
             if checkout.id == checkout_id:
                 checkout.pricing = {}
             return checkout
