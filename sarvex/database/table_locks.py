@@ -51,6 +51,11 @@ class LockingSchemaEditor(DatabaseSchemaEditor):
     Its tables are then known, and are not locked while Django builds models between the statements.
     """
 
+    @property
+    def collected_table_renames(self) -> dict[str, str]:
+        """None: a rename has been executed before Django inspects the table."""
+        return {}
+
     def __enter__(self) -> Self:
         super().__enter__()
         self._wrappers = ExitStack()

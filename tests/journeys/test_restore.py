@@ -29,7 +29,7 @@ def test_a_manager_checks_the_orders(acme, visit, size):
     manager.show("restore-notice")
 
     manager.page.get_by_role("link", name="check the affected orders").click()
-    manager.see("Unknown: the prices")
+    manager.see("Recovered from the copy of its checkout")
     manager.examine()
     manager.page.get_by_label(f"Already shipped: {lost.name}").check()
     manager.show("restore-list")
