@@ -69,6 +69,7 @@ ERROR_TYPES: dict[str, ErrorType] = {
     "checkout_expired": ErrorType(409, "The checkout has expired"),
     "amount_changed": ErrorType(409, "The amount does not match the expected amount"),
     "out_of_stock": ErrorType(409, "An item is out of stock"),
+    "stock_changed": ErrorType(409, "The stock does not match the expected stock"),
     "checkout_not_ready": ErrorType(409, "The checkout must be changed before it can be completed"),
     "invalid_transition": ErrorType(409, "The order's status does not allow this action"),
     "refund_exceeds_captured": ErrorType(409, "The refund exceeds the refundable amount"),
@@ -145,6 +146,7 @@ class ProblemDocument(Document):
     amount_refundable: Annotated[int, "The refundable amount, in minor units."] = OPTIONAL
     amount_in_full: Annotated[int, "A request's refund without `deduct_unassigned`."] = OPTIONAL
     amount_if_deducted: Annotated[int, "That refund with `deduct_unassigned`."] = OPTIONAL
+    stock: Annotated[int | None, "For `stock_changed`: the actual stock."] = OPTIONAL
     amount_total: Annotated[int, "For `amount_changed`: the actual amount."] = OPTIONAL
     expected_amount_total: Annotated[int, "For `amount_changed`: the expected amount."] = OPTIONAL
     amount_refunded: Annotated[int, "For `amount_changed`: the actual amount."] = OPTIONAL

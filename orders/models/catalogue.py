@@ -69,6 +69,9 @@ class Product(models.Model):
     shop_variant = models.CharField(max_length=100, blank=True, default="", db_default="")
     # The shop sells it whatever its count, so an inventory export leaves unlimited stock alone.
     always_in_stock = models.BooleanField(default=False, db_default=False)
+    # The stock, and each field that was ever edited, as the last import or the creation left it.
+    # See `orders.stores.catalogue.imported_values`.
+    imported_values = models.JSONField(default=dict, db_default={}, editable=False)
     # A trigger fills it, whatever is written. See `orders.stores.catalogue.search`.
     search = SearchVectorField(null=True, editable=False)
 

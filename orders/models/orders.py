@@ -286,6 +286,7 @@ class Order(QuickTransitions, QuickInit):
                 name="orders_by_connection",
             ),
             models.Index(fields=["merchant", "serial"], name="orders_by_serial"),
+            models.Index(fields=["merchant", "updated_at", "id"], name="orders_by_update"),
             models.Index(fields=["payment_reference"], name="orders_by_payment_reference"),
             # Indexes for the queries in `orders.search`.
             models.Index(fields=["-created_at", "-id"], name="orders_by_time_everywhere"),

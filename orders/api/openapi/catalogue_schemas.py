@@ -8,6 +8,7 @@ from typing import Any
 
 from drf_spectacular.utils import extend_schema, extend_schema_view
 
+from orders.api.openapi.document_schemas import page_of
 from orders.api.openapi.responses import (
     BODY_ERRORS,
     KEY_ERRORS,
@@ -38,6 +39,7 @@ class Resource:
     create_input: type[StrictSerializer]
     change_input: type[StrictSerializer]
     key: str = "id"
+    change_errors: tuple[str, ...] = ()
 
     @property
     def model(self) -> type[Entry]:
@@ -59,6 +61,7 @@ PRODUCTS = Resource(
     create_input=bodies.ProductInput,
     change_input=bodies.ProductChangeInput,
     key="sku",
+    change_errors=("stock_changed",),
 )
 SHIPPING_OPTIONS = Resource(
     example=ShippingOption(
@@ -91,11 +94,19 @@ LIST_PRODUCTS = describe_route(
     "listProducts",
     "List products",
     page(
-        "A page of products.",
+        "A page of listed products or, with `include=all`, of products.",
         bodies.ListedProductDocument,
         bodies.ListedProductDocument.of(_LISTED, stock=_LISTED.stock),
+    )._replace(
+        schema={"anyOf": [page_of(bodies.ListedProductDocument), page_of(bodies.ProductDocument)]}
     ),
     parameters=[
+        query(
+            "include",
+            "With `all`, every product of the built-in catalogue in SKU order, also hidden and"
+            " inactive ones. Not for agents.",
+            {"type": "string", "enum": ["all"]},
+        ),
         query("q", "Only products that match these words, or else similar ones with `near: true`."),
         query("sku", "Only the product with this SKU."),
         query("min_price", "The lowest `unit_amount`, in minor units.", int),
@@ -171,6 +182,6 @@ def _write(
         examples=request_example({name: example[name] for name in fields}),
         responses=describe_responses(
             ok(f"The {resource.name}.", resource.document, example, status=status),
-            codes=(*BODY_ERRORS, *KEY_ERRORS),
+            codes=(*BODY_ERRORS, *KEY_ERRORS, *(() if status == 201 else resource.change_errors)),
         ),
     )

@@ -370,6 +370,7 @@ _PROBLEMS: dict[str, tuple[str, dict[str, Any]]] = {
             ],
         },
     ),
+    "stock_changed": ("The stock has changed from 1 to 0. Nothing was saved.", {"stock": 0}),
     "out_of_stock": (
         "Only 1 of TEE-M left. Nothing was charged.",
         {"errors": {"line_items.0.quantity": ["Only 1 of TEE-M left."]}},

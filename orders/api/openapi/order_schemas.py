@@ -56,6 +56,11 @@ LIST_ORDERS = describe_route(
             "created_before",
             "An exclusive bound on the creation time: RFC 3339, with millisecond precision.",
         ),
+        query(
+            "updated_after",
+            "An exclusive bound on `updated_at`, in the same format. The orders are then sorted by"
+            " that time, oldest first.",
+        ),
         query("email", "Only return orders with this buyer email."),
         query(
             "livemode",

@@ -45,7 +45,7 @@ def product_page(
     Raises:
         Invalid, StoreNotReached, ServiceUnavailable, RateLimited
     """
-    limit, filters = limit_of(parameters), _filters(parameters)
+    limit, filters = limit_of(parameters), product_filters(parameters)
     with reading_products(principal) as reader:
         if variants := reader.variants(group):
             page = ProductPage(products=tuple(variants[:MAX_VARIANTS]))
@@ -98,7 +98,7 @@ def _document(product: ListedProduct, titles: dict[str, str]) -> dict[str, Any]:
     return ListedProductDocument.of(product, stock=product.stock, **sale, **title)
 
 
-def _filters(parameters: dict[str, str]) -> ProductFilter:
+def product_filters(parameters: dict[str, str]) -> ProductFilter:
     min_price, max_price = _price(parameters, "min_price"), _price(parameters, "max_price")
     if min_price is not None and max_price is not None and max_price < min_price:
         raise invalid("max_price", "Must not be less than min_price.")

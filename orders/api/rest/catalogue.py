@@ -14,7 +14,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from idempotency.responses import ActionResponse, Claim
-from orders.api.authentication import AGENT, MERCHANT, OPERATOR
+from orders.api.authentication import AGENT, MERCHANT, OPERATOR, Forbidden
 from orders.api.idempotent import to_http_response
 from orders.api.openapi import catalogue_schemas as schemas
 from orders.api.openapi.catalogue_schemas import (
@@ -24,10 +24,11 @@ from orders.api.openapi.catalogue_schemas import (
     TAX_RATES,
 )
 from orders.api.path_ids import MERCHANT_PATH
-from orders.api.protocols.products import product_page
+from orders.api.protocols.products import product_filters, product_page
 from orders.api.rest.endpoints import Endpoint
 from orders.api.rest.lists import list_response
 from orders.api.rest.optional_keys import claim_of, write_once
+from orders.api.rest.orders import one_of
 from orders.api.validation.catalogue_documents import DeletedCatalogueEntryDocument
 from orders.api.validation.inputs import validated
 from orders.core.responses import created, success_response
@@ -40,6 +41,7 @@ from orders.stores.catalogue.entries import (
     entry_type,
     update_entry,
 )
+from orders.stores.catalogue.search import filter_condition, search_products
 
 READERS, WRITERS = frozenset({MERCHANT, OPERATOR}), frozenset({MERCHANT})
 
@@ -117,12 +119,23 @@ class OneEntry(CatalogueEndpoint):
 class Products(Collection):
     resource = PRODUCTS
     roles = {"GET": READERS | {AGENT}, "POST": WRITERS}
-    filters = frozenset({"q", "sku", "min_price", "max_price", "in_stock"})
+    filters = frozenset({"q", "sku", "min_price", "max_price", "in_stock", "include"})
 
     @extend_schema(**schemas.LIST_PRODUCTS)
     def get(self, request: Request, merchant_id: str) -> Response:
         """Returns the products for sale in the connected store, or else the built-in catalogue."""
-        return Response(product_page(self.principal, request.query_params.dict()))
+        parameters = request.query_params.dict()
+        if "include" not in parameters:
+            return Response(product_page(self.principal, parameters))
+        one_of("include", parameters["include"], ["all"])
+        if self.principal.is_agent:
+            raise Forbidden("include=all requires an API key with the merchant or operator role.")
+        rows = search_products(Merchant.objects.get(id=merchant_id), parameters.get("q", ""))
+        rows = rows.filter(filter_condition(product_filters(parameters), timezone.now()))
+        if sku := parameters.get("sku"):
+            rows = rows.filter(sku=sku)
+        rows = rows.select_related("merchant")
+        return list_response(self, rows, PRODUCTS.document.of, order=("sku",))
 
 
 def _collection(resource: schemas.Resource) -> Any:

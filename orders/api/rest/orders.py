@@ -70,6 +70,7 @@ class ListOrders(Endpoint):
             "checkout_session_id",
             "created_after",
             "created_before",
+            "updated_after",
             "email",
             "livemode",
             "q",
@@ -78,7 +79,7 @@ class ListOrders(Endpoint):
 
     @extend_schema(**schemas.LIST_ORDERS)
     def get(self, request: Request, merchant_id: str) -> Response:
-        """Returns the merchant's orders, newest first."""
+        """Returns the merchant's orders, newest first unless you send `updated_after`."""
         parameters = request.query_params.dict()
         rows = access.orders(self.principal).select_related("checkout")
         if key := parameters.get("idempotency_key"):
@@ -87,6 +88,10 @@ class ListOrders(Endpoint):
             rows = rows.filter(checkout_id=checkout_id)
         if livemode := parameters.get("livemode"):
             rows = rows.filter(livemode=one_of("livemode", livemode, ["true", "false"]) == "true")
+        sort_order: tuple[str, ...] = NEWEST_FIRST
+        if updated_after := _time_bound(parameters, "updated_after", last=True):
+            # An order that changes between two pages moves to the end, so it is not missed.
+            rows, sort_order = rows.filter(updated_at__gt=updated_after), ("updated_at", "id")
         status = parameters.get("status")
         # Checked first, because the indexer may catch up while the list is read.
         is_incomplete = bool(parameters.get("q")) and is_index_behind([merchant_id])
@@ -106,7 +111,7 @@ class ListOrders(Endpoint):
             order.merchant = merchant
             return merchant_order_document(order, shipping_holds(order))
 
-        response = list_response(self, rows, document, order=NEWEST_FIRST)
+        response = list_response(self, rows, document, order=sort_order)
         if is_incomplete:
             response["Search-Incomplete"] = "true"
         return response

@@ -51,9 +51,7 @@ def _optional_text(max_length: int) -> Text:
     return Text(required=False, allow_blank=True, max_length=max_length)
 
 
-class ProductChangeInput(StrictSerializer):
-    """Fields of a product. Set `stock` to null for unlimited stock."""
-
+class ProductFields(StrictSerializer):
     name = Text(required=False, max_length=200)
     unit_amount = Amount(
         required=False, help_text="A new price ends a running sale, unless you also set the sale."
@@ -81,7 +79,25 @@ class ProductChangeInput(StrictSerializer):
     )
 
 
-class ProductInput(ProductChangeInput):
+class ProductChangeInput(ProductFields):
+    """Fields of a product. Set `stock` to null for unlimited stock."""
+
+    expected_stock = Integer(
+        required=False,
+        allow_null=True,
+        min_value=-MAX_STOCK,
+        max_value=MAX_STOCK,
+        help_text="The `stock` that you last read. If it has changed, nothing is saved.",
+    )
+    stock_change = Integer(
+        required=False,
+        min_value=-MAX_STOCK,
+        max_value=MAX_STOCK,
+        help_text="Added to the stock, instead of `stock`. Send an Idempotency-Key with it.",
+    )
+
+
+class ProductInput(ProductFields):
     """Parameters for creating a product. Omit `stock` for unlimited stock."""
 
     sku = Text(max_length=100)

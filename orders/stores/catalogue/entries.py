@@ -18,8 +18,10 @@ from orders.core import audit_entries
 from orders.errors import Invalid, NotFound
 from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRate
 from orders.stores.catalogue.fields import clean, known_state
+from orders.stores.catalogue.imported_values import comparable
 from orders.stores.catalogue.price_changes import InvalidPrice, resolve_prices
 from orders.stores.catalogue.rate_defaults import rate_defaults
+from orders.stores.catalogue.stock_changes import resolve_stock
 
 Entry = Product | ShippingOption | TaxRate | DiscountCode
 
@@ -58,6 +60,8 @@ def create_entry[E: Entry](
         cleaned = rate_defaults(merchant, cleaned["country"]) | cleaned
         given = list(cleaned)
     entry: Any = kind(merchant=merchant, **cleaned | _known_states(kind(), cleaned))
+    if isinstance(entry, Product):
+        entry.imported_values = {"stock": entry.stock}
     with _constraints_as_errors(), transaction.atomic():
         entry.save(force_insert=True)
         _audit("create", entry, {"after": _facts(entry, given)}, actor, now, claim)
@@ -76,11 +80,11 @@ def update_entry[E: Entry](
 ) -> E:
     """Write only the fields in `changes`, and return the entry as it is now.
 
-    Purchases deduct stock concurrently, so pass `stock` only if the merchant entered a new count.
+    Purchases deduct stock concurrently, so pass `expected_stock` with `stock`, or `stock_change`.
     `is_edited` means that the merchant entered each value, so none was read and written back.
 
     Raises:
-        Invalid, NotFound
+        Invalid, NotFound, StockChanged
     """
     values = _cleaned(changes, entry.merchant)
     if isinstance(entry, Product) and values.get("sku", entry.sku) != entry.sku:
@@ -89,17 +93,16 @@ def update_entry[E: Entry](
         current = _locked(entry)
         _check_address(current, values)
         values |= _known_states(current, values)
+        values = resolve_stock(current, values) if isinstance(current, Product) else values
         values = _with_prices(current, values, now, is_edited=is_edited)
         changed = [name for name, value in values.items() if getattr(current, name) != value]
         if changed:
             before = _facts(current, changed)
-            for name in changed:
-                setattr(current, name, values[name])
-            derived = []
-            if isinstance(current, Product) and "stock" in changed:
-                current.test_sold, current.awaits_count = 0, False
-                derived = ["test_sold", "awaits_count"]
-            current.save(update_fields=[*changed, *derived])
+            saved = {name: values[name] for name in changed}
+            if isinstance(current, Product):
+                saved |= _derived(current, changed, is_count="stock" in changes)
+            vars(current).update(saved)
+            current.save(update_fields=list(saved))
             facts = {"before": before, "after": _facts(current, changed)}
             _audit("update", current, facts, actor, now, claim)
     return current
@@ -110,7 +113,8 @@ def delete_entry(entry: Entry, *, actor: str, now: datetime) -> None:
     with transaction.atomic():
         current = _locked(entry)
         fields = [field.name for field in current._meta.fields]
-        names = [name for name in fields if name not in {"id", "merchant", "search", "test_sold"}]
+        internal = {"id", "merchant", "search", "test_sold", "imported_values"}
+        names = [name for name in fields if name not in internal]
         _audit("delete", current, {"before": _facts(current, names)}, actor, now, None)
         current.delete()
         if isinstance(entry, ShippingOption):
@@ -134,6 +138,15 @@ def _locked[E: Entry](entry: E) -> E:
     if current is None:
         raise NotFound(f"The {entry._meta.verbose_name} does not exist.")
     return current
+
+
+def _derived(product: Product, changed: list[str], *, is_count: bool) -> dict[str, Any]:
+    """Return the values that follow from an edit of the `changed` fields."""
+    first_edits = {name: comparable(getattr(product, name)) for name in changed}
+    derived: dict[str, Any] = {"imported_values": first_edits | product.imported_values}
+    if "stock" in changed:
+        derived |= {"awaits_count": False, "test_sold": 0 if is_count else product.test_sold}
+    return derived
 
 
 def _cleaned(values: Mapping[str, Any], merchant: Merchant) -> dict[str, Any]:

@@ -81,7 +81,7 @@ def find_products(
     """Return products for sale: the best matches first or, without a query, in SKU order."""
     after = paging.decode_cursor("product", cursor) if cursor else []
     now = timezone.now()
-    wanted, near = _condition(filters, now), False
+    wanted, near = filter_condition(filters, now), False
     if query.strip() and not sku:
         start = _position(after) if after else START
         found = _best_matches(merchant, Query.of(query), wanted, start, limit + 1)
@@ -112,7 +112,7 @@ def find_variants(merchant: Merchant, groups: Sequence[str]) -> list[ListedProdu
     return [_listed(product, merchant.currency, now) for product in rows.order_by("id")]
 
 
-def _condition(filters: ProductFilter, now: datetime) -> Q:
+def filter_condition(filters: ProductFilter, now: datetime) -> Q:
     """The caller subtracts held stock and matches whole categories, as for every store."""
     condition = Q(stock=None) | Q(stock__gt=0) if filters.in_stock else Q()
     if filters.min_price is not None:

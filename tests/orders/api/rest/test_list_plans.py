@@ -43,6 +43,7 @@ class TestQueryPlan:
             f"orders?checkout_session_id=cs_{'0' * 32}",
             "orders?created_after=2026-01-31T15:00:00Z",
             "orders?created_before=2026-01-31T20:00:00Z",
+            "orders?updated_after=2026-01-31T15:00:00Z",
             "operations",
             "operations?idempotency_key=k",
             f"operations?order_id={'0' * 24}",
