@@ -203,7 +203,7 @@ class ProductImport(models.Model):
     merchant = models.ForeignKey(Merchant, on_delete=models.PROTECT, related_name="product_imports")
     actor = models.CharField(max_length=255)
     file_name = models.CharField(max_length=255)
-    # The preview's counts, samples and notes.
+    # The preview's counts, questions and notes.
     summary = models.JSONField()
     # The values to write, in SKU order: see `stored_batches`. Empty once it has finished.
     rows = models.BinaryField()

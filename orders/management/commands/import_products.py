@@ -12,6 +12,8 @@ from django.utils import timezone
 from audit.management.base import SarvexCommand
 from orders.base.spreadsheets.spreadsheet import MAX_FILE_SIZE
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
+from orders.models import Merchant
+from orders.stores.catalogue.product_import.changes import describe
 from orders.stores.catalogue.product_import.importer import import_products
 from orders.stores.catalogue.product_import.layout import MAX_PRODUCTS, clean_shop_url
 from orders.stores.catalogue.product_import.preview import ImportReport
@@ -87,9 +89,9 @@ class Command(SarvexCommand):
             ) from error
         for key in answers.keys() - {"columns", *(question.key for question in report.questions)}:
             self._print(f"note: --answer {key} was not used, as the file raises no such question.")
-        self._print_report(report, dry_run=options["dry_run"])
+        self._print_report(report, merchant, dry_run=options["dry_run"])
 
-    def _print_report(self, report: ImportReport, *, dry_run: bool) -> None:
+    def _print_report(self, report: ImportReport, merchant: Merchant, *, dry_run: bool) -> None:
         for question in report.questions:
             self._print_question(question)
         if unanswered := [question.key for question in report.questions if not question.answer]:
@@ -100,9 +102,9 @@ class Command(SarvexCommand):
             self._print("note: --skip-invalid imports the valid rows.")
         if report.errors:
             raise CommandError(_error_list(report))
-        for sample in report.samples:
-            status, changes = "new" if sample.is_new else "changed", ", ".join(sample.changes)
-            self._print(f"  {status:8}{sample.sku}  {sample.name}: {changes}")
+        for change in filter(None, (describe(write, merchant) for write in report.writes)):
+            status, values = "new" if change.is_new else "changed", ", ".join(change.values)
+            self._print(f"  {status:8}{change.sku}  {change.name}: {values}")
         for problem in report.skipped:
             self._print(f"skipped: {problem}")
         if more := report.skipped_error_count - len(report.skipped):

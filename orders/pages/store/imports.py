@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import asdict
 from datetime import timedelta
+from itertools import islice
 from typing import Any
 from uuid import UUID
 
 from django import forms
+from django.contrib import messages
 from django.db import transaction
 from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse, QueryDict
@@ -19,16 +22,19 @@ from orders.base.spreadsheets.spreadsheet import ACCEPTED_FILES, MAX_FILE_SIZE
 from orders.errors import first_or_404
 from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
+from orders.stores.catalogue.product_import.changes import describe
 from orders.stores.catalogue.product_import.importer import (
     IMPORT_RETENTION,
     apply_import,
+    outdated_notes,
+    outdated_skus,
     remember_answers,
     save_import,
 )
 from orders.stores.catalogue.product_import.layout import MAX_PRODUCTS, clean_shop_url
 from orders.stores.catalogue.product_import.preview import ImportReport, preview_import
 from orders.stores.catalogue.product_import.questions import MAX_DETAILS
-from orders.stores.catalogue.product_import.stored_batches import stored_file
+from orders.stores.catalogue.product_import.stored_batches import stored_file, stored_writes
 from orders.ui.forms.actions import UNPROCESSABLE
 from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import Viewer
@@ -38,6 +44,7 @@ MAX_UPLOAD_SIZE = MAX_FILE_SIZE + 64 * 1024  # with the rest of the form
 MAX_MEGABYTES = MAX_FILE_SIZE // 2**20
 # One request writes for this long. The page then shows the progress and sends the next.
 TIME_PER_REQUEST = timedelta(seconds=2)
+CHANGES_PER_PAGE, MAX_NAMED = 500, 5
 
 
 class UploadForm(forms.Form):
@@ -96,27 +103,42 @@ def upload(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 def product_import(request: HttpRequest, viewer: Viewer, import_id: UUID) -> HttpResponse:
     """Show the preview or the progress. A POST writes the next batches, each of them once.
 
-    A POST that changes an answer only leads to a new preview.
+    It only leads to a new preview if it changes an answer, or if the products have changed.
     """
     merchant = _managed_merchant(viewer)
     imports = current_imports(merchant).filter(id=import_id)
     saved = first_or_404(imports, "No such import.")
     if request.method != "POST":
         return _show(request, viewer, saved)
-    if options := _changed_options(saved.summary, request.POST):
-        with transaction.atomic():
-            if not imports.select_for_update().filter(done=0, finished_at=None):
-                return redirect(request.path)
-            content = stored_file(saved)
+    options = _changed_options(saved.summary, request.POST)
+    is_confirmed = saved.total and not options and "preview" not in request.POST
+    with transaction.atomic():
+        is_preview = bool(imports.select_for_update().filter(done=0, finished_at=None))
+        if is_preview and is_confirmed and saved.summary.get("file"):
+            options = _options_if_outdated(request, saved)
+        content = stored_file(saved) if is_preview and options else None
+    if content is not None:
         report = preview_import(merchant=merchant, content=content, **options)
-        if not (report.writes or report.errors):  # there is no import to confirm
+        if not (report.new or report.changed or report.errors):  # there is no import to confirm
             remember_answers(merchant, map(asdict, report.questions))
         return _save(viewer, report, saved.file_name, content, options)
-    if saved.total and "preview" not in request.POST:
-        if not saved.done:
+    if is_confirmed:
+        if is_preview:
             remember_answers(merchant, saved.summary.get("questions", []))
         apply_import(saved, actor=viewer.actor, now=timezone.now(), time_limit=TIME_PER_REQUEST)
     return redirect(request.path)
+
+
+def _options_if_outdated(request: HttpRequest, saved: ProductImport) -> dict[str, Any]:
+    """Return the options for a new preview and say why, if this one's products have changed."""
+    if not (skus := ", ".join(islice(outdated_skus(saved), MAX_NAMED))):
+        return {}
+    messages.warning(
+        request,
+        f"Nothing was imported, because products such as {skus} changed after the preview. Check"
+        " this new preview.",
+    )
+    return saved.summary["options"]
 
 
 def _changed_options(summary: dict[str, Any], form: QueryDict) -> dict[str, Any]:
@@ -165,7 +187,24 @@ def _show(request: HttpRequest, viewer: Viewer, saved: ProductImport) -> HttpRes
         questions=[question for question in questions if question not in columns],
         needs_answers=not all(question["answer"] for question in questions),
         max_details=MAX_DETAILS,
+        change_count=saved.summary["new"] + saved.summary["changed"],
+        outdated=outdated_notes(saved),
+        **({} if saved.done else _page_of_changes(request, saved, own_merchant(viewer))),
     )
+
+
+def _page_of_changes(
+    request: HttpRequest, saved: ProductImport, merchant: Merchant
+) -> dict[str, Any]:
+    text = request.GET.get("from", "")
+    start = int(text) if re.fullmatch("[0-9]{1,9}", text) else 0
+    numbered = enumerate(stored_writes(saved, start), start)
+    described = (
+        (position, change) for position, write in numbered if (change := describe(write, merchant))
+    )
+    changes = list(islice(described, CHANGES_PER_PAGE + 1))
+    next_start = changes.pop()[0] if len(changes) > CHANGES_PER_PAGE else None
+    return {"changes": [change for _, change in changes], "start": start, "next_start": next_start}
 
 
 def current_imports(merchant: Merchant) -> QuerySet[ProductImport]:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime
+from typing import Any
 
 from django.db.models import Case, F, Q, When
 
@@ -10,6 +12,13 @@ from orders.models import Product
 
 SALE_TIMES = ("sale_starts_at", "sale_ends_at")
 SALE_FIELDS = ("sale_amount", *SALE_TIMES)
+
+
+def prices_of(values: Mapping[str, Any]) -> Product:
+    """Return a product with only its prices. `Model.__init__` would slow a large import down."""
+    product = object.__new__(Product)
+    vars(product).update({name: values.get(name) for name in ("unit_amount", *SALE_FIELDS)})
+    return product
 
 
 def has_sale(product: Product, now: datetime) -> bool:

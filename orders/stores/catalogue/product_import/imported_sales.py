@@ -6,12 +6,14 @@ from datetime import datetime
 from typing import Any
 
 from orders.models import Product
+from orders.stores.catalogue.imported_values import differing
 from orders.stores.catalogue.price_changes import NO_SALE, new_price
+from orders.stores.catalogue.product_import.changed_here import PRICES
 from orders.stores.catalogue.product_import.product_file import ProductFile
 from orders.stores.catalogue.product_import.questions import Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
 from orders.stores.catalogue.product_import.row_values import ENDED_SALE, IGNORED_SALE
-from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, has_sale, is_running
+from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, has_sale, is_running, prices_of
 
 ENDED_BY_FILE = "Products whose sale this file ends"
 QUESTIONS = {
@@ -34,7 +36,8 @@ class ImportedSales:
     def __init__(
         self, file: ProductFile, questions: Questions, notes: RowNotes, now: datetime
     ) -> None:
-        self._columns, self._questions, self._notes, self._now = file.labels, questions, notes, now
+        self._columns, self._questions, self._now = file.labels, questions, now
+        self._notes = self._shown_notes = notes
         self._open_sale_default = "keep" if file.has_regular_prices else "end"
 
     def complete(self, number: int, values: Values, stored: Values) -> None:
@@ -42,13 +45,16 @@ class ImportedSales:
         if "sale_amount" not in values and stored.get("sale_amount") is None:
             return
         self._localise(values, stored)
-        before = _prices(stored)
+        # If the prices were edited here, `ChangedHere` decides what becomes of them, and says so.
+        edited = differing(stored, stored.get("imported_values", {}))
+        self._notes = RowNotes() if edited.intersection(PRICES) else self._shown_notes
+        before = prices_of(stored)
         if "sale_amount" in values:
             values |= self._sale(number, values, before)
         elif "sale_price" in self._columns:
             if "unit_amount" in values or "price" not in self._columns:
                 values |= NO_SALE
-        elif "unit_amount" in values and self._keeps_sale(values, before):
+        elif "unit_amount" in values and self._keeps_sale(values, before, edited):
             self._notes.add("Products whose sale continues, as their price is unchanged", number)
         elif "unit_amount" in values:
             values |= new_price(before, values["unit_amount"], self._now)
@@ -66,10 +72,10 @@ class ImportedSales:
         """A file without date columns keeps a sale's dates, so that the sale still ends."""
         now, amount = self._now, values["sale_amount"]
         is_same_sale = has_sale(before, now) or amount == before.sale_amount
-        after = _prices(vars(before) | ({} if is_same_sale else NO_SALE) | values)
+        after = prices_of(vars(before) | ({} if is_same_sale else NO_SALE) | values)
         starts, ends = after.sale_starts_at, after.sale_ends_at
         if starts and ends and ends <= starts:  # the stored date is from another sale
-            after = _prices(vars(before) | NO_SALE | values)
+            after = prices_of(vars(before) | NO_SALE | values)
         if amount >= (after.unit_amount or 0) or not (amount or self._may_be_free(values, before)):
             self._notes.add(IGNORED_SALE, number)
             return NO_SALE
@@ -91,20 +97,16 @@ class ImportedSales:
             return True
         return self._ask("free_sale", values["sku"], "ignore") == "free"
 
-    def _keeps_sale(self, values: Values, before: Product) -> bool:
+    def _keeps_sale(self, values: Values, before: Product, edited: set[str]) -> bool:
         """An unchanged price leaves a dated sale alone. It may be meant to end any other."""
         if values["unit_amount"] != before.unit_amount or not is_running(before, self._now):
             return False
         if before.sale_ends_at:
             return True
-        return self._ask("open_sale", values["sku"], self._open_sale_default) == "keep"
+        default = self._open_sale_default
+        if edited.intersection(SALE_FIELDS):
+            return default == "keep"
+        return self._ask("open_sale", values["sku"], default) == "keep"
 
     def _ask(self, key: str, sku: str, default: str) -> str:
         return self._questions.ask_about(sku, key, *QUESTIONS[key], default=default)
-
-
-def _prices(values: Values) -> Product:
-    """Return a product with only its prices. `Model.__init__` would slow a large import down."""
-    product = object.__new__(Product)
-    vars(product).update({name: values.get(name) for name in ("unit_amount", *SALE_FIELDS)})
-    return product

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import asdict
 from datetime import datetime, timedelta
+from itertools import batched
 from typing import Any
 
 import orjson
 from django.db import OperationalError, connection, transaction
+from django.db.models import QuerySet
 from psycopg.errors import DeadlockDetected, LockNotAvailable, QueryCanceled
 
 from audit.record import record
@@ -16,6 +18,8 @@ from orders.base import storable
 from orders.clock import Stopwatch
 from orders.core import audit_entries
 from orders.models import Merchant, Product, ProductImport
+from orders.stores.catalogue.imported_values import differing
+from orders.stores.catalogue.product_import.changed_here import with_related
 from orders.stores.catalogue.product_import.preview import (
     BATCH_SIZE,
     PRODUCT_FIELDS,
@@ -24,7 +28,12 @@ from orders.stores.catalogue.product_import.preview import (
     products_with,
 )
 from orders.stores.catalogue.product_import.product_file import Progress
-from orders.stores.catalogue.product_import.stored_batches import batch_reader, save_with_batches
+from orders.stores.catalogue.product_import.questions import MAX_DETAILS
+from orders.stores.catalogue.product_import.stored_batches import (
+    batch_reader,
+    save_with_batches,
+    stored_writes,
+)
 
 IMPORT_RETENTION = timedelta(days=1)
 ANSWER_FIELDS = {"stock": "uncounted_stock", "gift_cards": "imported_gift_cards"}
@@ -77,7 +86,7 @@ def import_products(
     )
     if report.writes and not dry_run:
         saved = save_import(report, merchant=merchant, file_name=file_name, actor=actor, now=now)
-        apply_import(saved, actor=actor, now=now, progress=progress)
+        report.notes += outdated_notes(apply_import(saved, actor=actor, now=now, progress=progress))
     if not (dry_run or report.errors):
         remember_answers(merchant, map(asdict, report.questions))
     return report
@@ -104,7 +113,8 @@ def save_import(
 ) -> ProductImport:
     """Store a preview for `apply_import`, and delete the merchant's old ones.
 
-    `content` and `options` are the preview's arguments, to repeat it with other answers.
+    `content` and `options` are the preview's arguments, to repeat it with other answers, or once
+    its products have changed.
     """
     merchant.product_imports.filter(created_at__lt=now - IMPORT_RETENTION).delete()
     product_import = ProductImport(
@@ -116,7 +126,6 @@ def save_import(
             "changed": report.changed,
             "unchanged": report.unchanged,
             "notes": report.notes,
-            "samples": [asdict(sample) for sample in report.samples],
             "skipped": [str(problem) for problem in report.skipped],
             "skipped_error_count": report.skipped_error_count,
             "skipped_rows": report.skipped_rows,
@@ -134,10 +143,27 @@ def save_import(
         total=len(report.writes),
         created_at=now,
     )
-    save_with_batches(
-        product_import, report.writes, size=BATCH_SIZE, content=content if report.questions else b""
-    )
+    save_with_batches(product_import, report.writes, size=BATCH_SIZE, content=content)
     return product_import
+
+
+def outdated_notes(product_import: ProductImport) -> list[str]:
+    """Name the products that changed between the preview and their batch."""
+    if not (skus := product_import.summary.get("outdated")):
+        return []
+    return [
+        (
+            "Some products changed during the import, and keep those changes. Import the file again to"
+            f" review them: {', '.join(skus)}."
+        )
+    ]
+
+
+def outdated_skus(product_import: ProductImport) -> Iterator[str]:
+    """Yield the products that have changed since the preview. It needs the import locked."""
+    for batch in batched(stored_writes(product_import), BATCH_SIZE, strict=False):
+        stored = _by_sku(products_with(product_import.merchant_id, [each["sku"] for each in batch]))
+        yield from (write["sku"] for write in batch if _outdated(write, stored.get(write["sku"])))
 
 
 def apply_import(
@@ -153,7 +179,7 @@ def apply_import(
     The position commits with each batch. Writing a batch twice would put sold stock back.
     A batch that times out on a busy database is retried in smaller parts.
     """
-    next_batch = batch_reader(product_import, size=BATCH_SIZE)
+    next_batch = batch_reader(product_import)
     stopwatch, size = Stopwatch.now(), BATCH_SIZE
     while True:
         try:
@@ -179,11 +205,14 @@ def _advance(
     now: datetime,
 ) -> ProductImport:
     imports = ProductImport.objects.filter(id=product_import.id)
-    current = imports.select_for_update().defer("rows", "summary").get()
+    current = imports.select_for_update().defer("rows").get()
     if current.finished_at:
         return current
-    if batch := next_batch(current.done)[:size]:
-        _apply_batch(current, batch, actor=actor, now=now)
+    batch = next_batch(current.done)[:size]
+    if outdated := batch and _apply_batch(current, batch, actor=actor, now=now):
+        skus = [*current.summary.get("outdated", ()), *outdated]
+        current.summary["outdated"] = skus[:MAX_DETAILS]
+        current.save(update_fields=["summary"])
     current.done += len(batch)
     if current.done == current.total:
         current.finished_at = now
@@ -194,37 +223,61 @@ def _advance(
 
 def _apply_batch(
     product_import: ProductImport, batch: list[dict[str, Any]], *, actor: str, now: datetime
-) -> None:
-    """Lock the batch's products in SKU order, as purchases do, and write the given values only."""
-    merchant_id, created, updated = product_import.merchant_id, 0, 0
-    pending = batch
-    while pending:
-        products = products_with(merchant_id, [values["sku"] for values in pending])
-        locked = products.select_for_update(no_key=True).order_by("sku").values(*PRODUCT_FIELDS)
-        stored: dict[str, Any] = {row["sku"]: row for row in locked}
-        merged = [stored[values["sku"]] | values for values in pending if values["sku"] in stored]
-        updated += len(_write(_REPLACE, merchant_id, merged))
-        # A change to a product that was deleted after the preview lacks a name or a price.
-        new = [
-            values
-            for values in pending
-            if values["sku"] not in stored and {"name", "unit_amount"} <= values.keys()
-        ]
-        inserted = _write(_CREATE, merchant_id, [DEFAULTS | values for values in new])
-        created += len(inserted)
-        # Products that another request has just created are updated in the next round.
-        pending = [values for values in new if values["sku"] not in inserted]
+) -> list[str]:
+    """Write a batch, except over changes since the preview. Return the SKUs that had any.
+
+    The products are locked in SKU order, as purchases do.
+    """
+    merchant_id = product_import.merchant_id
+    products = products_with(merchant_id, [write["sku"] for write in batch])
+    stored = _by_sku(products.select_for_update(no_key=True).order_by("sku"))
+    outdated = {write["sku"]: _outdated(write, stored.get(write["sku"])) for write in batch}
+    merged = [
+        _merged(write, stored[sku], outdated[sku])
+        for write in batch
+        if (sku := write["sku"]) in stored
+    ]
+    updated = _write(_REPLACE, merchant_id, merged)
+    new = [
+        DEFAULTS | write
+        for write in batch
+        if not (write["sku"] in stored or outdated[write["sku"]])
+    ]
+    created = _write(_CREATE, merchant_id, new)
     facts = {
         "import_id": str(product_import.id),
         "file_name": product_import.file_name,
         "first_sku": batch[0]["sku"],
         "last_sku": batch[-1]["sku"],
-        "created": created,
-        "updated": updated,
+        "created": len(created),
+        "updated": len(updated),
     }
     audit_entry = audit_entries.change_entry
     record(
         [audit_entry("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
+    )
+    written = created | updated  # another request may have just created a product
+    return [sku for sku, names in outdated.items() if names or sku not in written]
+
+
+def _by_sku(products: QuerySet[Product]) -> dict[str, Any]:
+    return {row["sku"]: row for row in products.values(*PRODUCT_FIELDS)}
+
+
+def _outdated(write: dict[str, Any], stored: dict[str, Any] | None) -> set[str]:
+    """Return the fields that have changed since the preview: all, if the product came or went."""
+    before = write.get("before", {})  # 0.6.0 stored none
+    if stored and before is not None:
+        return with_related(differing(stored, before))
+    is_new = not stored and not before and {"name", "unit_amount"} <= write.keys()
+    return set() if is_new else set(PRODUCT_FIELDS)
+
+
+def _merged(write: dict[str, Any], stored: dict[str, Any], kept: set[str]) -> dict[str, Any]:
+    imported = write.get("imported_values", {})
+    imported = stored["imported_values"] | {name: imported[name] for name in imported.keys() - kept}
+    return (
+        stored | {name: write[name] for name in write.keys() - kept} | {"imported_values": imported}
     )
 
 

@@ -15,10 +15,10 @@ from django.db.models.expressions import RawSQL
 from django.utils import timezone
 
 from orders.base.spreadsheets.spreadsheet import Problem, UnreadableFile
-from orders.currencies import format_amount
 from orders.models import Merchant, Product
+from orders.stores.catalogue.imported_values import comparable
+from orders.stores.catalogue.product_import.changed_here import ChangedHere, with_related
 from orders.stores.catalogue.product_import.columns import excerpt
-from orders.stores.catalogue.product_import.dates import sale_time_text
 from orders.stores.catalogue.product_import.gift_cards import decide_gift_card
 from orders.stores.catalogue.product_import.imported_sales import ImportedSales
 from orders.stores.catalogue.product_import.layout import clean_shop_url
@@ -30,29 +30,20 @@ from orders.stores.catalogue.product_import.spool import SpooledList
 from orders.stores.catalogue.product_import.stored_products import stored_products
 from orders.stores.catalogue.product_import.unlisted import resolve_unlisted
 from orders.stores.catalogue.product_import.zero_prices import decide_zero_price
-from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES
+from orders.stores.catalogue.sales import SALE_FIELDS
 from orders.stores.catalogue.shop_formats.woocommerce_updates import update_variations
 from orders.stores.catalogue.tax_warnings import rated_classes
 
 BATCH_SIZE = 1000
 MAX_ERRORS = 100
-MAX_SAMPLES = 5  # each, of new and of changed products
 PRODUCT_FIELDS = (
     *("sku", "name", "unit_amount", "stock", "description", "image_url", "is_active"),
     *("requires_shipping", "taxable", "group", "options", "category", "url", "brand", "gtin"),
     *("tax_class", "tags"),
     *SALE_FIELDS,
     *("shop_sku", "shop_variant", "always_in_stock", "is_hidden", "awaits_count"),
+    "imported_values",
 )
-_COLUMNS = {name: column for column, name in FIELDS.items()}
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Sample:
-    sku: str
-    name: str
-    is_new: bool
-    changes: list[str]
 
 
 @dataclass(slots=True, kw_only=True)
@@ -60,6 +51,9 @@ class ImportReport:
     """The effect of a file. `errors` has the first of `error_count`; with any, nothing is written.
 
     `writes` has the SKU and the differing values of each new or changed product, in SKU order.
+    Under `before` are the stored values that it relies on, or None for a new product. An unchanged
+    product is among them if the file agrees with a change that was made here.
+
     If invalid rows are skipped, `skipped` has the first of their `skipped_error_count` errors.
     """
 
@@ -67,7 +61,6 @@ class ImportReport:
     changed: int = 0
     unchanged: int = 0
     withdrawn: int = 0  # the changed products that have no row
-    samples: list[Sample] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     errors: list[Problem] = field(default_factory=list)
     error_count: int = 0
@@ -158,6 +151,8 @@ def _compare(
     rated = rated_classes(merchant)
     empty_cells: Counter[str] = Counter()
     sales = ImportedSales(file, questions, notes, now)
+    changed_here = ChangedHere(merchant, questions, notes, now)
+    succeeded = set(file.predecessors.values())
     for start in range(0, len(skus), BATCH_SIZE):
         batch = skus[start : start + BATCH_SIZE]
         predecessors = [file.predecessors[sku] for sku in batch if sku in file.predecessors]
@@ -165,26 +160,28 @@ def _compare(
         stored: dict[str, Any] = {row["sku"]: row for row in rows}
         for sku in batch:
             if sku in file.replaced:
-                _deactivate(report, writes, stored.get(sku), merchant.currency)
+                _deactivate(report, writes, stored.get(sku, {}), has_heir=sku in succeeded)
                 continue
             number, values = file.rows[sku]
             before = stored.get(file.predecessors.get(sku, sku), {})
+            kept_tags = _kept_tags(file, before)
+            given = values.keys() - kept_tags.keys()
             sales.complete(number, values, before)
             if number in file.gift_card_rows:
                 decide_gift_card(values, questions, last_answer=merchant.imported_gift_cards)
                 notes.add("Gift cards, whose codes Sarvex does not issue", number)
             decide_zero_price(values, before, questions)
-            values |= _kept_tags(file, before)
-            values = stored.get(file.predecessors.get(sku, ""), {}) | values
+            values = stored.get(file.predecessors.get(sku, ""), {}) | values | kept_tags
             file.missing_counts.complete(number, values, stored.get(sku, {}), questions, notes)
+            values |= _lost_options(file, values) if sku in stored else {}
+            changed_here.complete(number, values, before, given)
             if sku in stored:
-                values |= _lost_options(file, values)
-                if differing := _add_existing(report, values, stored[sku], merchant.currency):
-                    writes.append({"sku": sku} | differing)
+                if write := _change(report, values, stored[sku]):
+                    writes.append(write)
                 empty_cells.update(_kept_columns(file, values, stored[sku]))
             elif not (missing := _missing_values(file, number, values)):
-                _add_new(report, values, merchant.currency)
-                writes.append(values)
+                report.new += 1
+                writes.append(values | {"before": None})
             elif values.get("is_active") is False or number in file.optional_rows:
                 kind = "Parents and new" if values.get("is_active", True) else "New inactive"
                 notes.add(f"{kind} products skipped as they lack a name or a price", number)
@@ -241,52 +238,33 @@ def products_with(merchant_id: str, skus: list[str]) -> QuerySet[Product]:
 def _deactivate(
     report: ImportReport,
     writes: SpooledList[dict[str, Any]],
-    stored: dict[str, Any] | None,
-    currency: str,
+    stored: dict[str, Any],
+    *,
+    has_heir: bool,
 ) -> None:
-    if stored and (differing := _add_existing(report, {"is_active": False}, stored, currency)):
+    """A product that is replaced passes its stock on, so that must not change meanwhile."""
+    if stored.get("is_active"):
         report.withdrawn += 1
-        writes.append({"sku": stored["sku"]} | differing)
+        values = {"is_active": False, "imported_values": {"is_active": False}}
+        writes.append(_change(report, values, stored, relies_on=["stock"] if has_heir else []))
 
 
-def _add_new(report: ImportReport, values: dict[str, Any], currency: str) -> None:
-    report.new += 1
-    if report.new <= MAX_SAMPLES:
-        shown = values | {"stock": values.get("stock")}
-        changes = [
-            f"{_COLUMNS.get(name, name)} {_display(name, shown[name], currency)}"
-            for name in ("unit_amount", "stock", "is_active", "requires_shipping", "taxable")
-            if shown.get(name, True) is not True
-        ]
-        changes[1:1] = [
-            f"{_COLUMNS[name]} {_display(name, values[name], currency)}"
-            for name in SALE_FIELDS
-            if values.get(name) is not None
-        ]
-        if values.get("tax_class"):
-            changes.append(f"tax_class {excerpt(values['tax_class'])}")
-        sku, name = values["sku"], values.get("name", "")
-        report.samples.append(Sample(sku=sku, name=name, is_new=True, changes=changes))
-
-
-def _add_existing(
-    report: ImportReport, values: dict[str, Any], stored: dict[str, Any], currency: str
+def _change(
+    report: ImportReport,
+    values: dict[str, Any],
+    stored: dict[str, Any],
+    *,
+    relies_on: Sequence[str] = (),
 ) -> dict[str, Any]:
-    """Return the values that change."""
-    differing = {name: value for name, value in values.items() if value != stored[name]}
-    if not differing:
+    """Count a stored product, and return its write. That is empty if nothing differs."""
+    write = {name: value for name, value in values.items() if value != stored[name]}
+    if names := write.keys() - {"imported_values"}:
+        report.changed += 1
+        names = with_related([*names, *relies_on, "name"])
+    else:
         report.unchanged += 1
-        return {}
-    report.changed += 1
-    if report.changed <= MAX_SAMPLES:
-        changes = [
-            f"{_COLUMNS.get(name, name)} {_display(name, stored[name], currency)}"
-            f" → {_display(name, value, currency)}"
-            for name, value in differing.items()
-        ]
-        sku, name = stored["sku"], stored["name"]
-        report.samples.append(Sample(sku=sku, name=name, is_new=False, changes=changes))
-    return differing
+    before = {name: comparable(stored[name]) for name in names}
+    return write and {"sku": stored["sku"], **write, "before": before}
 
 
 def _kept_columns(file: ProductFile, values: dict[str, Any], stored: dict[str, Any]) -> list[str]:
@@ -306,21 +284,3 @@ def _missing_values(file: ProductFile, number: int, values: dict[str, Any]) -> l
             message = f"The new product {excerpt(values['sku'])} needs a {column}, but {cause}."
             problems.append(Problem(number, file.labels.get(column, ""), message))
     return problems
-
-
-def _display(name: str, value: Any, currency: str) -> str:
-    if name in SALE_FIELDS and value is None:
-        return "none"
-    if name in SALE_TIMES:
-        return sale_time_text(value, is_end=name == "sale_ends_at")
-    if name in {"unit_amount", "sale_amount"}:
-        return format_amount(value, currency)
-    if name == "stock":
-        return "unlimited" if value is None else f"{value:,}"
-    if isinstance(value, bool):
-        return "yes" if value else "no"
-    if name == "tags":
-        return excerpt(", ".join(value))
-    if name == "options":
-        return excerpt("; ".join(map(": ".join, value.items())))
-    return "standard" if name == "tax_class" and not value else excerpt(value)

@@ -3,7 +3,7 @@
 `ProductImport.rows` is a series of compressed JSON arrays. `summary["batches"]` maps the number of
 products before each to its offset and length. Version 0.3.0 stored one uncompressed array.
 
-If the preview has questions, the file follows in compressed parts, which `summary["file"]` locates.
+For a preview on a page, the file follows in compressed parts, which `summary["file"]` locates.
 """
 
 from __future__ import annotations
@@ -58,13 +58,13 @@ def save_with_batches(
         cursor.execute("SELECT lo_unlink(%s)", [buffer])
 
 
-def batch_reader(product_import: ProductImport, *, size: int) -> Callable[[int], list[Values]]:
+def batch_reader(product_import: ProductImport) -> Callable[[int], list[Values]]:
     """Return a function from `done` to the next batch. It needs the unfinished import locked."""
     imports = ProductImport.objects.filter(id=product_import.id)
     batches = imports.values_list("summary", flat=True).get().get("batches")
     if batches is None:
         rows = orjson.loads(imports.values_list("rows", flat=True).get() or b"[]")
-        return lambda done: rows[done : done + size]
+        return lambda done: rows[done:]
 
     def read(done: int) -> list[Values]:
         if not batches:
@@ -76,8 +76,16 @@ def batch_reader(product_import: ProductImport, *, size: int) -> Callable[[int],
     return read
 
 
+def stored_writes(product_import: ProductImport, start: int = 0) -> Iterator[Values]:
+    """Yield an unfinished import's writes from a position. It needs a lock or a snapshot."""
+    next_batch = batch_reader(product_import)
+    while batch := next_batch(start):
+        yield from batch
+        start += len(batch)
+
+
 def stored_file(product_import: ProductImport) -> bytes:
-    """Return the file of a preview with questions. It needs the unfinished import locked."""
+    """Return the file of a preview. It needs the unfinished import locked."""
     content = BytesIO()
     for offset, length in product_import.summary["file"]:
         content.write(_read(product_import, offset, length))

@@ -354,7 +354,7 @@ class TestApply:
         assert importing.result().done == 2
         assert stored(merchant) == [("CAP", "Cap", 600, 1), STORED[1], ("TEE", "Tee", 1600, 9)]
 
-    def test_updates_a_product_that_is_created_at_the_same_time(self, merchant):
+    def test_keeps_and_names_a_product_that_is_created_at_the_same_time(self, merchant):
         upload = saved(merchant, "sku,name,price\nTEE,Tee,16\n")
 
         with Threads(1) as threads, transaction.atomic():
@@ -362,8 +362,8 @@ class TestApply:
             importing = threads.submit(apply_import, upload, **AUDIT_ARGS)
             wait_until_blocking()
 
-        assert importing.result().done == 1
-        assert stored(merchant) == [("TEE", "Tee", 1600, 5)]
+        assert (importing.result().done, importing.result().summary["outdated"]) == (1, ["TEE"])
+        assert stored(merchant) == [("TEE", "T", 1, 5)]
 
 
 def wait_until_blocking():

@@ -8,6 +8,7 @@ from django.utils import timezone
 
 from orders.models import Product
 from orders.stores.catalogue.price_changes import InvalidPrice, resolve_prices
+from orders.stores.catalogue.product_import.changes import describe
 from orders.stores.catalogue.product_import.importer import import_products
 from orders.stores.catalogue.sales import current_price, current_price_sql
 from tests.support.shops.shop import new_key
@@ -39,7 +40,7 @@ def prices(merchant, *times):
 def test_an_imported_sale_starts_and_ends_in_the_merchants_time_zone(load, merchant):
     report = load(EXPORT, START - SECOND)
 
-    assert report.samples[0].changes[:4] == [
+    assert describe(report.writes[0], merchant).values[:4] == [
         *("price 10.00 USD", "sale_price 8.00 USD"),
         *("sale_starts 1 Jan 2099 00:00", "sale_ends 31 Jan 2099 23:59"),
     ]

@@ -10,6 +10,7 @@ from django.core.management import call_command
 from orders.models import Merchant
 from tests.orders.pages.store.rows import BASE
 from tests.orders.pages.store.test_import import preview
+from tests.orders.stores.catalogue.test_changed_here import record_imports
 from tests.support.shops.shop import new_key
 from tests.support.shops.stores import items, open_cart
 from tests.support.shops.users import member_of
@@ -124,6 +125,7 @@ class TestMissingCounts:
         Merchant.objects.filter(id=merchant.id).update(uncounted_stock=answer)
 
         import_module("orders.migrations.0231_safe_catalogues").stop_uncounted_sales(apps, None)
+        record_imports(merchant)
 
         assert on_sale(merchant) == {"JUG": stock, "VASE": None, "PIN": None, "MUG": None}
         run(VASE + others, "stock=unlimited")

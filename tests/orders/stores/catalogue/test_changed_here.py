@@ -1,0 +1,214 @@
+"""An import keeps what sales and edits have changed since the last one, and shows every change."""
+
+from datetime import timedelta
+from html import unescape
+from importlib import import_module
+from types import SimpleNamespace
+
+import pytest
+from django.apps import apps
+from django.db import connection
+from django.utils import timezone
+
+from orders.pages.store import imports
+from orders.stores.catalogue.entries import update_entry
+from orders.stores.catalogue.product_import.importer import apply_import, outdated_notes
+from tests.orders.api.rest.test_sync import sell
+from tests.orders.pages.store.test_import import many_rows, preview
+from tests.orders.stores.catalogue.test_import import AUDIT_ARGS, run, saved  # noqa: F401
+from tests.orders.ui.spending.pages import section, text
+from tests.support.shops.users import member_of
+
+FILE = "sku,name,price,stock\nMUG,Mug,10,20\nTEE,Tee,15,8\n"
+
+
+def edit(merchant, sku="MUG", **changes):
+    update_entry(merchant.products.get(sku=sku), changes=changes, is_edited=True, **AUDIT_ARGS)
+
+
+def values(merchant, *names, sku="MUG"):
+    return merchant.products.values_list(*names or ("unit_amount", "stock")).get(sku=sku)
+
+
+def record_imports(merchant):
+    """Forget what the imports recorded, as 0.6.0 did, and upgrade."""
+    merchant.products.update(imported_values={})
+    migration = import_module("orders.migrations.0256_changes_before_imports")
+    migration.fill(apps, SimpleNamespace(connection=connection))
+
+
+@pytest.fixture
+def imported(run):  # noqa: F811
+    run(FILE)
+    return run
+
+
+@pytest.fixture
+def manager(acme):
+    return member_of(acme, "manager")
+
+
+class TestScheduledImport:
+    @pytest.mark.parametrize("is_upgraded", [False, pytest.param(True, marks=pytest.mark.slow)])
+    def test_keeps_a_correction_and_the_sales(self, acme, merchant, imported, is_upgraded):
+        edit(merchant, unit_amount=1100)
+        edit(merchant, unit_amount=1200, stock=18)
+        sell(acme, MUG=5)
+        if is_upgraded:
+            record_imports(merchant)
+
+        for _ in range(2):
+            output = imported(FILE.replace("Mug", "Cup").replace("15,8", "16,9"))
+
+        assert "MUG (Cup): price is 12.00 USD here and 10.00 USD in the file" in output
+        assert "MUG (Cup): stock is 13 here and 20 in the file" in output
+        assert values(merchant) == (1200, 13)
+        assert values(merchant, sku="TEE") == (1600, 9)
+        imported(FILE, "--answer=changed_values=new")
+        assert values(merchant) == (1200, 13)
+
+    @pytest.mark.parametrize(
+        ("row", "answers", "expected"),
+        [
+            ("11,30", "", (1200, 15)),
+            ("11,30", "changed_stock=new", (1200, 30)),
+            ("11,30", "changed_values=new", (1100, 15)),
+            ("10,20", "changed_stock=new changed_values=new", (1200, 15)),
+            ("10,20", "changed_stock=file changed_values=file", (1000, 20)),
+        ],
+    )
+    def test_takes_the_files_value_on_request(self, merchant, imported, row, answers, expected):
+        edit(merchant, unit_amount=1200, stock_change=-5)
+        file = FILE.replace("10,20", row)
+        imported(file)
+
+        imported(file, *(f"--answer={answer}" for answer in answers.split()))
+
+        assert values(merchant) == expected
+
+    def test_follows_the_file_again_once_it_agrees(self, merchant, imported):
+        edit(merchant, unit_amount=1200, stock_change=-5)
+        assert "0 changed, 2 unchanged" in imported(FILE.replace("10,20", "12,15"))
+
+        assert "question" not in imported(FILE.replace("10,20", "13,40"))
+        assert values(merchant) == (1300, 40)
+
+    def test_remembers_a_change_across_a_file_without_its_column(self, merchant, imported):
+        edit(merchant, stock_change=-5, tags=["gift"])
+        imported("sku,price,type\nMUG,11,Cups\n")
+
+        imported("sku,stock,tags\nMUG,20,tea\n")
+
+        assert values(merchant, "unit_amount", "stock", "tags") == (1100, 15, ["gift"])
+
+    @pytest.mark.parametrize(
+        "changes", [{"is_active": False}, {"stock": None}, {"name": "Cup"}, {"sale_amount": 700}]
+    )
+    def test_keeps_any_edit(self, merchant, imported, changes):
+        edit(merchant, **changes)
+
+        output = imported("sku,name,price,stock,active\nMUG,Mug,10,20,yes\nTEE,Tee,15,8,yes\n")
+
+        assert values(merchant, *changes) == tuple(changes.values())
+        assert output.count("question:") == 1
+        assert "this file ends" not in output
+
+    def test_keeps_a_price_and_its_sale_together_until_the_sale_is_over(self, merchant, imported):
+        edit(merchant, sale_amount=700, sale_ends_at=timezone.now() + timedelta(days=1))
+        file = "sku,price,sale_price\nMUG,6,\n"
+
+        imported(file)
+        assert values(merchant, "unit_amount", "sale_amount") == (1000, 700)
+        merchant.products.update(sale_ends_at=timezone.now())
+        imported(file)
+        assert values(merchant, "unit_amount", "sale_amount") == (600, None)
+
+    def test_keeps_the_sales_of_a_product_that_gets_another_sku(self, merchant, imported):
+        edit(merchant, stock_change=-5)
+
+        for _ in range(2):
+            imported(FILE.replace("MUG", "CUP"), "--answer=renamed=withdraw")
+
+        assert values(merchant, "stock", sku="CUP") == (15,)
+
+    def test_keeps_a_change_after_its_comparison_and_names_it(self, merchant, imported):
+        upload = saved(merchant, "sku,price,stock\nMUG,11,30\nTEE,16,9\n")
+        edit(merchant, stock_change=-5)
+
+        [note] = outdated_notes(apply_import(upload, **AUDIT_ARGS))
+
+        assert note.endswith(": MUG.")
+        assert (values(merchant), values(merchant, sku="TEE")) == ((1100, 15), (1600, 9))
+        assert "stock is 15 here and 30 in the file" in imported("sku,stock\nMUG,30\n")
+
+    def test_lists_every_change_from_where_it_differs(self, imported):
+        imported(many_rows(12).replace("x" * 100, "x" * 150))
+
+        output = imported(many_rows(12).replace("x" * 100, f"{'x' * 149}y"), "--dry-run")
+
+        assert output.count("xxx' → …xxxxxxxxxxxxxxxxxxxxy'") == 12
+
+
+@pytest.mark.usefixtures("imported")
+class TestPage:
+    def test_shows_the_preview_again_after_a_sale(self, acme, merchant, manager):
+        url = preview(manager, "sku,price,stock\nMUG,11,30\nTEE,16,8\n")
+        sell(acme, MUG=5)
+
+        again = manager.send(url, {})
+
+        assert "products such as MUG changed after the preview" in again.text
+        assert "stock is 15 here and 30 in the file" in again.text
+        assert (values(merchant), values(merchant, sku="TEE")) == ((1000, 15), (1500, 8))
+        chosen = manager.send(again.request["PATH_INFO"], {"answer.changed_stock": "file"})
+        assert "stock 15 → 30" in section(chosen.text, "changes")
+        assert "Import finished" in manager.send(chosen.request["PATH_INFO"], {}).text
+        assert values(merchant) == (1100, 30)
+
+    @pytest.mark.slow
+    @pytest.mark.parametrize(
+        ("file", "change"),
+        [
+            ("sku,price\nMUG,11\n", lambda merchant: edit(merchant, sale_amount=500)),
+            (FILE.replace("10,20", "11,20"), lambda merchant: merchant.products.all().delete()),
+            (
+                "sku,name,price\nCAP,Cap,3\n",
+                lambda merchant: merchant.products.create(sku="CAP", name="Hat", unit_amount=9),
+            ),
+        ],
+    )
+    def test_shows_it_again_after_any_other_change(self, merchant, manager, file, change):
+        url = preview(manager, file)
+        change(merchant)
+
+        assert "changed after the preview" in manager.send(url, {}).text
+
+    @pytest.mark.slow
+    def test_shows_it_again_if_the_stock_to_inherit_has_changed(self, merchant, manager):
+        url = preview(manager, "sku,name,price\nCUP,Mug,10\n")
+        url = manager.client.post(url, {"answer.renamed": "withdraw"})["Location"]
+        edit(merchant, stock_change=-5)
+
+        manager.send(manager.send(url, {}).request["PATH_INFO"], {})
+
+        assert values(merchant, "stock", sku="CUP") == (15,)
+
+    @pytest.mark.slow
+    def test_imports_after_a_sale_that_it_does_not_undo(self, acme, merchant, manager):
+        url = preview(manager, FILE.replace("10,20", "11,20"))
+        sell(acme, MUG=5)
+
+        assert "Import finished" in manager.send(url, {}).text
+        assert values(merchant) == (1100, 15)
+
+    def test_pages_through_every_change(self, manager, monkeypatch):
+        monkeypatch.setattr(imports, "CHANGES_PER_PAGE", 7)
+        url, shown, query = preview(manager, many_rows(15)), [], ""
+
+        for _ in range(3):
+            page = manager.see(url + query)
+            shown += [word for word in text(page).split() if word.startswith("P-")]
+            query = unescape(page.partition('href="?from')[2].partition("#")[0])
+            query = query and f"?from{query}"
+
+        assert (shown, query) == ([f"P-{number:06}" for number in range(15)], "")
