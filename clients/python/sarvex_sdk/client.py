@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Mapping
 from copy import deepcopy
@@ -13,6 +14,7 @@ import httpx
 
 from sarvex_sdk import params as p
 from sarvex_sdk.actions import Payment, key_for, post, require_first_use
+from sarvex_sdk.connections import Connections
 from sarvex_sdk.objects import Checkout, Operation, Order, SarvexObject
 from sarvex_sdk.retries import Call, Flow
 from sarvex_sdk.transport import Job, Transport
@@ -36,8 +38,8 @@ def both[S: "Service", **P, T](
         return await job(service, args, kwargs).run_async()
 
     service, _call, *parameters = signature(flow).parameters.values()
-    for method in (run, run_async):  # for `help` and `create_autospec`
-        method.__doc__ = flow.__doc__
+    for method, suffix in ((run, ""), (run_async, "_async")):  # for pickle, `help` and mocks
+        method.__name__, method.__doc__ = flow.__name__.lstrip("_") + suffix, flow.__doc__
         vars(method)["__signature__"] = Signature([service, *parameters])
     return run, run_async
 
@@ -194,8 +196,8 @@ class SarvexClient(Service):
         base_url: str,
         merchant: str,
         deadline: float = 120,
-        http_client: httpx.Client | None = None,
-        async_http_client: httpx.AsyncClient | None = None,
+        http_client: httpx.Client | Callable[[], httpx.Client] | None = None,
+        async_http_client: httpx.AsyncClient | Callable[[], httpx.AsyncClient] | None = None,
     ) -> None:
         if not re.fullmatch(r"\s*[!-~]+\s*", api_key or ""):
             raise ValueError("api_key must be a Sarvex API key, such as svx_merchant_….")
@@ -205,12 +207,12 @@ class SarvexClient(Service):
             base_url=base_url.rstrip("/"),
             api_key=api_key.strip(),
             deadline=deadline,
-            client=http_client or httpx.Client(),
-            async_client=async_http_client,
+            connections=Connections(http_client or httpx.Client),
+            async_connections=Connections(async_http_client or httpx.AsyncClient),
         )
+        transport.connections.client()  # a user's client may connect before a fork, without a call
         super().__init__(transport, f"/merchants/{_id(merchant)}")
         self.checkouts, self.orders = Checkouts(transport, self.root), Orders(transport, self.root)
-        self._owns_client = http_client is None
 
     def _request(
         self,
@@ -237,13 +239,13 @@ class SarvexClient(Service):
         return Listing(self.transport, self._path(path), filters, limit)
 
     def close(self) -> None:
-        if self._owns_client:
-            self.transport.client.close()
+        if client := self.transport.connections.release():
+            client.close()
 
     async def close_async(self) -> None:
         self.close()
-        if self.transport.loop_client:
-            await self.transport.client_for_loop().aclose()
+        if client := self.transport.async_connections.release(asyncio.get_running_loop()):
+            await client.aclose()
 
     def __enter__(self) -> Self:
         return self

@@ -38,6 +38,10 @@ class AuthenticationError(SarvexError):
     """The API key or signature was rejected. This says nothing about an earlier run's call."""
 
 
+class ConfigurationError(SarvexError):
+    """The call cannot reach Sarvex, and changed nothing. This says nothing about an earlier run."""
+
+
 class PermissionDeniedError(SarvexError):
     """The API key's role or mandate does not allow the call."""
 

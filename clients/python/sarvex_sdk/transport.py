@@ -10,6 +10,7 @@ from typing import Any
 
 import httpx
 
+from sarvex_sdk.connections import Connections
 from sarvex_sdk.errors import UnfinishedError
 from sarvex_sdk.retries import Call, Flow, Request
 
@@ -21,9 +22,8 @@ class Transport:
     base_url: str
     api_key: str = field(repr=False)
     deadline: float
-    client: httpx.Client
-    async_client: httpx.AsyncClient | None  # the user's
-    loop_client: tuple[asyncio.AbstractEventLoop, httpx.AsyncClient] | None = None
+    connections: Connections[httpx.Client]
+    async_connections: Connections[httpx.AsyncClient]
 
     def arguments(self, request: Request) -> dict[str, Any]:
         return {
@@ -36,15 +36,6 @@ class Transport:
             "follow_redirects": False,
         }
 
-    def client_for_loop(self) -> httpx.AsyncClient:
-        """Connections belong to one event loop, and each `asyncio.run` starts another."""
-        if self.async_client:
-            return self.async_client
-        loop, current = asyncio.get_running_loop(), self.loop_client
-        if current is None or current[0] is not loop:
-            current = self.loop_client = (loop, httpx.AsyncClient())
-        return current[1]
-
 
 @dataclass(frozen=True)
 class Job[T]:
@@ -56,7 +47,7 @@ class Job[T]:
     shown_url: str = ""
 
     def run(self, deadline: float | None = None) -> T:
-        flow, client = self._flow(deadline), self.transport.client
+        flow, client = self._flow(deadline), self.transport.connections.client()
         reply: httpx.Response | httpx.RequestError | None = None
         while True:
             try:
@@ -72,7 +63,8 @@ class Job[T]:
                 reply = error
 
     async def run_async(self, deadline: float | None = None) -> T:
-        flow, client = self._flow(deadline), self.transport.client_for_loop()
+        client = self.transport.async_connections.client(asyncio.get_running_loop())
+        flow = self._flow(deadline)
         reply: httpx.Response | httpx.RequestError | None = None
         while True:
             try:
