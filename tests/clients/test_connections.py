@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import pickle
+import socket
+import ssl
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -13,7 +15,7 @@ import httpx
 import pytest
 
 from sarvex.dev.servers import CHECKOUT
-from sarvex_sdk import SarvexClient
+from sarvex_sdk import ConfigurationError, OutcomeUnknownError, SarvexClient
 from tests.clients.echo_server import echo_server
 from tests.orders.webhooks.receivers import certificate_for
 
@@ -109,3 +111,47 @@ class TestASharedClient:
             orders = asyncio.run(main(connect(url)))
 
         assert [order.order_id for order in orders] == ["release", "o1"]
+
+
+@pytest.mark.parametrize("call", [retrieve, retrieve_async])
+class TestAFailedConnection:
+    def test_is_final_for_an_untrusted_certificate(self, call, certificate):
+        with echo_server(certificate) as url, pytest.raises(ConfigurationError, match="signed"):
+            call(connect(url))
+
+    def test_is_final_for_the_certificate_of_another_host(self, call, tmp_path, monkeypatch):
+        certificate = certificate_for("other.example", tmp_path)
+        monkeypatch.setenv("SSL_CERT_FILE", str(certificate))
+
+        with echo_server(certificate) as url, pytest.raises(ConfigurationError, match="mismatch"):
+            call(connect(url))
+
+    def test_is_final_without_a_required_client_certificate(self, call, certificate, monkeypatch):
+        monkeypatch.setenv("SSL_CERT_FILE", str(certificate))
+
+        with (
+            echo_server(certificate, verify_mode=ssl.CERT_REQUIRED) as url,
+            pytest.raises(ConfigurationError, match="certificate required"),
+        ):
+            call(connect(url))
+
+    def test_is_final_for_a_port_without_tls(self, call):
+        def reply(server):
+            with server.accept()[0] as connection:
+                connection.recv(65536)
+                connection.sendall(b"HTTP/1.1 400 Bad Request\r\n\r\n")
+
+        with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor() as threads:
+            threads.submit(reply, server)
+            with pytest.raises(ConfigurationError, match="SSL"):
+                call(connect(f"https://127.0.0.1:{server.getsockname()[1]}"))
+
+    def test_is_not_final_for_a_server_that_stops_in_the_handshake(self, call):
+        def disconnect(server):
+            with server.accept()[0] as connection:
+                connection.recv(65536)
+
+        with socket.create_server(("127.0.0.1", 0)) as server, ThreadPoolExecutor() as threads:
+            threads.submit(disconnect, server)
+            with pytest.raises(OutcomeUnknownError):
+                call(connect(f"https://127.0.0.1:{server.getsockname()[1]}"))

@@ -8,7 +8,7 @@ from decimal import Decimal
 import httpx
 import pytest
 
-from sarvex_sdk import AuthenticationError, OutcomeUnknownError, SarvexClient
+from sarvex_sdk import AuthenticationError, ConfigurationError, OutcomeUnknownError, SarvexClient
 from sarvex_sdk.actions import key_for
 from tests.clients.wires import LOST
 
@@ -16,6 +16,7 @@ pytestmark = pytest.mark.usefixtures("clock")
 
 REFUND = {"object": "operation", "id": "op_1", "type": "refund", "status": "succeeded"}
 OPTIONS = {"api_key": "svx_merchant_1", "base_url": "http://sarvex.invalid/api/", "merchant": "m"}
+REFUSED = httpx.ConnectError("[Errno 111] Connection refused")
 
 
 def problem(status, code, *, retryable=False, wait=""):
@@ -42,6 +43,10 @@ def refund(client):
     return client.orders.refund("o1", reference="return-1", amount=500)
 
 
+def pay(client):
+    return client.checkouts.pay("cs_1", reference="order-1")
+
+
 NOT_FINAL = {
     "lost": LOST,
     "timeout": httpx.ReadTimeout("timed out"),
@@ -50,7 +55,10 @@ NOT_FINAL = {
     "proxy's JSON": httpx.Response(403, json={"code": "blocked", "message": "Denied"}),
     "proxy's 200": httpx.Response(200, json={"message": "OK"}),
     "proxy's date": httpx.Response(503, headers={"Retry-After": "Fri, 31 Dec 2027 23:59:59 GMT"}),
-    "redirect": httpx.Response(307, headers={"Location": "/login"}),
+    "refused": REFUSED,
+    "unknown host": httpx.ConnectError("[Errno -2] Name or service not known"),
+    "proxy's tunnel": httpx.ProxyError("503 Service Unavailable"),
+    "damaged record": httpx.ReadError("[SSL: DECRYPTION_FAILED_OR_BAD_RECORD_MAC] bad record mac"),
     "empty": httpx.Response(200),
     "cut off": httpx.Response(200, text='{"object": "operation", "status": "succ'),
     "202": httpx.Response(202, json=REFUND | {"status": "indeterminate"}),
@@ -76,6 +84,61 @@ def test_repeats_the_same_request_until_the_deadline(reply, clock):
             b'{"amount": 500}',
         )
     }
+
+
+MISCONFIGURED = {
+    **{
+        str(status): httpx.Response(status, headers={"Location": "https://sarvex.invalid/"})
+        for status in (301, 302, 303, 307, 308)
+    },
+    "300": httpx.Response(300, json=REFUND),
+    "proxy's 407": httpx.Response(407),
+    "proxy's password": httpx.ProxyError("407 Proxy Authentication Required"),
+    "proxy's rule": httpx.ProxyError("403 Forbidden"),
+    "certificate": httpx.ConnectError("[SSL: CERTIFICATE_VERIFY_FAILED] certificate has expired"),
+    "header": httpx.LocalProtocolError("Illegal header value"),
+    "scheme": httpx.UnsupportedProtocol("Request URL has an unsupported protocol"),
+}
+
+
+@pytest.mark.parametrize("reply", MISCONFIGURED.values(), ids=MISCONFIGURED)
+class TestAFailureThatNoRetryMends:
+    def test_raises_at_once(self, reply, clock):
+        for call in (refund, pay, lambda client: list(client.orders.list())):
+            client, requests = replying(reply)
+            with pytest.raises(ConfigurationError, match="base_url"):
+                call(client)
+            assert (len(requests), clock.now) == (1, 0)
+
+    def test_is_final_after_attempts_that_changed_nothing(self, reply):
+        with pytest.raises(ConfigurationError):
+            refund(replying(REFUSED, httpx.ConnectTimeout("timed out"), reply)[0])
+        with pytest.raises(ConfigurationError):
+            pay(replying(LOST, problem(404, "not_found"), reply)[0])
+
+    @pytest.mark.parametrize("earlier", ["lost", "proxy's 502", "202"])
+    def test_leaves_an_earlier_attempt_unknown(self, reply, earlier):
+        client, requests = replying(NOT_FINAL[earlier], REFUSED, reply)
+
+        with pytest.raises(OutcomeUnknownError, match="base_url") as caught:
+            refund(client)
+        with pytest.raises(OutcomeUnknownError):
+            caught.value.resume()
+
+        assert len(requests) == 4
+
+    def test_does_not_deny_a_request_that_succeeded(self, reply):
+        replay = httpx.Response(200, json=REFUND, headers={"Idempotent-Replayed": "true"})
+
+        with pytest.raises(OutcomeUnknownError):
+            refund(replying(replay, reply)[0])
+
+
+def test_names_the_target_of_a_redirect():
+    with pytest.raises(ConfigurationError, match=r"308 .*https://sarvex\.invalid/") as caught:
+        refund(replying(MISCONFIGURED["308"])[0])
+
+    assert caught.value.http_status == 308
 
 
 def test_waits_as_long_as_the_response_asks(clock):

@@ -94,7 +94,9 @@ class Payment:
                 yield from self._current_order(order.order_id)
         except errors.AlreadyPaidError as error:
             return (yield from self._paid_order(error))
-        except errors.UnfinishedError, errors.AuthenticationError, errors.ConflictError:
+        except errors.AuthenticationError, errors.ConfigurationError:
+            raise
+        except errors.UnfinishedError, errors.ConflictError:
             raise
         except errors.SarvexError as error:
             return (yield from self._after_rejection(error))

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import logging
 import random
+import re
 import time
 from collections.abc import Generator, Mapping
 from dataclasses import dataclass, field
@@ -29,6 +30,16 @@ ERRORS_BY_STATUS = {
     402: errors.DeclinedError,
     403: errors.PermissionDeniedError,
     409: errors.ConflictError,
+}
+UNSENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout, httpx.ProxyError)
+# Failures before Sarvex gets the request that no retry mends, by their message. A refused
+# connection, an unknown host and an interrupted handshake are missing: a restart causes them too.
+MISCONFIGURED = {
+    httpx.ConnectError: r"\[SSL: (?!UNEXPECTED_EOF)|[Cc]ertificate",
+    httpx.ReadError: r"_ALERT_\w*(CERTIFICATE|UNKNOWN_CA)",  # TLS 1.3 rejects ours this late
+    httpx.ProxyError: r"^40[137] ",
+    httpx.LocalProtocolError: r"^Illegal ",
+    httpx.UnsupportedProtocol: r"",
 }
 
 
@@ -79,14 +90,17 @@ class Call:
         while True:
             timeout = min(max(self.ends_at - time.monotonic(), MIN_TIMEOUT), MAX_TIMEOUT)
             response = yield Request(method, path, params, content, headers, timeout)
+            was_in_doubt = self.is_in_doubt
+            self.is_in_doubt |= method != "GET" and not isinstance(response, UNSENT)
             try:
+                _require_reachable(response)
                 return _read(response, path)
-            except errors.AuthenticationError as error:
-                if self.is_in_doubt:
-                    raise unknown(str(error), error.body, response) from error
+            except (errors.AuthenticationError, errors.ConfigurationError) as error:
+                if was_in_doubt:
+                    received = response if isinstance(response, httpx.Response) else None
+                    raise unknown(str(error), error.body, received) from error
                 raise
             except errors.UnfinishedError as error:
-                self.is_in_doubt |= method != "GET"
                 yield from self.wait(error)
 
     def wait(self, error: errors.UnfinishedError) -> Flow[None]:
@@ -108,6 +122,20 @@ def _encode(value: Any, *, strict: bool = True) -> Any:
     if strict:
         raise TypeError(f"{value!r} is not a JSON value. Amounts are integers in minor units.")
     return value
+
+
+def _require_reachable(response: httpx.Response | httpx.RequestError) -> None:
+    """Raise if the request did not get to Sarvex's API, and a retry would not either."""
+    advice = "Check base_url, the certificates and the proxy."
+    if isinstance(response, httpx.RequestError):
+        pattern = MISCONFIGURED.get(type(response))
+        if pattern is not None and re.search(pattern, str(response)):
+            message = f"Cannot reach Sarvex: {response!r}. {advice}"
+            raise errors.ConfigurationError(message) from response
+    elif response.is_redirect or response.status_code == 407:
+        target = response.headers.get("Location", "").partition("?")[0]
+        reason = f"{response.status_code} {response.reason_phrase} {target}".strip()
+        raise errors.ConfigurationError(f"Cannot reach Sarvex: {reason}. {advice}", None, response)
 
 
 def _read(response: httpx.Response | httpx.RequestError, path: str) -> Result:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import ssl
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
@@ -78,6 +79,8 @@ class Job[T]:
                     await asyncio.sleep(step)
             except httpx.RequestError as error:
                 reply = error
+            except ssl.SSLError as error:  # httpx converts it only in blocking code
+                reply = httpx.ReadError(str(error))
 
     def _flow(self, deadline: float | None) -> Flow[T]:
         now, seconds = time.monotonic(), self.transport.deadline if deadline is None else deadline
