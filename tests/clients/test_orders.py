@@ -19,7 +19,7 @@ from sarvex_sdk import (
     client,
 )
 from tests.clients.wires import LOST, Wire, buy, card, connect
-from tests.support.shops.shop import open_shop
+from tests.support.shops.shop import BASKET, open_shop
 from tests.support.shops.vat_shop import ADDRESS
 from tests.support.spending.payouts import new_payee
 
@@ -141,6 +141,38 @@ class TestARefund:
 
         with pytest.raises(OperationCancelledError, match="reversed"):
             refund(order_id, reference="return-1", amount=500)
+
+
+class TestACallWithoutAReference:
+    def test_is_never_a_replay_of_another(self, acme):
+        request = connect(acme).request
+        request("POST", "products", {"sku": "TEE", "name": "Tee", "unit_amount": 1500})
+
+        for stock in (10, 7, 10):
+            request("POST", "products/TEE", {"stock": stock})
+
+        assert request("GET", "products/TEE").stock == 10
+
+    def test_keeps_its_key_when_it_retries_and_resumes(self, acme):
+        wire = Wire()
+        wire.failures = [LOST] * 3
+        sarvex = connect(acme, wire=wire, deadline=0.1)
+
+        with pytest.raises(OutcomeUnknownError) as caught:
+            sarvex.checkouts.create(**BASKET)
+        checkout = caught.value.resume(deadline=60)
+
+        assert len({sent.headers["Idempotency-Key"] for sent in wire.requests[:4]}) == 1
+        assert sarvex.checkouts.create(**BASKET).id != checkout.id
+
+    def test_opens_a_checkout_that_a_rerun_cannot_pay_again(self, acme):
+        checkouts = connect(acme).checkouts
+        checkouts.pay(checkouts.create(**BASKET), reference="order-1", payment=card())
+
+        with pytest.raises(IdempotencyError):
+            checkouts.pay(checkouts.create(**BASKET), reference="order-1", payment=card())
+
+        assert acme.provider().summary().charges == 1
 
 
 class TestAList:

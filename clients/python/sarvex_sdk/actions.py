@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from itertools import count
@@ -15,9 +16,16 @@ from sarvex_sdk.retries import Call, Flow, Result, needs_buyer, pending
 
 MAX_KEY_LENGTH = 255
 NEEDS_BUYER = ("payment_requires_action", "buyer_required")
+# The routes whose Idempotency-Key is optional. Any other, also a future one, needs a reference.
+OPTIONAL_REFERENCE = re.compile(
+    r"/checkout(/[^/]+(/cancel)?)?|/merchants/[^/]+/("
+    r"(products|shipping-options|tax-rates|discount-codes|webhook-(endpoints|deliveries))(/.+)?"
+    r"|operations/[^/]+/(cancel|look-up|end-authentication)"
+    r"|orders/[^/]+/requests/[^/]+/(approve|accept|decline))"
+)
 
 
-def key_for(reference: str, action: str) -> str:
+def key_for(reference: str | None, action: str) -> str:
     """Return an idempotency key. The format must never change, or a rerun would pay again."""
     if not isinstance(reference, str) or not reference.strip():
         raise ValueError("reference must be your own ID for this action, as a string.")

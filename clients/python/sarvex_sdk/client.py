@@ -13,7 +13,7 @@ from typing import Any, Concatenate, Self, Unpack
 import httpx
 
 from sarvex_sdk import params as p
-from sarvex_sdk.actions import Payment, key_for, post, require_first_use
+from sarvex_sdk.actions import OPTIONAL_REFERENCE, Payment, key_for, post, require_first_use
 from sarvex_sdk.connections import Connections
 from sarvex_sdk.objects import Checkout, Operation, Order, SarvexObject
 from sarvex_sdk.retries import Call, Flow
@@ -81,19 +81,23 @@ class Service:
         self.transport, self.root = transport, root
 
     def _path(self, path: str) -> str:
-        if "?" in path:  # httpx would replace it with the parameters
-            raise ValueError("Pass filters as parameters, not in the path.")
+        if "?" in path or "#" in path:  # httpx would drop the rest of the path
+            raise ValueError("Pass filters as parameters, and percent-encode ? and # in a path.")
         return (path if path.startswith("/") else f"{self.root}/{path}").rstrip("/")
 
     def _post(
         self,
         call: Call,
         path: str,
-        reference: str,
+        reference: str | None,
         params: Mapping[str, Any] | None = None,
         headers: Mapping[str, str] | None = None,
     ) -> Flow[Any]:
         path = self._path(path)
+        if reference is None and OPTIONAL_REFERENCE.fullmatch(httpx.URL(f"//sarvex{path}").path):
+            if "Idempotency-Key" in httpx.Headers(headers):  # a rerun would not send it
+                raise ValueError("Pass a reference instead of an Idempotency-Key.")
+            reference = call.id
         key = key_for(reference, path.removeprefix(self.root).lstrip("/"))
         return (yield from post(call, path, params, root=self.root, key=key, headers=headers)).body
 
@@ -106,22 +110,28 @@ def _id(value: str) -> str:
 
 class Checkouts(Service):
     def _create(
-        self, call: Call, *, reference: str, **params: Unpack[p.CreateCheckout]
+        self, call: Call, *, reference: str | None = None, **params: Unpack[p.CreateCheckout]
     ) -> Flow[Checkout]:
         """Open a checkout, or return the one that this reference opened."""
         checkout = yield from self._post(call, "/checkout", reference, params)
         if self.root != f"/merchants/{checkout.merchant_id}":
             raise ValueError(f"The API key is for the merchant {checkout.merchant_id!r}.")
-        yield from require_first_use(call, self.root, key_for(reference, "checkout"), checkout.id)
+        key = key_for(reference or call.id, "checkout")
+        yield from require_first_use(call, self.root, key, checkout.id)
         return checkout
 
     def _retrieve(self, call: Call, checkout_id: str) -> Flow[Checkout]:
         return call.get(f"/checkout/{_id(checkout_id)}")
 
     def _update(
-        self, call: Call, checkout_id: str, *, reference: str, **params: Unpack[p.UpdateCheckout]
+        self,
+        call: Call,
+        checkout_id: str,
+        *,
+        reference: str | None = None,
+        **params: Unpack[p.UpdateCheckout],
     ) -> Flow[Checkout]:
-        """Change a checkout that the store prices. Each change needs its own reference."""
+        """Change a checkout that the store prices. A reference makes only one change."""
         return self._post(call, f"/checkout/{_id(checkout_id)}", reference, params)
 
     def _pay(
@@ -221,12 +231,12 @@ class SarvexClient(Service):
         path: str,
         params: Mapping[str, Any] | None = None,
         *,
-        reference: str = "",
+        reference: str | None = None,
         headers: Mapping[str, str] | None = None,
     ) -> Flow[Any]:
         """Call any route. A path without a leading slash is below `/merchants/{merchant}/`.
 
-        A POST needs a reference.
+        A POST needs a reference if its route requires an idempotency key.
         """
         if method.upper() == "POST":
             return (yield from self._post(call, path, reference, params, headers))

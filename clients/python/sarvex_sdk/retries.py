@@ -34,7 +34,7 @@ ERRORS_BY_STATUS = {
 UNSENT = (httpx.ConnectError, httpx.ConnectTimeout, httpx.PoolTimeout, httpx.ProxyError)
 # Failures before Sarvex gets the request that no retry mends, by their message. A refused
 # connection, an unknown host and an interrupted handshake are missing: a restart causes them too.
-MISCONFIGURED = {
+MISCONFIGURED: dict[type[httpx.RequestError], str] = {
     httpx.ConnectError: r"\[SSL: (?!UNEXPECTED_EOF)|[Cc]ertificate",
     httpx.ReadError: r"_ALERT_\w*(CERTIFICATE|UNKNOWN_CA)",  # TLS 1.3 rejects ours this late
     httpx.ProxyError: r"^40[137] ",
@@ -65,6 +65,7 @@ Flow = Generator[Request | float, Any, T]
 class Call:
     """One call of the client, which can take several requests."""
 
+    id: str  # random, and the same when the call is resumed
     ends_at: float  # on the monotonic clock
     shown_url: str = ""  # the caller has this link, so the call waits for the buyer
     is_in_doubt: bool = False  # a request may have taken effect

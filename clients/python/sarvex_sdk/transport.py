@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from typing import Any
+from uuid import uuid4
 
 import httpx
 
@@ -46,6 +47,7 @@ class Job[T]:
     start: Callable[[Call], Flow[T]]
     not_before: float | None = None  # on the monotonic clock; set once the call has run
     shown_url: str = ""
+    id: str = field(default_factory=lambda: uuid4().hex)
 
     def run(self, deadline: float | None = None) -> T:
         flow, client = self._flow(deadline), self.transport.connections.client()
@@ -85,7 +87,9 @@ class Job[T]:
     def _flow(self, deadline: float | None) -> Flow[T]:
         now, seconds = time.monotonic(), self.transport.deadline if deadline is None else deadline
         is_resumed = self.not_before is not None
-        call = Call(ends_at=now + seconds, shown_url=self.shown_url, is_in_doubt=is_resumed)
+        call = Call(
+            id=self.id, ends_at=now + seconds, shown_url=self.shown_url, is_in_doubt=is_resumed
+        )
         if self.not_before is not None:
             yield max(0, min(self.not_before - now, seconds))
         try:
