@@ -13,7 +13,7 @@ from django.http.multipartparser import MultiPartParserError
 from rest_framework import exceptions
 from rest_framework.request import Request
 
-from orders.errors import ERROR_TYPES, PROBLEM_TYPE, ServiceError, problem
+from orders.errors import ERROR_TYPES, PROBLEM_TYPE, Invalid, ServiceError, problem
 
 log = structlog.get_logger(__name__)
 
@@ -92,23 +92,20 @@ def response_for_code(code: str, detail: str, request: HttpRequest, **fields: An
 def _drf_error_response(error: exceptions.APIException, request: HttpRequest) -> HttpResponse:
     code = CODE_OF_STATUS.get(error.status_code, "invalid_request")
     if isinstance(error, exceptions.ValidationError):
-        invalid = flat_errors(error.detail)
-        errors = first_errors(invalid)
-        detail = "Some fields are invalid. See `errors` for details."
-        if len(invalid) > MAX_ERRORS:
-            detail = f"{len(invalid)} fields are invalid. See `errors` for the first of them."
-        elif len(errors) == 1:
-            ((field, messages),) = errors.items()
-            detail = f"{field}: {' '.join(messages)}"
-        return response_for_code("invalid_request", detail, request, errors=errors)
+        return response_for(invalid_fields(flat_errors(error.detail)), request)
     response = response_for_code(code, str(error.detail), request)
     if wait := getattr(error, "wait", None):  # set by a throttle class
         response.headers["Retry-After"] = str(wait)
     return response
 
 
-def first_errors(errors: dict[str, list[str]]) -> dict[str, list[str]]:
-    return {name[:MAX_FIELD_LENGTH]: errors[name] for name in islice(errors, MAX_ERRORS)}
+def invalid_fields(invalid: dict[str, list[str]], advice: str = "") -> Invalid:
+    """Return an error whose detail names the fields, because clients often show nothing else."""
+    errors = {name[:MAX_FIELD_LENGTH]: invalid[name] for name in islice(invalid, MAX_ERRORS)}
+    sentences = [f"{name}: {' '.join(messages)}" for name, messages in errors.items()]
+    if len(invalid) > MAX_ERRORS:
+        sentences[1:] = [f"{len(invalid)} fields are invalid. See `errors` for the first of them."]
+    return Invalid(" ".join([*sentences, advice]).strip(), errors=errors)
 
 
 def flat_errors(detail: Any, path: str = "") -> dict[str, list[str]]:

@@ -85,6 +85,10 @@ class TestARefund:
         assert caught.value.body.errors.keys() == params.keys()
         assert acme.provider().summary().refunds == 0
 
+    def test_names_every_misspelt_field(self, acme):
+        with pytest.raises(InvalidRequestError, match=r"amuont: Unknown.* raeson: Unknown"):
+            connect(acme).orders.refund(acme.bought(), reference="a", amuont=500, raeson="Late")
+
     def test_of_too_much_says_what_is_left(self, acme):
         with pytest.raises(ConflictError) as caught:
             connect(acme).orders.refund(acme.bought(), reference="return-1", amount=9000)

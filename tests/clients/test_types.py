@@ -10,7 +10,7 @@ import httpx
 import pytest
 
 from orders.api.path_ids import SPENDING_IDS
-from sarvex_sdk import objects, params
+from sarvex_sdk import InvalidRequestError, objects, params
 from sarvex_sdk.client import Orders
 from tests.clients.wires import connect
 
@@ -47,6 +47,18 @@ def test_a_reference_is_optional_where_the_key_is(acme):
 
     keys = {path: parameters(route)["Idempotency-Key"] for path, route in posts.items()}
     assert sent == [path for path, key in keys.items() if not key.get("required")]
+
+
+def test_every_list_names_its_misspelt_filters(acme):
+    client = connect(acme)
+    lists = [path for path, route in routes(acme, "get").items() if "cursor" in parameters(route)]
+
+    assert len(lists) > 10
+    for path in lists:
+        with pytest.raises(InvalidRequestError, match=r"stauts: Unknown.* emial: Unknown"):
+            list(client.list(path, stauts="a", emial="b"))
+    with pytest.raises(InvalidRequestError, match=r"stauts: Unknown.* status\b"):
+        list(client.orders.list(stauts="confirmed"))
 
 
 def test_every_parameter_is_declared(fields):

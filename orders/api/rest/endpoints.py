@@ -13,10 +13,10 @@ from rest_framework.views import APIView
 from orders.api.authentication import Forbidden
 from orders.api.bodies import read_body, read_optional_body
 from orders.api.lost import lost_in_restore
-from orders.api.problems import django_request
+from orders.api.problems import django_request, invalid_fields
 from orders.core.access import Principal
 from orders.core.rules.restore_rules import reject_after_restore
-from orders.errors import Invalid, NotFound
+from orders.errors import NotFound
 from orders.models import ApiKey, Merchant
 
 # Filters that identify a purchase. After a restore, an empty result may mean that it was lost.
@@ -79,9 +79,8 @@ class Endpoint(APIView):
                 # An empty filter would list everything, which is probably a mistake.
                 errors[name] = ["Must not be empty or contain NUL characters."]
         if errors:
-            raise Invalid(
-                "Some query parameters are invalid. See `errors` for details.", errors=errors
-            )
+            filters = ", ".join(sorted(self.filters)) or "none"
+            raise invalid_fields(errors, f"This route's filters: {filters}.")
 
     @cached_property
     def body(self) -> Any:

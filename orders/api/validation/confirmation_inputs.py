@@ -9,7 +9,7 @@ from django.conf import settings
 from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
-from orders.api.problems import first_errors, flat_errors
+from orders.api.problems import flat_errors, invalid_fields
 from orders.api.validation.card_inputs import CardInput
 from orders.api.validation.inputs import (
     Choice,
@@ -64,9 +64,9 @@ def check_body(request: Confirmation, *, merchant_id: str, now: datetime) -> Non
         else:
             validated(EmptyInput, request.body)
     except serializers.ValidationError as error:
-        raise _invalid(flat_errors(error.detail, "body")) from error
+        raise invalid_fields(flat_errors(error.detail, "body")) from error
     except Invalid as error:
-        raise _invalid(flat_errors(error.extra_fields["errors"], "body")) from error
+        raise invalid_fields(flat_errors(error.extra_fields["errors"], "body")) from error
 
 
 def _check_card(fields: dict[str, Any], *, merchant_id: str, now: datetime) -> None:
@@ -81,9 +81,3 @@ def _check_card(fields: dict[str, Any], *, merchant_id: str, now: datetime) -> N
         check_mandate_scope(mandate, Spend(), currency=mandate.currency, handler=fields["handler"])
     except MandateError as error:
         raise serializers.ValidationError({"mandate": [error.reason]}) from error
-
-
-def _invalid(errors: dict[str, list[str]]) -> Invalid:
-    errors = first_errors(errors)
-    detail = " ".join(f"{name}: {' '.join(messages)}" for name, messages in errors.items())
-    return Invalid(detail, errors=errors)
