@@ -7,6 +7,7 @@ import gc
 import os
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 import httpx
@@ -15,13 +16,13 @@ import pytest
 from sarvex.dev.servers import CHECKOUT
 from sarvex_sdk import BuyerActionRequiredError, SarvexClient
 from tests.clients.guides import examples
-from tests.clients.wires import LOST, card, connect
+from tests.clients.wires import LOST, Wire, card, connect
 from tests.protocols.ucp import stock_shop
 from tests.support.shops.shop import BASKET
 
 pytestmark = pytest.mark.slow
 
-PURCHASE, OUTCOMES, OTHER_ROUTES, *_ = examples("docs/agents/python-client.md")
+PURCHASE, OUTCOMES, OTHER_ROUTES, SYNC, *_ = examples("docs/agents/python-client.md")
 
 
 @pytest.fixture
@@ -87,6 +88,67 @@ def test_other_routes_work_and_one_client_serves_two_event_loops(acme, sarvex):
     gc.collect()  # or the first loop's socket is reported in a later test
 
     assert acme.provider().summary().amount_captured == 7000
+
+
+class TestTheSyncExample:
+    SKU = "MUG #2/blue?"
+    PRODUCTS = {
+        SKU: {"name": "Mug", "unit_amount": 900, "requires_shipping": False},
+        "SPARE": {"name": "Spare lid", "unit_amount": 200, "hidden": True, "active": False},
+    }
+
+    def sync(self, client, *, deliveries=(), counts=(), products=PRODUCTS):
+        return execute(SYNC)["sync"](client, products, deliveries, counts)
+
+    def delivery(self, number, quantity):
+        return {"id": f"delivery-{number}", "sku": self.SKU, "quantity": quantity}
+
+    def count(self, before, available):
+        return {"id": "count-1", "sku": self.SKU, "stock_before": before, "available": available}
+
+    def sell(self, client, quantity):
+        items = [{"sku": self.SKU, "quantity": quantity}]
+        cart = client.checkouts.create(line_items=items, buyer={"email": "ada@example.com"})
+        client.checkouts.pay(cart, reference=cart.id, payment=card())
+
+    def product(self, client):
+        [product] = client.list("products", include="all", sku=self.SKU)
+        return product
+
+    @pytest.mark.parametrize("writes", range(4))
+    def test_acts_once_when_it_is_killed_after_any_write(self, acme, clock, writes):
+        stock_shop(acme, ships=False)
+        wire, client = Wire(), connect(acme)
+        wire.failures = [LOST, None] * writes + [SystemExit()]
+        sync = partial(self.sync, deliveries=[self.delivery(1, 10)], counts=[self.count(10, 9)])
+
+        with pytest.raises(SystemExit):
+            sync(connect(acme, wire=wire))
+        assert sync(client) == []
+        self.sell(client, 2)
+        self.sync(client, deliveries=[self.delivery(2, 3)])  # the count's `stock_before` again
+        acme.let_time_pass(2 * 86400)
+
+        assert sync(client) == []
+        assert self.product(client).stock == 10
+
+    def test_does_not_bring_back_a_unit_that_sold_during_the_count(self, acme):
+        stock_shop(acme, ships=False)
+        client = connect(acme)
+        self.sync(client, deliveries=[self.delivery(1, 1)])
+        self.sell(client, 1)
+
+        assert self.sync(client, counts=[self.count(1, 1)]) == [self.SKU]
+        assert self.product(client).stock == 0
+
+    def test_returns_to_an_earlier_price(self, acme):
+        stock_shop(acme, ships=False)
+        client = connect(acme)
+
+        for price in (900, 1000, 700, 1000):
+            self.sync(client, products={self.SKU: {"name": "Mug", "unit_amount": price}})
+
+        assert self.product(client).unit_amount == 1000
 
 
 def test_async_calls_retry_and_resume_side_by_side(acme, web, stripe):

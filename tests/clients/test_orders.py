@@ -6,6 +6,7 @@ import io
 import zipfile
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -148,6 +149,17 @@ class TestARefund:
 
 
 class TestACallWithoutAReference:
+    def test_adds_stock_once_although_it_retries(self, acme):
+        wire = Wire()
+        request = connect(acme, wire=wire).request
+        request("POST", "products", {"sku": "TEE", "name": "Tee", "unit_amount": 1500, "stock": 0})
+
+        for _ in range(2):
+            wire.failures = [LOST, LOST]
+            request("POST", "products/TEE", {"stock_change": 5})
+
+        assert request("GET", "products/TEE").stock == 10
+
     def test_is_never_a_replay_of_another(self, acme):
         request = connect(acme).request
         request("POST", "products", {"sku": "TEE", "name": "Tee", "unit_amount": 1500})
@@ -189,6 +201,16 @@ class TestAList:
         assert [order.order_id for order in orders.list(limit=3)] == newest_first[:3]
         assert list(orders.list(status="refunded")) == []
         assert len(list(connect(acme).list("operations", status="succeeded"))) == 5
+
+    def test_takes_a_time_in_any_zone_or_from_an_order(self, acme):
+        orders, ids = connect(acme).orders, [acme.bought() for _ in range(2)]
+        last = orders.retrieve(ids[1]).updated_at
+        orders.refund(ids[0], reference="return-1", amount=500)
+
+        for time in (last, datetime.fromisoformat(last).astimezone(ZoneInfo("Asia/Kolkata"))):
+            assert [order.order_id for order in orders.list(updated_after=time)] == ids[:1]
+        with pytest.raises(InvalidRequestError, match="updated_after"):
+            list(orders.list(updated_after=datetime.fromisoformat("2027-01-01T00:00")))
 
 
 class TestTheGeneralMethod:

@@ -45,7 +45,7 @@ class Wire(httpx.BaseTransport):
             headers=headers,
         )
         failure = self.failures.pop(0) if self.failures and request.method == "POST" else None
-        if isinstance(failure, Exception):
+        if isinstance(failure, BaseException):
             raise failure
         return failure or httpx.Response(
             response.status_code, headers=dict(response.headers), content=response.getvalue()
