@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from dataclasses import asdict
 from datetime import timedelta
 from itertools import islice
 from typing import Any
@@ -26,6 +25,7 @@ from orders.stores.catalogue.product_import.changes import describe
 from orders.stores.catalogue.product_import.importer import (
     IMPORT_RETENTION,
     apply_import,
+    apply_report,
     outdated_notes,
     outdated_skus,
     remember_answers,
@@ -119,8 +119,6 @@ def product_import(request: HttpRequest, viewer: Viewer, import_id: UUID) -> Htt
         content = stored_file(saved) if is_preview and options else None
     if content is not None:
         report = preview_import(merchant=merchant, content=content, **options)
-        if not (report.new or report.changed or report.errors):  # there is no import to confirm
-            remember_answers(merchant, map(asdict, report.questions))
         return _save(viewer, report, saved.file_name, content, options)
     if is_confirmed:
         if is_preview:
@@ -162,15 +160,12 @@ def _changed_options(summary: dict[str, Any], form: QueryDict) -> dict[str, Any]
 def _save(
     viewer: Viewer, report: ImportReport, file_name: str, content: bytes, options: dict[str, Any]
 ) -> HttpResponse:
-    saved = save_import(
-        report,
-        merchant=own_merchant(viewer),
-        file_name=file_name,
-        content=content,
-        options=options,
-        actor=viewer.actor,
-        now=timezone.now(),
-    )
+    context: dict[str, Any] = {"merchant": own_merchant(viewer), "file_name": file_name}
+    context |= {"actor": viewer.actor, "now": timezone.now()}
+    if not (report.new or report.changed):
+        # There is nothing to confirm, but later imports must know that this file agreed.
+        apply_report(report, **context)
+    saved = save_import(report, content=content, options=options, **context)
     return redirect(viewer.url("product-import", import_id=str(saved.id)))
 
 

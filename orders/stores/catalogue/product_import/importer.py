@@ -84,12 +84,28 @@ def import_products(
         skip_invalid=skip_invalid,
         answers=answers,
     )
-    if report.writes and not dry_run:
+    if not dry_run:
+        apply_report(
+            report, merchant=merchant, file_name=file_name, actor=actor, now=now, progress=progress
+        )
+    return report
+
+
+def apply_report(
+    report: ImportReport,
+    *,
+    merchant: Merchant,
+    file_name: str,
+    actor: str,
+    now: datetime,
+    progress: Progress | None = None,
+) -> None:
+    """Apply a preview at once, unless it has errors. Add the outcome to its notes."""
+    if report.writes:
         saved = save_import(report, merchant=merchant, file_name=file_name, actor=actor, now=now)
         report.notes += outdated_notes(apply_import(saved, actor=actor, now=now, progress=progress))
-    if not (dry_run or report.errors):
+    if not report.errors:
         remember_answers(merchant, map(asdict, report.questions))
-    return report
 
 
 def remember_answers(merchant: Merchant, questions: Iterable[Mapping[str, Any]]) -> None:
@@ -153,8 +169,8 @@ def outdated_notes(product_import: ProductImport) -> list[str]:
         return []
     return [
         (
-            "Some products changed during the import, and keep those changes. Import the file again to"
-            f" review them: {', '.join(skus)}."
+            "Some products changed during the import, and keep those changes. Import the file again"
+            f" to review them: {', '.join(skus)}."
         )
     ]
 

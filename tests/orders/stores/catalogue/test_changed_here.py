@@ -201,6 +201,17 @@ class TestPage:
         assert "Import finished" in manager.send(url, {}).text
         assert values(merchant) == (1100, 15)
 
+    @pytest.mark.slow
+    def test_counts_a_file_without_changes_as_imported(self, merchant, manager, imported):
+        file = FILE.replace("10,20", "10,15")
+        edit(merchant, stock_change=-5)
+        assert "Nothing to import" in manager.see(preview(manager, file))
+        edit(merchant, stock_change=5)
+
+        imported(file)
+
+        assert values(merchant) == (1000, 20)
+
     def test_pages_through_every_change(self, manager, monkeypatch):
         monkeypatch.setattr(imports, "CHANGES_PER_PAGE", 7)
         url, shown, query = preview(manager, many_rows(15)), [], ""
