@@ -17,12 +17,13 @@ from orders.merchants.set_merchant import set_merchant
 from orders.models import Member, Merchant
 from orders.refunds.set_refund_limit import set_refund_limit
 from orders.ui.forms.action_forms import ActionForm
+from orders.ui.forms.edit_forms import EditActionForm
 from orders.ui.forms.fields import AmountField
 from orders.ui.forms.mail_settings import EmailsForm, ReceiptsForm, mail_settings
 from orders.ui.forms.remove_member import REMOVAL_EFFECTS, RemoveMemberForm, removal_message
 
 
-class MailSettingsForm(ActionForm, EmailsForm, ReceiptsForm):
+class MailSettingsForm(EditActionForm, EmailsForm, ReceiptsForm):
     pass
 
 
@@ -36,7 +37,8 @@ class SetMailSettings(RowAction[Merchant]):
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         current = mail_settings(self.row)
-        changes = {name: form_data[name] for name in current if form_data[name] != current[name]}
+        edited = current.keys() & form_data
+        changes = {name: form_data[name] for name in edited if form_data[name] != current[name]}
         set_merchant(
             merchant_id=self.row.id, changes=changes, actor=claim.actor, now=timezone.now()
         )

@@ -33,7 +33,7 @@ class SetDetails(SetLinks):
     def write(self, values: dict[str, Any], **context: Any) -> None:
         super().write({name: values[name] for name in values if name not in COLUMNS}, **context)
         stored = self.initial()
-        changed = [name for name in COLUMNS if values[name] != stored[name]]
+        changed = [name for name in COLUMNS if values.get(name, stored[name]) != stored[name]]
         set_merchant(changes={name: values[name] for name in changed}, **context)
 
 

@@ -67,7 +67,7 @@ def create(browser, tab, noun, fields):
     browser.follow(tab)
     browser.follow(f"New {noun}")
     for label, value in fields.items():
-        browser.fill(label, value)
+        (browser.choose if label == "Country" else browser.fill)(label, value)
     inspect(browser, f"{noun.split()[0]}-form", f"New {noun}")
     browser.press("Save")
     inspect(browser, noun.split()[0], f"The {noun} is saved.")
@@ -101,7 +101,8 @@ class TestEveryPage:
 
         shipping = {"Name": "Standard", "Price in USD": "4,90", "Countries (optional)": "US"}
         create(browser, "Shipping", "shipping option", shipping | {"States (optional)": "NY, Ohio"})
-        create(browser, "Tax rates", "tax rate", {"Country": "US", "Rate in percent": "8,875"})
+        rate = {"Country": "United States", "Rate in percent": "8,875"}
+        create(browser, "Tax rates", "tax rate", rate)
         discount = {
             "Code": "welcome",
             "Percent off (optional)": "10",

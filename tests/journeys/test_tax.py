@@ -31,7 +31,7 @@ def test_a_shop_files_two_rates_in_two_countries(visit, acme, stripe, size):
         browser.go("/orders/setup?step=tax")
         inspect("setup", warning)
         browser.follow("Add a tax rate")
-        browser.fill("Country", "at")
+        browser.choose("Country", "Austria")
         browser.fill("Tax class (optional)", tax_class)
         browser.fill("Rate in percent", percentage)
         for label in ("Prices include this tax", "Tax shipping too"):

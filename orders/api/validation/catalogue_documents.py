@@ -112,7 +112,7 @@ class ShippingOptionChangeInput(StrictSerializer):
     amount = Amount(required=False)
     description = _optional_text(MAX_DESCRIPTION_LENGTH)
     countries = serializers.ListField(
-        child=Text(max_length=2), required=False, max_length=300, error_messages=LIST_MESSAGES
+        child=Text(max_length=100), required=False, max_length=300, error_messages=LIST_MESSAGES
     )
     free_from = Amount(required=False, allow_null=True)
     states = serializers.ListField(
@@ -132,7 +132,7 @@ class ShippingOptionInput(ShippingOptionChangeInput):
 class TaxRateChangeInput(StrictSerializer):
     """Fields of a tax rate."""
 
-    country = Text(required=False, max_length=2)
+    country = Text(required=False, max_length=100)
     state = _optional_text(100)
     tax_class = _optional_text(100)
     percentage = Percentage(required=False, max_length=8)
@@ -145,7 +145,7 @@ class TaxRateChangeInput(StrictSerializer):
 class TaxRateInput(TaxRateChangeInput):
     """Parameters for creating a tax rate. Omit `state` for the whole country."""
 
-    country = Text(max_length=2)
+    country = Text(max_length=100)
     percentage = Percentage(max_length=8)
 
 

@@ -120,7 +120,7 @@ class SetAccess(AgentsAction):
         return switches_of(self.row)
 
     def only_restricts(self, form_data: dict[str, Any]) -> bool:
-        return all(is_on or not form_data[name] for name, is_on in self.initial().items())
+        return all(is_on or not form_data.get(name) for name, is_on in self.initial().items())
 
     def write(self, values: dict[str, Any], **context: Any) -> None:
         set_agent_settings(values={}, switches=values, **context)
@@ -153,10 +153,9 @@ class SavePlatform(AgentsAction):
 
     def only_restricts(self, form_data: dict[str, Any]) -> bool:
         current = self.initial()
-        is_same = all(
-            form_data[name] == current[name] for name in ("profile_url", "authentication")
-        )
-        return self.platform is not None and is_same and form_data["status"] == "disabled"
+        values = current | form_data
+        is_same = all(values[name] == current[name] for name in ("profile_url", "authentication"))
+        return self.platform is not None and is_same and values["status"] == "disabled"
 
     def write(self, values: dict[str, Any], **context: Any) -> None:
         name = self.platform.name if self.platform else values["name"]
@@ -164,8 +163,8 @@ class SavePlatform(AgentsAction):
         if not self.platform and platforms.filter(name=name).exists():
             message = "A platform with this name already exists."
             raise Invalid(message, errors={"name": [message]})
-        changes = values | {"is_enabled": values["status"] == "enabled"}
-        set_platform(name=name, changes=changes, **context)
+        status = {"is_enabled": values["status"] == "enabled"} if "status" in values else {}
+        set_platform(name=name, changes=values | status, **context)
 
 
 class RemovePlatform(AgentsAction):

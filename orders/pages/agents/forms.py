@@ -11,7 +11,7 @@ from orders.handlers.registry import label_of
 from orders.models import Merchant, Platform
 from orders.platforms.registration import ANONYMOUS_WARNING
 from orders.platforms.shop_profile import PROFILE, TOPICS, card_handlers
-from orders.ui.forms.action_forms import ActionForm
+from orders.ui.forms.edit_forms import EditActionForm
 
 VERBATIM = {"autocomplete": "off", "autocapitalize": "off", "spellcheck": "false"}
 
@@ -42,7 +42,7 @@ def profile_fields(merchant: Merchant) -> dict[str, forms.Field]:
     return fields
 
 
-class SettingsForm(ActionForm):
+class SettingsForm(EditActionForm):
     """A form whose fields are supplied by its action."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
@@ -50,7 +50,7 @@ class SettingsForm(ActionForm):
         self.fields |= self.action.fields()
 
 
-class AccessForm(ActionForm):
+class AccessForm(EditActionForm):
     guests = forms.BooleanField(
         label="Allow guests",
         required=False,
@@ -71,7 +71,7 @@ class AccessForm(ActionForm):
     )
 
 
-class PlatformForm(ActionForm):
+class PlatformForm(EditActionForm):
     name = text_field("Name", "The name of its agent API key and its mandates.", required=True)
     profile_url = text_field(
         "UCP profile URL", "Optional. Exactly as the platform sends it in the UCP-Agent header."
@@ -99,8 +99,11 @@ class PlatformForm(ActionForm):
         if self.action.platform:
             del self.fields["name"]
 
+    def is_prefilled(self, name: str) -> bool:
+        return self.action.platform is not None and super().is_prefilled(name)
+
     def clean(self) -> None:
-        values = self.cleaned_data
+        values = self.action.initial() | self.edited()
         is_open = values.get("authentication") == Platform.Authentication.NONE
         if is_open and values.get("status") == "enabled" and not values.get("accepts_risk"):
             self.add_error("accepts_risk", "Select this to confirm, or require credentials.")

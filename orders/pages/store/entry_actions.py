@@ -15,7 +15,7 @@ from django.utils.http import urlencode
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from orders.core.responses import success_response
-from orders.errors import NotFound
+from orders.errors import Invalid, NotFound
 from orders.models import Merchant, Product, ShippingOption, TaxRate
 from orders.pages.store.forms import EntryForm
 from orders.pages.store.tabs import PERMISSION, SECTION, TABS
@@ -27,6 +27,7 @@ from orders.stores.catalogue.entries import (
     entry_type,
     update_entry,
 )
+from orders.stores.catalogue.stock_changes import StockChanged
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Action, Button, serve
 from orders.ui.forms.claims import earlier_request, is_form_token
@@ -155,9 +156,13 @@ class SaveEntry(EntryAction):
     def write(self, values: dict[str, Any], claim: Claim) -> Entry:
         actor, now, model = claim.actor, timezone.now(), self.pages.model
         if self.entry:
-            return update_entry(
-                self.entry, changes=values, actor=actor, now=now, claim=claim, is_edited=True
-            )
+            try:
+                return update_entry(
+                    self.entry, changes=values, actor=actor, now=now, claim=claim, is_edited=True
+                )
+            except StockChanged as error:
+                errors = {"stock": [f"{error.detail} Check your count, and save again."]}
+                raise Invalid(error.detail, errors=errors, **error.extra_fields) from error
         return create_entry(
             model, merchant=self.row, values=values, actor=actor, now=now, claim=claim
         )

@@ -25,6 +25,7 @@ from orders.stores.feeds.publish import publish_feed, revoke_feed
 from orders.stores.feeds.rows import Feed
 from orders.stores.feeds.seller import seller_of
 from orders.stores.transport import time_limit
+from orders.ui.forms.edit_forms import EditForm
 from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import NO_STORE, Viewer
 
@@ -34,7 +35,7 @@ TIMEOUT = 50  # seconds, for all requests to a connected store; many proxies wai
 _slots = BoundedSemaphore(2)
 
 
-class FeedForm(forms.Form):
+class FeedForm(EditForm):
     platform = forms.ChoiceField(choices=PLATFORMS.items())
     seller_url = forms.CharField(
         label="Seller URL (optional)", required=False, help_text="Your shop's home page."
@@ -42,7 +43,7 @@ class FeedForm(forms.Form):
     store_country = forms.CharField(
         label="Store country (optional)",
         required=False,
-        help_text="For OpenAI. A two-letter code, such as US.",
+        help_text="For OpenAI. A name, or a code such as US.",
     )
     target_countries = forms.CharField(
         label="Target countries (optional)",
@@ -60,6 +61,11 @@ class FeedForm(forms.Form):
         required=False,
         help_text="Only if the platform has admitted you. It applies to products that are shipped.",
     )
+
+    def edited(self) -> dict[str, Any]:
+        """Keep the published feed's other options, unless the user chose another platform."""
+        is_same = self.initial.get("platform") == self.data.get("platform")
+        return self.cleaned_data | (self.initial | super().edited() if is_same else {})
 
 
 @require_http_methods(["GET", "HEAD", "POST"])

@@ -13,20 +13,24 @@ from django.template.defaultfilters import pluralize
 from django.utils import timezone
 
 from orders.currencies import decimal_text, format_amount, get_currency
+from orders.errors import Invalid
 from orders.models import Merchant, Product
+from orders.pages.store.country_fields import CountriesField, country_choices
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.entries import Entry
 from orders.stores.catalogue.fields import pickup_address_errors, split_tags
-from orders.stores.catalogue.rate_defaults import rate_defaults
+from orders.stores.catalogue.rate_defaults import own_countries, rate_defaults
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, current_price, has_sale
 from orders.stores.catalogue.tax_warnings import rated_classes
 from orders.ui.forms.action_forms import ActionForm
+from orders.ui.forms.edit_forms import EditActionForm
 from orders.ui.forms.fields import AmountField
 from orders.ui.spending.mandate_form import TIME_FORMAT, TimeField
 
 COUNT = re.compile(r"-?([0-9]{1,15}|[0-9]{1,3}([.,'\s][0-9]{3}){1,4})")
 # A single separator before three digits can mark thousands or decimals, depending on the locale.
 AMBIGUOUS = re.compile(r"\D*[0-9]{1,3}[.,][0-9]{3}\D*")
+SHOWN_STOCK = "initial-stock"
 
 
 class CountField(forms.CharField):
@@ -49,11 +53,6 @@ class PercentageField(forms.CharField):
     def clean(self, value: Any) -> str | None:
         text: str = super().clean(value)
         return text.removesuffix("%").strip().replace(",", ".") if text else None
-
-
-class CountriesField(forms.CharField):
-    def clean(self, value: Any) -> list[str]:
-        return re.findall(r"[^\s,;]+", super().clean(value))
 
 
 class StatesField(forms.CharField):
@@ -93,26 +92,22 @@ class OnByDefaultField(forms.BooleanField):
         )
 
 
-class EntryForm(ActionForm):
-    """An edit form includes its initial values, so only changed fields are saved."""
-
+class EntryForm(EditActionForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        for name, field in self.fields.items():
-            field.show_hidden_initial |= self.action.entry is not None and name != "intent"
+        for field in self.fields.values():
             if isinstance(field, AmountField):
                 field.in_currency(self.action.row.currency)
             if not field.required and not isinstance(field, forms.BooleanField):
                 field.label = f"{field.label} (optional)"
 
+    def is_prefilled(self, name: str) -> bool:
+        return self.action.entry is not None and super().is_prefilled(name)
+
     def full_clean(self) -> None:
-        """Read times in the merchant's time zone, and drop the fields that were not edited."""
+        """Read times in the merchant's time zone."""
         with timezone.override(self.action.viewer.clock.zone):
             super().full_clean()
-            if self.is_bound and self.action.entry is not None:
-                kept = {"intent", *self.changed_data}
-                values = self.cleaned_data.items()
-                self.cleaned_data = {name: value for name, value in values if name in kept}
 
     def body(self) -> dict[str, Any]:
         entry = self.action.entry
@@ -120,12 +115,9 @@ class EntryForm(ActionForm):
         return values | {"entry": str(entry.pk) if entry else ""}
 
     def raw_input(self) -> dict[str, Any]:
-        """Restart an edit from the stored values, as prefilled input would count as unchanged."""
-        if self.action.entry:
-            return {}
-        # A browser does not send a cleared checkbox.
+        """A browser does not send a cleared checkbox."""
         shown = [name for name in self.fields if self.add_initial_prefix(name) in self.data]
-        return dict.fromkeys(shown, False) | super().raw_input()
+        return dict.fromkeys([] if self.action.entry else shown, False) | super().raw_input()
 
     def ambiguous_amounts(self) -> list[str]:
         """Return the parsed values of ambiguous amounts, such as `1.000` in USD."""
@@ -258,7 +250,15 @@ class ProductForm(EntryForm):
         self._sale = {
             name: self.cleaned_data[name] for name in SALE_FIELDS if name in self.cleaned_data
         }
+        if "stock" in self.changed_data and SHOWN_STOCK in self.data:
+            self.cleaned_data["expected_stock"] = self.fields["stock"].clean(self.data[SHOWN_STOCK])
         return super().clean()
+
+    def with_errors(self, error: Invalid) -> ActionForm:
+        """Once the user has seen a changed stock, their count replaces that one."""
+        if "stock" in error.extra_fields:
+            self.data = {**dict(self.data.items()), SHOWN_STOCK: error.extra_fields["stock"]}
+        return super().with_errors(error)
 
     def ambiguous_amounts(self) -> list[str]:
         """A sale price of 0 could also be meant as no sale."""
@@ -284,7 +284,7 @@ class ShippingOptionForm(EntryForm):
     countries = CountriesField(
         label="Countries",
         required=False,
-        help_text="Two-letter codes, such as US, CA. Leave it empty to ship everywhere.",
+        help_text="Tick them, or type names or codes. Without any, the option ships everywhere.",
     )
     states = StatesField(
         label="States",
@@ -336,7 +336,7 @@ class ShippingOptionForm(EntryForm):
 
 
 class TaxRateForm(EntryForm):
-    country = forms.CharField(help_text="A two-letter code, such as US or DE.")
+    country = forms.CharField(widget=forms.Select(choices=country_choices))
     state = forms.CharField(
         label="State", required=False, help_text="Such as NY. Its rate replaces the country's."
     )
@@ -358,10 +358,12 @@ class TaxRateForm(EntryForm):
 
     @classmethod
     def defaults(cls, merchant: Merchant) -> dict[str, Any]:
-        """Suggest a delivery country without a rate."""
+        """Suggest the shop's own country or else a delivery country, if it has no rate."""
         served = [code for option in merchant.shipping_options.all() for code in option.countries]
         rated = {rate.country for rate in merchant.tax_rates.all()}
-        country = next((code for code in served if code not in rated), "")
+        country = next(
+            (code for code in [*own_countries(merchant)[:1], *served] if code not in rated), ""
+        )
         return {"country": country, **rate_defaults(merchant, country)}
 
 

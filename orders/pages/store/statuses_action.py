@@ -18,8 +18,8 @@ from orders.stores.base import CustomStatuses, StoreError
 from orders.stores.registry import connector_for
 from orders.stores.shipped_statuses import set_shipped_statuses
 from orders.stores.transport import time_limit
-from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Action, serve
+from orders.ui.forms.edit_forms import EditActionForm
 from orders.ui.snapshots import writes_on_get
 from orders.ui.spending.actions import own_merchant
 from orders.ui.viewer import Viewer
@@ -27,11 +27,15 @@ from orders.ui.viewer import Viewer
 TIMEOUT = 10.0  # seconds
 
 
-class StatusesForm(ActionForm):
+class StatusesForm(EditActionForm):
     action: ChooseShippedStatuses
     captures = forms.BooleanField(
         label="Capture an authorised payment when the store ships the whole order", required=False
     )
+    shown_statuses = forms.CharField(widget=forms.HiddenInput, required=False)
+
+    def is_prefilled(self, name: str) -> bool:
+        return name == "captures"
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -77,21 +81,20 @@ class ChooseShippedStatuses(Action[Merchant]):
         return [problem] if problem else []
 
     def initial(self) -> dict[str, Any]:
-        store = self.row.store
-        return (
-            {"statuses": store.shipped_statuses, "captures": store.captures_shipped}
-            if store
-            else {}
-        )
+        if (store := self.row.store) is None:
+            return {}
+        shown = " ".join(statuses := store.shipped_statuses or [])
+        return {"statuses": statuses, "shown_statuses": shown, "captures": store.captures_shipped}
 
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         if self.get_violations() or self.row.store is None:
             raise Invalid(" ".join(self.get_violations()))
-        statuses = set(form_data["statuses"])
+        store, ticked = self.row.store, set(form_data["statuses"])
+        shown = set(form_data["shown_statuses"].split())
         set_shipped_statuses(
-            self.row.store,
-            statuses,
-            captures=form_data["captures"],
+            store,
+            set(store.shipped_statuses or ()) - (shown - ticked) | (ticked - shown),
+            captures=form_data.get("captures", store.captures_shipped),
             actor=claim.actor,
             now=timezone.now(),
         )

@@ -18,7 +18,7 @@ from orders.base.geography.addresses import (
     wrong_fields,
 )
 from orders.base.geography.communities import community_code
-from orders.base.geography.countries import NEEDS_STATE, countries, state_code
+from orders.base.geography.countries import NEEDS_STATE, countries, country_code, state_code
 
 MAX_STOCK = 1_000_000_000
 MAX_DESCRIPTION_LENGTH = 5000
@@ -35,8 +35,6 @@ AMOUNTS = frozenset(
         "minimum_subtotal",
     }
 )
-# Common mistakes that would match no address.
-NOT_COUNTRIES = {"UK": "Use GB for the United Kingdom.", "EU": "List each EU country separately."}
 
 _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f\ud800-\udfff]")
 _URL = re.compile(r"https?://[^\s/?#]+\S*", re.IGNORECASE)
@@ -186,10 +184,20 @@ def _max_uses(count: int) -> int:
 
 
 def _country(text: str) -> str:
-    code = text.strip().upper()
-    if code not in countries():
-        raise ValueError(NOT_COUNTRIES.get(code, "Use ISO 3166-1 alpha-2 codes, such as US."))
-    return code
+    if (code := country_code(text)) and code in countries():
+        return code
+    if code == "EU":
+        raise ValueError("List each EU country separately.")
+    raise ValueError(f"{text.strip()[:100]!r} is not a country. Use a code such as US, or a name.")
+
+
+def split_countries(text: str) -> list[str]:
+    """Split a list of names or codes. Only codes can be separated by spaces alone."""
+    names = []
+    for part in re.split(r"[,;\n，、،]", text):
+        is_codes = all(len(word) == 2 and word.isascii() for word in part.split())
+        names += part.upper().split() if is_codes else [part.strip()]
+    return names
 
 
 def _countries(codes: Iterable[str]) -> list[str]:

@@ -2,7 +2,12 @@
 
 from __future__ import annotations
 
+import re
+
+from babel.core import get_global
+
 from orders.base.geography import europe
+from orders.base.geography.countries import countries, country_code, state_code
 from orders.models import Merchant
 
 
@@ -18,3 +23,15 @@ def rate_defaults(merchant: Merchant, country: str) -> dict[str, bool]:
     }
     defaults["applies_to_shipping"] |= country in europe.COUNTRIES
     return defaults
+
+
+def own_countries(merchant: Merchant) -> list[str]:
+    """Return the countries that the shop's VAT number, address and time zone suggest."""
+    prefix = country_code(merchant.tax_number[:2])
+    last = re.split("[,\n]", merchant.seller_address.strip())[-1]
+    suggested = (
+        prefix if prefix in europe.COUNTRIES else None,
+        None if state_code("US", last) else country_code(last),  # DE is also Delaware
+        get_global("zone_territories").get(merchant.time_zone),
+    )
+    return [code for code in suggested if code and code in countries()]

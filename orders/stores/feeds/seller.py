@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
 from orders.errors import Invalid
 from orders.models import AgentSettings, Merchant
-from orders.stores.catalogue.fields import clean
+from orders.stores.catalogue.fields import clean, split_countries
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,7 +51,7 @@ def seller_of(
     country = checked("store_country", "country", store_country)
     brand = checked("default_brand", "brand", default_brand)
     # OpenAI may read only the first, so their order is kept.
-    codes = re.findall(r"[^\s,;]+", target_countries)
+    codes = split_countries(target_countries)
     targets = [checked("target_countries", "country", code) for code in codes]
     if errors:
         detail = " ".join(f"{name}: {message}" for name, (message,) in errors.items())

@@ -31,13 +31,14 @@ from orders.platforms.page_keys import (
 )
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Action
+from orders.ui.forms.edit_forms import EditActionForm
 from orders.ui.viewer import Viewer
 
 PERMISSION = "orders.set_provider"
 RETYPE = "Enter it again: secrets are never sent back to the browser."
 
 
-class CredentialsForm(ActionForm):
+class CredentialsForm(EditActionForm):
     """The fields of a handler's schema, which also validates them. Secrets are never rendered."""
 
     action: CredentialsAction
@@ -61,6 +62,9 @@ class CredentialsForm(ActionForm):
         self.show_only_if("confirmed", condition=bool(self.data.get("confirmed")))
         if self.is_bound:
             self.data = {**dict(self.data.items()), "entered": " ".join(sorted(to_retype))}
+
+    def is_prefilled(self, name: str) -> bool:
+        return name in (PAGE_KEY, *(field.name for field in self.action.fields if not field.secret))
 
     def _field(self, field: CredentialField, *, required: bool, must_retype: bool) -> forms.Field:
         widget: forms.Widget = forms.TextInput({"autocomplete": "off", "spellcheck": "false"})
@@ -162,7 +166,8 @@ class CredentialsAction(Action[Merchant]):
     def perform(self, form_data: dict[str, Any], claim: Claim) -> str:
         if violations := self.get_violations():
             raise Invalid(violations[0])
-        names = [field.name for field in self.fields if form_data[field.name] or not field.secret]
+        edited = [field for field in self.fields if field.name in form_data]
+        names = [field.name for field in edited if form_data[field.name] or not field.secret]
         try:
             accounts = set_provider(
                 merchant_id=self.row.id,
@@ -194,7 +199,7 @@ class CredentialsAction(Action[Merchant]):
         return " ".join([saved, *map(self._with_labels, warnings)])
 
     def _save_key(self, form_data: dict[str, Any], actor: str) -> None:
-        if self.key_field:
+        if self.key_field and PAGE_KEY in form_data:
             set_page_key(
                 merchant_id=self.row.id,
                 handler=self.handler,

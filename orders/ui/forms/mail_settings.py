@@ -9,6 +9,7 @@ from django import forms
 from orders.merchants.merchants import validate_lines, validate_one_line
 from orders.merchants.set_merchant import BUYER_UPDATES, NEW_ORDER_EMAILS, RECEIPTS, SWITCHES
 from orders.models import Merchant
+from orders.ui.forms.edit_forms import EditForm
 from orders.ui.forms.email_field import EmailField
 
 ON_OFF = [("on", "On"), ("off", "Off")]
@@ -47,7 +48,7 @@ class ReceiptsForm(forms.Form):
     )
 
 
-class EmailsForm(forms.Form):
+class EmailsForm(EditForm):
     buyer_updates = forms.ChoiceField(
         label="Email buyers about parcels, refunds and requests",
         choices=ON_OFF,

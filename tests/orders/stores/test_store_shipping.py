@@ -7,6 +7,7 @@ from orders.models import Order, ShippingCorrection, Store, StoreOrder
 from orders.reconciliation.reconcile_store import reconcile_store
 from orders.stores.sender import sync_due
 from tests.orders.erasure.scans import erase
+from tests.orders.pages.store.rows import form_of
 from tests.orders.stores.test_following import MOVED, ONE, buy, do, parcels, shop, sync  # noqa: F401
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
 from tests.support.shops.users import member_of
@@ -134,6 +135,18 @@ class TestACustomStatus:
 
         assert poll(row).status == "shipped"
         assert len(acme.mutations(mutation_type="set_shipped_statuses")) == 1
+
+    def test_stays_named_if_an_older_form_is_saved(self, acme, woo, row):
+        woo.set_status(row.stored_id, "with-courier")
+        manager, path = member_of(acme, "manager"), "/orders/store/statuses"
+        store = Store.objects.values_list("shipped_statuses", "captures_shipped")
+        first, second = (form_of(manager.see(path)) for _ in range(2))
+
+        manager.send(path, first | {"statuses": "with-courier"})
+        manager.send(path, second | {"captures": "on"})
+        assert store.get(id=row.store_id) == (["with-courier"], True)
+        manager.send(path, form_of(manager.see(path)) | {"statuses": []})
+        assert store.get(id=row.store_id) == ([], True)
 
 
 class TestAnEditedAddress:

@@ -76,6 +76,8 @@ def form_of(page):
         fields[name] = (selected or re.findall(r'<option value="([^"]*)"', options))[0]
     for tag in re.findall(r"<(?:input|button) [^>]+>", form):
         attributes = dict(re.findall(r'([\w-]+)="([^"]*)"', tag))
+        if "name" not in attributes:
+            continue
         if attributes.get("type") != "checkbox":
             fields[attributes["name"]] = attributes.get("value", "")
         elif " checked" in tag:

@@ -172,7 +172,11 @@ class TestCreate:
             ("products", MUG | {"stock": "1.5"}, "Enter a whole number."),
             ("products", MUG | {"stock": "-1"}, "Must be from 0 to"),
             ("products", MUG | {"sku": "Mug"}, "this SKU already exists"),
-            ("shipping-options", {"name": "Post", "amount": "5", "countries": "UK"}, "Use GB"),
+            (
+                "shipping-options",
+                {"name": "Post", "amount": "5", "countries": "Europa"},
+                "not a country",
+            ),
             ("tax-rates", {"country": "SE", "percentage": "abc"}, "Must be from 0 to 100"),
             ("tax-rates", {"country": "SE", "percentage": "%"}, "Must be from 0 to 100"),
             ("discount-codes", {"code": "X"}, "either a percentage or an amount"),
