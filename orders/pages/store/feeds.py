@@ -65,7 +65,7 @@ class FeedForm(EditForm):
     def edited(self) -> dict[str, Any]:
         """Keep the published feed's other options, unless the user chose another platform."""
         is_same = self.initial.get("platform") == self.data.get("platform")
-        return self.cleaned_data | (self.initial | super().edited() if is_same else {})
+        return self.cleaned_data | ({**self.initial, **super().edited()} if is_same else {})
 
 
 @require_http_methods(["GET", "HEAD", "POST"])

@@ -336,7 +336,7 @@ class ShippingOptionForm(EntryForm):
 
 
 class TaxRateForm(EntryForm):
-    country = forms.CharField(widget=forms.Select(choices=country_choices))
+    country = forms.CharField(widget=forms.Select)
     state = forms.CharField(
         label="State", required=False, help_text="Such as NY. Its rate replaces the country's."
     )
@@ -355,6 +355,10 @@ class TaxRateForm(EntryForm):
         show_hidden_initial=True,
         help_text="Shipping is shared between rates by the value of the goods.",
     )
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self.fields["country"].widget.choices = country_choices()
 
     @classmethod
     def defaults(cls, merchant: Merchant) -> dict[str, Any]:

@@ -193,7 +193,7 @@ def _country(text: str) -> str:
 
 def split_countries(text: str) -> list[str]:
     """Split a list of names or codes. Only codes can be separated by spaces alone."""
-    names = []
+    names: list[str] = []
     for part in re.split(r"[,;\n，、،]", text):
         is_codes = all(len(word) == 2 and word.isascii() for word in part.split())
         names += part.upper().split() if is_codes else [part.strip()]

@@ -182,3 +182,10 @@ def check_money_movements(history, receipts):
     assert gross == receipts["sales"] - receipts["refunds"]
     in_cash = all_months(history)["total"]["tax_refunded_offline"]
     assert tax == receipts["tax_collected"] - receipts["tax_returned"] + in_cash
+
+
+def check_update_time(previous, document):
+    """A sync by `updated_after` must get every change."""
+    changed = {name for name in previous.keys() & document if previous[name] != document[name]}
+    if changed and "created_at" not in changed:  # ending a month moves the orders back in time
+        assert document["updated_at"] > previous["updated_at"], changed

@@ -132,7 +132,8 @@ class History:
     def _check(self, sale):
         self.shop.catch_up()
         close_requests()
-        sale.document = self.shop.order(sale.id)
+        previous, sale.document = sale.document, self.shop.order(sale.id)
+        checks.check_update_time(previous, sale.document)
         checks.check_order(sale.order, sale.document)
         checks.check_requests(sale)
         checks.check_holds(sale)

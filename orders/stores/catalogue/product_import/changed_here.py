@@ -67,7 +67,7 @@ class ChangedHere:
         }
 
     def _kept(self, values: Values, stored: Values) -> set[str]:
-        imported, kept = stored["imported_values"], set()
+        imported, kept = stored["imported_values"], set[str]()
         changed = differing(stored, imported) & values.keys()
         if values.get("sale_amount", 0) is None and not has_sale(prices_of(stored), self._now):
             changed -= {*SALE_FIELDS}  # clearing a sale that is over undoes nothing

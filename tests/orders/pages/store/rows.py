@@ -1,6 +1,7 @@
 """Stores, store orders and catalogue entries for the tests of the Store pages."""
 
 import re
+from collections import defaultdict
 from datetime import timedelta
 from html import unescape
 
@@ -74,15 +75,18 @@ def form_of(page):
     for name, options in re.findall(r'<select name="([^"]+)"(.*?)</select>', form, re.DOTALL):
         selected = re.findall(r'value="([^"]*)" selected', options)
         fields[name] = (selected or re.findall(r'<option value="([^"]*)"', options))[0]
+    ticked = defaultdict(list)
     for tag in re.findall(r"<(?:input|button) [^>]+>", form):
         attributes = dict(re.findall(r'([\w-]+)="([^"]*)"', tag))
         if "name" not in attributes:
             continue
         if attributes.get("type") != "checkbox":
             fields[attributes["name"]] = attributes.get("value", "")
+        elif " checked" in tag and "value" in attributes:
+            ticked[attributes["name"]].append(attributes["value"])
         elif " checked" in tag:
             fields[attributes["name"]] = "on"
-    return {name: unescape(value) for name, value in fields.items()}
+    return {name: unescape(value) for name, value in fields.items()} | ticked
 
 
 def submit(user, url, /, **changes):

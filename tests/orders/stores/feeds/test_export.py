@@ -307,7 +307,7 @@ def test_target_countries_are_those_of_the_shipping_options(acme):
 @pytest.mark.parametrize(
     ("arguments", "error"),
     [
-        (["--store-country", "UK"], "GB"),
+        (["--store-country", "EU"], "each EU country"),
         (["--target-countries", "US,ZZ"], "countr"),
         (["--seller-url", "acme.example"], "https://"),
         (["--output", "{tmp}/missing/feed.jsonl"], "cannot write"),
