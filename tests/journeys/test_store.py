@@ -172,3 +172,27 @@ class TestEveryPage:
         sync_due()
         browser.page.reload()
         inspect(browser, "synced-order", "In sync")
+
+    def test_a_manager_imports_again_after_sales_and_ticks_countries(self, visit, stripe, size):
+        shop, browser = open_shop("nordljus"), visit(size=size)
+        member_of(shop, "manager").enter(browser)
+        for file in (PRODUCTS, PRODUCTS.replace("129,00;14", "119,00;20")):
+            browser.go("/orders/store/products/import")
+            upload(browser, file)
+            if file != PRODUCTS:
+                shop.complete(open_cart(shop, items(**{"LAMP-BRASS": 2})), new_key())
+            browser.press("Import")
+        inspect(browser, "outdated-preview", "stock is 12 here and 20 in the file")
+        browser.press("Import")
+        lamp = shop.get("{m}/products/LAMP-BRASS").json()
+        assert (lamp["unit_amount"], lamp["stock"]) == (11900, 12)
+
+        browser.go("/orders/store/shipping-options/new")
+        browser.page.get_by_label("Austria").check()
+        fields = {"Name": "Post", "Price in USD": "5", "Countries (optional)": "Deutschland"}
+        for label, value in fields.items():
+            browser.fill(label, value)
+        browser.press("Save")
+        browser.see("AT, DE")
+        browser.follow("Post")
+        inspect(browser, "countries", "Edit Post")
