@@ -60,6 +60,14 @@ class Word:
             if len(stem) >= min_length and (languages is None or known_in & languages)
         }
 
+    def shared_stems(self, other: Word, languages: frozenset[str] | None) -> set[str]:
+        """One language must give a stem to both: Turkish and English agree only by chance."""
+        return {
+            stem
+            for stem in self.stems_in(languages) & other.stems_in(languages)
+            if stem in (self.plain, other.plain) or self.stems[stem] & other.stems[stem]
+        }
+
 
 @lru_cache(maxsize=16384)
 def unaccented(word: str) -> str:

@@ -223,11 +223,15 @@ class RankQueries:
         # Rain-coat is an English compound, and vege-table is not.
         root = min(word.stems_in(ENGLISH), key=len).removesuffix("i")
         likely = {other for other in found.compounds if other.rpartition(root)[0] in EVERYDAY}
-        if not is_english:
-            likely |= found.inflections
+        foreign = set() if is_english else set(found.inflections)
         if not is_english and self._languages & COMPOUNDING_LANGUAGES:
-            likely |= found.compounds | found.containing
-            likely |= {last for first, last in found.splits if min(len(first), len(last)) > 3}
+            # Some stemmers cut deep, so compare the letters too: "thermal" is not in "leather".
+            longer = found.compounds | found.containing
+            foreign |= {other for other in longer if word.plain[:-2] in other}
+            lasts = {last for first, last in found.splits if min(len(first), len(last)) > 3}
+            foreign |= {last for last in lasts if last[: 5 if self._is_guess else 4] in word.plain}
+        # A shop in an unknown language may be English, where a pumpkin is no pump.
+        likely |= foreign - EVERYDAY_ENGLISH if self._is_guess else foreign
         loose = found.inflections | found.compounds | found.containing
         if word.plain not in EVERYDAY:
             typos = respellings(word, self._vocabulary)

@@ -11,6 +11,7 @@ from os.path import commonprefix
 from orders.search_words import is_one_letter_off
 from orders.stores.matching.dictionaries import (
     COMMON_LANGUAGES,
+    COMPOUNDING_LANGUAGES,
     Word,
     look_up,
     similar_words,
@@ -23,6 +24,7 @@ MAX_ENDING = 5  # letters that an inflection adds to a root
 MIN_SIMILARITY = 0.35
 MIN_SIMILAR_LENGTH = 7  # a shorter word with two mistakes resembles too many others
 ENGLISH = frozenset({"english"})
+SPLIT_LANGUAGES = COMPOUNDING_LANGUAGES | ENGLISH
 # Neighbours here are adjacent keys, or sound alike.
 CONFUSED_LETTERS = "qwertyuiop asdfghjkl zxcvbnm aeiy aou eo kcsz gj"
 # Arabic and Hebrew join the article, and a preposition before it, to the word.
@@ -51,42 +53,53 @@ def relatives(word: Word, vocabulary: Vocabulary, languages: frozenset[str] | No
     root = max(commonprefix(list(stems)), word.plain[:-3], key=len)  # noqa: RUF071
     cuts = range(MIN_PART, len(word.plain) - MIN_PART + 1)
     tails = {cut: word.plain[cut : max(len(root), cut + MIN_PART)] for cut in cuts}
-    found = Relatives()
-    # A text that must be an inflection of the word, the shop's word, and the word's first part.
-    trials: list[tuple[str, str, str]] = []
     others = list(vocabulary(roots | {f"__{tail}" for tail in tails.values()}))
+    found = Relatives(splits=_splits(word.plain, tails, others, languages or SPLIT_LANGUAGES))
+    # A text that must be an inflection of the word, and the shop's word that ends with it.
+    trials: list[tuple[str, str]] = []
     for other in others:
         plain = unaccented(other)
         spelling = other if len(other) == len(plain) else plain
         for text in roots:
             start = plain.rfind(text)
             if (start == 0 or start >= MIN_PART) and len(plain) - start <= len(text) + MAX_ENDING:
-                trials.append((spelling[start:], plain, ""))
+                trials.append((spelling[start:], plain))
         if plain.startswith(word.plain):
             found.completions.add(plain)
         if len(word.plain) > 4 and word.plain in plain[MIN_PART:]:
             found.containing.add(plain)
-        trials += [
-            (word.plain[:cut] + spelling, plain, word.plain[:cut])
-            for cut, tail in tails.items()
-            if plain.startswith(tail) and len(plain) <= len(tail) + MIN_PART
-        ]
-    entries = look_up(text for text, _, _ in trials)
+    entries = look_up(text for text, _ in trials)
     known = set(map(unaccented, others))
-    for text, plain, head in trials:
-        if not (shared := stems & entries[text].stems_in(languages)):
+    for text, plain in trials:
+        if not (shared := word.shared_stems(entries[text], languages)):
             continue
-        if head:
-            # Without the letters that link the parts: Arbeit-s-hose, Sonne-n-brille.
-            heads = {head.removesuffix(link) for link in ("", "s", "n", "e", "en")}
-            found.splits |= {(first, plain) for first in heads if len(first) >= MIN_PART}
-        elif len(text) == len(plain):
+        if len(text) == len(plain):
             found.inflections.add(plain)
         else:
             is_short = min(map(len, shared)) <= MIN_PART
             is_doubtful = is_short and _is_false_suffix(plain, len(text), known)
             (found.containing if is_doubtful else found.compounds).add(plain)
     return found
+
+
+def _splits(
+    word: str, tails: dict[int, str], others: list[str], languages: frozenset[str]
+) -> set[Reading]:
+    """Stem the last part alone, because "trampoline" and "trampolive" lose their difference."""
+    trials = [
+        (cut, other)
+        for other, (cut, tail) in product(others, tails.items())
+        if (plain := unaccented(other)).startswith(tail) and len(plain) <= len(tail) + MIN_PART
+    ]
+    entries = look_up(text for cut, other in trials for text in (word[cut:], other))
+    return {
+        (first, unaccented(other))
+        for cut, other in trials
+        if entries[word[cut:]].shared_stems(entries[other], languages)
+        # Without the letters that link the parts: Arbeit-s-hose, Sonne-n-brille.
+        for first in map(word[:cut].removesuffix, ("", "s", "n", "e", "en"))
+        if len(first) >= MIN_PART
+    }
 
 
 def _is_false_suffix(compound: str, length: int, known: set[str]) -> bool:

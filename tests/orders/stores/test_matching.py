@@ -60,6 +60,21 @@ SHOPS = {
             "car", "boots", "nooks", "toaster", "roaster", "printer", "table", "mallet", "weekday"
         )},
     }),
+    "chance endings in an unknown language": ("", {
+        "olvie oil": ["~Olive oil"],
+        "linen shrit": ["~Linen shirt"],
+        "Duftkerze": ["~Kerzen"],
+        "milk frother": ["~Oat milk"],
+        "cooper pan": ["~Copper pan"],
+        "lether": ["~Leather pump"],
+        "fishing lines": ["Fishing line"],
+        "apples": ["Apple"],
+        "Kochbuch": ["~Buch"],
+        "Teetassen": ["~Tasse Tee"],
+        **{word: [] for word in (
+            "trampoline", "treadmill", "microscope", "gasoline", "thermal", "pumpkin", "pineapple"
+        )},
+    }),
     "Arabic": ("", {
         "صابون ورد": ["~صابون الورد"],
         "الصابون بالزيتون": ["~صابون زيتون"],
@@ -103,6 +118,9 @@ SHOPS = {
         "Brot": ["Vollkornbrot"],
         "Eis": ["Vanilleeis"],
         "Reis": ["Reis", "Basmatireis"],
+        "Oliven": ["Olive"],
+        "Waldhonig": ["~Honig"],
+        **{word: [] for word in ("Trampolin", "Marathon", "Handtasche")},
     }),
     "short words": ("", {
         "covrig cu mere": ["~Covrigi Mere 200g"],
