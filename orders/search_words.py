@@ -1,7 +1,7 @@
 """Build PostgreSQL text search vectors and queries for purchases.
 
-`vector` builds a row's `search` column, and `query` normalises user input in the same way. Both are
-pure functions that depend on no database extension or locale.
+`vector` builds a row's `search` column, and `query` normalises user input in the same way, once it
+has `plain_digits`. Both are pure functions that depend on no database extension or locale.
 """
 
 from __future__ import annotations
@@ -10,6 +10,8 @@ import re
 import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
+
+from orders.base.typed_text import plain_digits
 
 MAX_WORD_LENGTH = 60  # maximum length of an indexed word
 SUFFIX_LENGTH = 16  # length of an id's indexed suffix
@@ -60,8 +62,9 @@ def vector(
     words = {f"={merchant}", *(term[:MAX_WORD_LENGTH] for term in raw_terms)}
     for text in texts:
         if text and len(words) < MAX_INDEXED_WORDS:
-            words.update(_index_terms(text))
-    words.update([f"<{suffix}" for text in ids if text and (suffix := _reversed_suffix(text))])
+            words.update(_index_terms(plain_digits(text)))
+    suffixes = [_reversed_suffix(plain_digits(text)) for text in ids if text]
+    words.update([f"<{suffix}" for suffix in suffixes if suffix])
     # PostgreSQL rejects the whole statement for one empty or badly quoted term.
     return " ".join([f"'{term}'" for word in words if (term := _UNQUOTABLE.sub("", word))])
 

@@ -13,6 +13,7 @@ from orders.base.json_documents import time_text
 from orders.base.order_items import Parcel
 from orders.base.tracking_links import Address, custom_link, with_link
 from orders.errors import Invalid
+from orders.fulfilment.tracking_numbers import clean_tracking_number
 from orders.models import Order
 
 SHIPMENT_FIELDS = ("carrier", "tracking_number", "tracking_url", "delivered_at")
@@ -34,6 +35,8 @@ def named_parcel(order: Order, changes: Mapping[str, Any]) -> Parcel | None:
 def parcel_values(order: Order, changes: Mapping[str, Any], *, now: datetime) -> dict[str, Any]:
     """Return the `SHIPMENT_FIELDS` in `changes` as a parcel stores them."""
     values = {name: changes[name] or None for name in SHIPMENT_FIELDS if name in changes}
+    if number := values.get("tracking_number"):
+        values["tracking_number"] = clean_tracking_number(number)
     if delivered_at := values.get("delivered_at"):
         if delivered_at > now + CLOCK_SKEW:
             raise _invalid("delivered_at", "The delivery cannot be in the future.")

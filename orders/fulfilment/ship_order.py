@@ -35,7 +35,7 @@ from orders.fulfilment.parcel_contents import (
 )
 from orders.fulfilment.replacement_contents import replacement_contents
 from orders.fulfilment.replacement_holds import replacement_holds
-from orders.fulfilment.tracking_numbers import check_tracking_number
+from orders.fulfilment.tracking_numbers import clean_tracking_number
 from orders.models import Order
 from orders.payments.effects import balance
 from orders.payments.modify import order_of, record_order_rejection
@@ -99,7 +99,7 @@ def ship_order(
 
     def ship(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
-        check_tracking_number(tracking_number)
+        number = clean_tracking_number(tracking_number)
         if (skus or restock) and not replaces:
             message = "Name the shipment to replace, or omit sku and restock."
             raise Invalid(message, errors={"replaces": [message]})
@@ -107,9 +107,7 @@ def ship_order(
         if not (replaces or parcels) or order.status != Order.Status.SHIPPED or order.is_excluded:
             require_allowed(order, "ship")
         check_expected_disputed(order, expected_amount_disputed)
-        resent = (
-            replacement_contents(order, replaces, quantities, tracking_number) if replaces else {}
-        )
+        resent = replacement_contents(order, replaces, quantities, number) if replaces else {}
         holds = replacement_holds(order, resent) if resent else _holds(order, quantities)
         reject_if_held(order, holds, despite=despite, is_by_user=is_by_user)
         if is_unchanged and not is_unchanged(order):
@@ -122,14 +120,13 @@ def ship_order(
         if not parcels:
             units = resent or _contents(order, quantities, despite)
             if not replaces:
-                reject_repeated_parcel(order, units, tracking_number)
+                reject_repeated_parcel(order, units, number)
             rows += balance.ship(
                 order,
                 carrier,
-                tracking_number,
+                number,
                 quantities=units,
-                tracking_url=tracking_url
-                or carrier_link(carrier, tracking_number, order.shipping_address),
+                tracking_url=tracking_url or carrier_link(carrier, number, order.shipping_address),
                 replaces=replaces,
                 substitutes=products,
                 origin=origin,

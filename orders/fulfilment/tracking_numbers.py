@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from orders.base.spreadsheets.spreadsheet_damage import damage, may_be_rounded
+from orders.base.typed_text import plain_digits
 from orders.errors import Invalid
 
 
@@ -19,7 +20,9 @@ def tracking_warning(tracking_number: str) -> str:
     return ""
 
 
-def check_tracking_number(tracking_number: str | None) -> None:
-    """Raise `Invalid` for a tracking number that a spreadsheet has damaged."""
-    if message := tracking_error(tracking_number or ""):
+def clean_tracking_number(typed: str | None) -> str | None:
+    """Return the number as carriers read it. Raises `Invalid` if a spreadsheet has damaged it."""
+    number = plain_digits(typed or "")
+    if message := tracking_error(number):
         raise Invalid(message, errors={"tracking_number": [message]})
+    return number or None

@@ -28,7 +28,6 @@ from orders.fulfilment.corrections import (
     parcel_values,
     require_valid_address,
 )
-from orders.fulfilment.tracking_numbers import check_tracking_number
 from orders.models import Order, ShippingCorrection
 from orders.payments.effects.shipping_corrections import (
     PARCEL_FIELDS,
@@ -67,7 +66,6 @@ def update_shipping(
             fields = ", ".join(SHIPMENT_FIELDS)
             message = f"Send at least one of {fields}, shipping_address and email."
             raise Invalid(message, errors={"body": [message]})
-        check_tracking_number(changes.get("tracking_number"))
         parcel, values = named_parcel(order, changes), parcel_values(order, changes, now=now)
         corrected = parcel and corrected_parcel(parcel, values, order.shipping_address)
         old: dict[str, Any] = {**(parcel or {}), "shipping_address": order.shipping_address}

@@ -31,6 +31,7 @@ from orders.base.id_formats import (
     unquoted,
 )
 from orders.base.inline import Inline
+from orders.base.typed_text import plain_digits
 from orders.core.key_aliases import aliased_checkout, expand_alias
 from orders.core.sent_keys import uses_of
 from orders.handlers.registry import capabilities_of, known_handlers
@@ -104,7 +105,10 @@ def find_by_id(text: str, *, merchants: Merchants, order_numbers: Sequence[str] 
     as typed, in upper case and in lower case.
     """
     text = unquoted(text)
-    return _with_sent_key(_by_stored_id(text, merchants, order_numbers), text, merchants)
+    matches = _with_sent_key(_by_stored_id(text, merchants, order_numbers), text, merchants)
+    if not matches and (meant := plain_digits(text)) not in ("", text):
+        return find_by_id(meant, merchants=merchants, order_numbers=order_numbers)
+    return matches
 
 
 def _with_sent_key(matches: IdMatches, text: str, merchants: Merchants) -> IdMatches:

@@ -16,8 +16,7 @@ from orders.search_words import id_term
 
 MIN_DIGITS, MAX_DIGITS = 7, 20
 # A candidate for the library: digits and punctuation, not joined to a word.
-_CANDIDATE = re.compile(r"(?<!\S)\(?[+\uff0b]? ?\(?\d[\d\s()./\u2010-\u2015-]{4,30}\d(?!\S)")
-_DIRECTION_MARKS = re.compile(r"[\u200e\u200f\u202a-\u202e\u2066-\u2069]")  # from a contacts app
+_CANDIDATE = re.compile(r"(?<!\S)\(?\+? ?\(?\d[\d\s()./-]{4,30}\d(?!\S)")
 # Regions that share a country code share its dialling rules.
 _REGIONS = [
     regions[0]
@@ -31,12 +30,10 @@ def split_phone(text: str) -> tuple[str, str]:
 
     The query is empty if the text has no phone number.
     """
-    text = _DIRECTION_MARKS.sub("", text)
     match = _CANDIDATE.search(text)
     if not match or not MIN_DIGITS <= len(_digits(match[0])) <= MAX_DIGITS:
         return "", text
-    is_international = "+" in match[0] or "\uff0b" in match[0]
-    terms = set(_national_forms(match[0]) if is_international else _endings(match[0]))
+    terms = set(_national_forms(match[0]) if "+" in match[0] else _endings(match[0]))
     return " | ".join(sorted(terms)), f"{text[: match.start()]} {text[match.end() :]}".strip()
 
 

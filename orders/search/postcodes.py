@@ -18,8 +18,8 @@ from django.db.models.lookups import Exact
 from orders.search_words import plain_words
 
 POSTCODE = re.compile(r"(?=.*[0-9])[a-z0-9]{5,10}")
-# Keeps names, prices and email addresses out. Dashes may be typographic or full-width.
-RAW_POSTCODE = re.compile(r"[\w \u2010-\u2015\u2212\uff0d-]+")
+# Keeps names, prices and email addresses out.
+RAW_POSTCODE = re.compile(r"[\w -]+")
 MAX_PART_LENGTH = 5
 MAX_POSTCODES = 3  # each costs a search two queries
 

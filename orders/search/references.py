@@ -11,6 +11,7 @@ from django.db.models import F, Q, QuerySet
 from audit.models import STORE_NUMBER, MutationAttempt
 from orders.base.inline import Inline
 from orders.base.order_numbers import serial_in, toggle_hash_prefix
+from orders.base.typed_text import plain_digits
 from orders.models import ExternalMovement, Operation, Order
 from orders.search.labels import without_id_label
 from orders.search.lookups import MAX_MATCHES, IdMatches, find_by_id
@@ -24,7 +25,8 @@ SERIAL_WAS_SHOWN = (
 
 def find_by_reference(text: str, *, merchants: Merchants) -> tuple[IdMatches, bool]:
     """Return the rows that match the text as an id, and whether it is labelled as an id."""
-    named, number = find_by_id(text, merchants=merchants), without_id_label(text)
+    named, text = find_by_id(text, merchants=merchants), plain_digits(text).strip()
+    number = without_id_label(text)
     if number and not named:
         # A shop may store its order numbers with a leading #.
         named = find_by_id(number, merchants=merchants, order_numbers=[f"#{number}"])

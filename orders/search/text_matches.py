@@ -19,6 +19,7 @@ from django.utils import timezone
 
 from orders.base.id_formats import FULL_EMAIL, MAX_TERM_LENGTH, looks_like_an_id, unquoted
 from orders.base.inline import Inline
+from orders.base.typed_text import plain_digits
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order
 from orders.search.lookups import IdMatches, checkouts_of_buyer, has_email
 from orders.search.merchant_scope import Merchants, is_among, owned_by, probing
@@ -133,7 +134,7 @@ def purchase_matches(text: str, scope: Scope) -> tuple[IdMatches, Matches]:
         return IdMatches(), NO_MATCHES
     named, is_labelled = find_by_reference(text, merchants=scope.limit)
     is_id = is_labelled or looks_like_an_id(text)
-    matches = NO_MATCHES if is_id else text_matches(text, scope, now=timezone.now())
+    matches = NO_MATCHES if is_id else text_matches(plain_digits(text), scope, now=timezone.now())
     return named, Matches(
         orders=matches.orders | Selection(frozenset(named.order_ids)),
         checkouts=matches.checkouts | Selection(frozenset(named.checkout_ids)),

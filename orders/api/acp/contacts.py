@@ -10,6 +10,7 @@ from typing import Any
 
 from orders.base.geography.addresses import line2_without_company
 from orders.base.geography.countries import country_code
+from orders.base.typed_text import plain_contact
 
 Fields = dict[str, Any]
 
@@ -23,7 +24,7 @@ def render_buyer(native: Fields, sent: Fields | None) -> Fields | None:
     """Return None without an email address, which ACP requires of a buyer."""
     if not native.get("email"):
         return None
-    if sent and native_buyer(sent).items() <= native.items():
+    if sent and plain_contact(native_buyer(sent)).items() <= plain_contact(native).items():
         return sent | {"email": native["email"]}
     return _filled(
         email=native["email"], full_name=native.get("name"), phone_number=native.get("phone")
@@ -54,7 +55,7 @@ def native_address(details: Fields) -> Fields | None:
 
 def render_details(native: Fields | None, sent: Fields | None) -> Fields:
     """Return the `fulfillment_details` for a shipping address; empty if there are none."""
-    if sent and native_address(sent) == native:
+    if sent and plain_contact(native_address(sent) or {}) == plain_contact(native or {}):
         return sent
     if not native:
         return {}

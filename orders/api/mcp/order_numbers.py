@@ -15,6 +15,7 @@ from orders.api.mcp.shared_keys import pop_email, serves_many
 from orders.api.mcp.shared_orders import shared_with
 from orders.base.emails import is_same_email
 from orders.base.order_numbers import serial_in, toggle_hash_prefix
+from orders.base.typed_text import plain_digits
 from orders.core import access
 from orders.core.buyers.buyer_links import ID_PREFIX, SEPARATOR
 from orders.errors import Invalid, NotFound
@@ -64,11 +65,12 @@ def resolve_number(caller: Caller, given: Arguments, *, read_only: bool) -> tupl
 
 def _may_be_number(text: str) -> bool:
     is_id = ORDER_ID.fullmatch(text) or text.startswith(ID_PREFIX) or SEPARATOR in text
-    return not is_id and len(text) <= 500 and bool(re.search("[0-9]", text))
+    return not is_id and len(text) <= 500 and bool(re.search(r"\d", text))
 
 
 def _spellings(text: str) -> set[str]:
-    numbers = {text, text.upper(), without_id_label(text) or text}
+    plain = plain_digits(text).strip()
+    numbers = {text, plain, plain.upper(), without_id_label(plain) or plain}
     return numbers | set(map(toggle_hash_prefix, numbers))
 
 

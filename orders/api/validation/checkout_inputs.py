@@ -25,6 +25,7 @@ from orders.api.validation.inputs import (
     Text,
 )
 from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
+from orders.base.typed_text import plain_contact
 from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
 from orders.core.charge_details import SAVED
 from orders.handlers.declarations import PAYMENT_METHODS
@@ -67,6 +68,9 @@ class Buyer(StrictSerializer):
     name = Text(required=False, max_length=200)
     phone = Text(required=False, max_length=40)
 
+    def validate(self, attrs: dict[str, Any]) -> dict[str, str]:
+        return {name: text for name, text in plain_contact(attrs).items() if text}
+
 
 def address_part(max_length: int) -> Text:
     return Text(required=False, max_length=max_length, allow_blank=True, allow_null=True)
@@ -94,7 +98,8 @@ class Address(StrictSerializer):
 
     def validate(self, attrs: dict[str, Any]) -> dict[str, str]:
         """Keep an empty `line2`, which clients expect to read back."""
-        return {name: text for name, text in attrs.items() if text or (name, text) == ("line2", "")}
+        fields = plain_contact(attrs).items()
+        return {name: text for name, text in fields if text or (name, text) == ("line2", "")}
 
 
 class ItemOptions(Metadata):

@@ -23,6 +23,7 @@ from orders.base.geography.countries import (
 from orders.base.geography.regions import Region, find_region
 from orders.base.geography.territories import TERRITORIES, territory_at
 from orders.base.locales import active_formats
+from orders.base.typed_text import plain_digits
 
 RECIPIENT_FIELDS = ("name", "company")
 PLACE_FIELDS = ("line1", "line2", "city", "state", "postal_code", "country")
@@ -168,6 +169,7 @@ def _filled(address: Mapping[str, str]) -> dict[str, str]:
 @lru_cache(maxsize=512)  # one purchase normalises its address about ten times
 def _postal_code(text: str, country: str) -> str | None:
     """Correct case, separators and a prefix like "D-"; None if the country has no such format."""
+    text = plain_digits(text)
     rules, compact = countries().get(country), fold(text).upper()
     if rules is None or not compact:
         return None
@@ -232,7 +234,7 @@ def place_of(address: Mapping[str, str] | None) -> dict[str, list[str]]:
 def address_words(fields: Mapping[str, str]) -> dict[str, list[str]]:
     """Return the folded words of each postal field, except the recipient's."""
     return {
-        name: [fold(word) for word in re.findall(r"\w+", fields[name])]
+        name: [fold(word) for word in re.findall(r"\w+", plain_digits(fields[name]))]
         for name in PLACE_FIELDS
         if name in fields
     }

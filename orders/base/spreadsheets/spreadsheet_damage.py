@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from unicodedata import normalize
+
+from orders.base.typed_text import plain_digits
 
 FORMAT_AS_TEXT = "Format the column as text and copy the number from its source again."
 # These stand for cells of a workbook that have no usable value.
@@ -40,7 +41,7 @@ def damage(text: str) -> str:
 
 def restored_number(text: str) -> str:
     """Return 1001 for `1001.0`, `1,001` or `1.001E+03`, and the text if digits may be lost."""
-    if match := _FORMATTED.fullmatch(normalize("NFKC", text)):
+    if match := _FORMATTED.fullmatch(plain_digits(text)):
         digits = re.sub(r"\D", "", match[1])
     elif (match := _SCIENTIFIC.fullmatch(text)) and len(match[2]) == int(match[3]):
         digits = match[1] + match[2]

@@ -19,6 +19,7 @@ from orders.base.geography.addresses import (
 )
 from orders.base.geography.communities import community_code
 from orders.base.geography.countries import NEEDS_STATE, countries, country_code, state_code
+from orders.base.typed_text import plain_digits
 
 MAX_STOCK = 1_000_000_000
 MAX_DESCRIPTION_LENGTH = 5000
@@ -157,7 +158,7 @@ def split_tags(text: str) -> list[str]:
 
 
 def _gtin(text: str) -> str:
-    digits = re.sub(r"[\s-]", "", text)
+    digits = re.sub(r"[\s-]", "", plain_digits(text))
     if not re.fullmatch("|[0-9]{8}|[0-9]{12,14}", digits):
         raise ValueError("Must be a GTIN, EAN, UPC or ISBN of 8, 12, 13 or 14 digits.")
     if sum(int(digit) * (3 if index % 2 else 1) for index, digit in enumerate(digits[::-1])) % 10:

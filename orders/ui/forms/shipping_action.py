@@ -12,6 +12,7 @@ from orders.accounting.order_units import parcels_of
 from orders.base.emails import is_same_email
 from orders.base.geography.addresses import POSTAL_FIELDS
 from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
+from orders.base.typed_text import plain_contact
 from orders.fulfilment.corrections import address_errors
 from orders.fulfilment.update_shipping import (
     email_violations,
@@ -123,7 +124,7 @@ class EditShipping(OrderAction):
     def perform(self, form_data: dict[str, Any], claim: Claim) -> ActionResponse:
         changes = {name: form_data[name] for name in (*PARCEL_FIELDS, "email") if name in form_data}
         if _changes_address(self.row, form_data):
-            changes["shipping_address"] = _address(form_data)
+            changes["shipping_address"] = plain_contact(_address(form_data))
         return update_shipping(
             claim=claim, changes=changes, expected_version=form_data["version"], now=timezone.now()
         )

@@ -19,6 +19,7 @@ from orders.base.spreadsheets.spreadsheet import (
 from orders.base.spreadsheets.spreadsheet_damage import formula_error, restored_number
 from orders.base.spreadsheets.workbook import open_worksheet
 from orders.base.tracking_links import LINK
+from orders.base.typed_text import plain_digits
 from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
 from orders.ui.forms.parcel_form import link_field
 from orders.ui.purchases.shipment_columns import (
@@ -121,7 +122,7 @@ class ShipmentTable:
         order, carrier = _cell(cells, columns.order), _cell(cells, columns.carrier)
         sku, quantity = _cell(cells, columns.sku), _cell(cells, columns.quantity)
         texts = [_cell(cells, index) for index in tracking]
-        numbers = [each for text in texts for each in _tracking_numbers(text)]
+        numbers = [each for text in texts for each in _tracking_numbers(plain_digits(text))]
         texts.insert(0, _cell(cells, columns.tracking_url))
         errors = [
             _cell_error("order number", order, MAX_LINE_LENGTH),

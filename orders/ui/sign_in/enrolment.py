@@ -20,6 +20,7 @@ from django_otp import login as show_factor
 from django_otp.plugins.otp_static.models import StaticDevice, StaticToken
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
+from orders.base.typed_text import plain_digits
 from orders.merchants.users import recovery_codes_replaced, second_factor_changed
 from orders.ui.sign_in import second_factor
 from orders.ui.sign_in.confirm_password import check_password, is_confirmed
@@ -143,7 +144,7 @@ class Enrolment(View):
             return redirect(self.url_name)
         if not form.is_valid():
             return self.shown(request, code_form=form)
-        if not device.verify_token(form.cleaned_data["code"].replace(" ", "")):
+        if not device.verify_token(plain_digits(form.cleaned_data["code"]).replace(" ", "")):
             form.add_error("code", INVALID_CODE)
             return self.shown(request, code_form=form)
         device.confirmed = True

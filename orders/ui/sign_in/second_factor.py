@@ -19,6 +19,8 @@ from django_otp import login as show_factor
 from django_otp.models import Device
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
+from orders.base.typed_text import plain_digits
+
 log = structlog.get_logger(__name__)
 
 PENDING_SESSION_KEY = "held_for_second_factor"
@@ -63,7 +65,7 @@ def pending_sign_in(request: HttpRequest, *, now: datetime) -> tuple[User, str] 
 
 def match_device(user: User, code: str) -> Device | None:
     """Consume a code and return its device. Wrong codes throttle later attempts."""
-    token = code.replace(" ", "").replace("-", "").lower()
+    token = plain_digits(code).replace(" ", "").replace("-", "").lower()
     is_totp = bool(SIX_DIGITS.fullmatch(token))
     for device in devices_for_user(user):
         if isinstance(device, TOTPDevice) is is_totp:

@@ -10,6 +10,7 @@ import orjson
 
 from orders import currencies
 from orders.base.spreadsheets.spreadsheet_damage import formula_error
+from orders.base.typed_text import plain_digits
 
 UNLIMITED = frozenset({"unlimited", "infinite", "∞"})
 # Spreadsheets translate TRUE and FALSE. Each line is one language.
@@ -65,7 +66,7 @@ MAX_NUMBER_LENGTH = 40
 def decimal_mark(prices: Iterable[str]) -> str:
     """Return the mark that a column's unambiguous prices have before their decimals, or ""."""
     marks, dashed = set(), set()
-    for text in prices:
+    for text in map(plain_digits, prices):
         if len(text) > MAX_NUMBER_LENGTH or _AMBIGUOUS.fullmatch(text):
             continue
         if (match := _DECIMALS.search(text)) and text.count(match["mark"]) == 1:
@@ -94,7 +95,7 @@ def read_sku(text: str) -> str:
 
 def read_price(text: str, *, currency: str, mark: str) -> int:
     """Return minor units. `mark` is the file's `decimal_mark`."""
-    decimals = currencies.get_currency(currency).decimals
+    text, decimals = plain_digits(text).strip(), currencies.get_currency(currency).decimals
     if name := _LOCAL_NAMES.get(currency):
         text = re.sub(name, currency, text, flags=re.IGNORECASE)
     if len(text) <= MAX_NUMBER_LENGTH and (dash := _DASH.search(text)):
@@ -126,7 +127,7 @@ def read_price(text: str, *, currency: str, mark: str) -> int:
         if len(digits) > decimals:
             allowed = f"at most {decimals}" if decimals else "no"
             raise ValueError(f"Prices in {currency.upper()} have {allowed} decimals.")
-    return currencies.read_amount(f"0{text}" if text[0] in ".," else text, currency)
+    return currencies.read_amount(f"0{text}" if text.startswith((".", ",")) else text, currency)
 
 
 def read_stock(text: str, *, mark: str) -> int | None:
@@ -134,6 +135,7 @@ def read_stock(text: str, *, mark: str) -> int | None:
 
     A shop that has oversold exports a count below zero, which is sold out.
     """
+    text = plain_digits(text).strip()
     if text.lower() in UNLIMITED:
         return None
     if re.fullmatch(r"'?[-−][0-9][0-9.,]*|[0-9]+-|\([0-9]+\)", text):
