@@ -34,6 +34,7 @@ _VIOLATIONS = {
         "This country and state already have a tax rate for this class.",
     ),
     "one_discount_per_code": ("code", "This discount code already exists."),
+    "one_discount_per_folded_code": ("code", "This discount code already exists."),
     "discounts_are_a_percentage_or_an_amount": ("percent_off", _ONE_DISCOUNT),
     "discounts_are_in_range": ("percent_off", "The discount must be more than zero."),
 }
@@ -113,7 +114,7 @@ def delete_entry(entry: Entry, *, actor: str, now: datetime) -> None:
     with transaction.atomic():
         current = _locked(entry)
         fields = [field.name for field in current._meta.fields]
-        internal = {"id", "merchant", "search", "test_sold", "imported_values"}
+        internal = {"id", "merchant", "search", "test_sold", "imported_values", "folded"}
         names = [name for name in fields if name not in internal]
         _audit("delete", current, {"before": _facts(current, names)}, actor, now, None)
         current.delete()
