@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from orders.base.cart_texts import cart_text
+from orders.base.discount_codes import fold_code
 from orders.checkouts.quoter import DatedQuote, Quoter
 from orders.models import Merchant, StockHold
 from orders.payments.effects import stock
@@ -23,13 +24,13 @@ def quote_cart(quoter: Quoter, merchant: Merchant, cart: Cart, *, lock: bool) ->
     used_up = used_up_codes(merchant, dated, email=cart.email, lock=lock)
     if not used_up:
         return dated
-    dropped = {code.casefold() for code in used_up}
-    remaining = tuple(code for code in cart.discount_codes if code.casefold() not in dropped)
-    if remaining == cart.discount_codes:  # the store's spelling differs, or it adds the code itself
+    dropped = [code for code in cart.discount_codes if fold_code(code) in map(fold_code, used_up)]
+    remaining = tuple(code for code in cart.discount_codes if code not in dropped)
+    if not dropped:  # the store's spelling differs, or it adds the code itself
         warnings = [replace(discount_code_invalid(code, USED_UP), type="error") for code in used_up]
     else:
         dated = quote_cart(quoter, merchant, replace(cart, discount_codes=remaining), lock=lock)
-        warnings = [discount_code_invalid(code, USED_UP) for code in used_up]
+        warnings = [discount_code_invalid(code, USED_UP) for code in dropped]
     return replace(dated, quote=replace(dated.quote, messages=(*dated.quote.messages, *warnings)))
 
 

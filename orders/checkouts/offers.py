@@ -13,6 +13,7 @@ from django.db import transaction
 from idempotency.guarded import NeedsLocks
 from idempotency.responses import Claim
 from idempotency.rows import Rows, write
+from orders.base.discount_codes import fold_code
 from orders.checkouts import pricing
 from orders.checkouts.contact_details import check_contact
 from orders.checkouts.delivery import check_delivery
@@ -180,8 +181,8 @@ def _other_email(checkout: CheckoutSession, buyer: Mapping[str, str] | None) -> 
 def _for_email(checkout: CheckoutSession, cart: Cart, email: str) -> Cart:
     """Leave out the codes that were not applied, so that the email cannot change the total."""
     assert checkout.pricing is not None
-    applied = {discount["code"].casefold() for discount in checkout.pricing["quote"]["discounts"]}
-    codes = tuple(code for code in cart.discount_codes if code.casefold() in applied)
+    applied = {fold_code(discount["code"]) for discount in checkout.pricing["quote"]["discounts"]}
+    codes = tuple(code for code in cart.discount_codes if fold_code(code) in applied)
     return replace(cart, email=email, discount_codes=codes)
 
 

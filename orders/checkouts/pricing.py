@@ -10,6 +10,7 @@ from typing import Any
 import orjson
 
 from orders.base.cart_texts import cart_text
+from orders.base.discount_codes import distinct_codes
 from orders.checkouts.quoter import DatedQuote
 from orders.models import CheckoutSession
 from orders.stores.quotes import (
@@ -44,8 +45,7 @@ def changed_cart(cart: Cart, changes: Mapping[str, Any]) -> Cart:
     if "shipping_option" in changes:
         fields["shipping_option"] = changes["shipping_option"] or ""
     if "discount_codes" in changes:
-        codes = {code.strip().casefold(): code.strip() for code in changes["discount_codes"]}
-        fields["discount_codes"] = tuple(filter(None, codes.values()))
+        fields["discount_codes"] = distinct_codes(changes["discount_codes"])
     if "buyer" in changes:
         fields["email"] = changes["buyer"].get("email", "")
     return replace(cart, **fields)

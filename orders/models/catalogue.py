@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from typing import Any
 from uuid import uuid4
 
 import uuid6
@@ -10,6 +11,7 @@ from django.contrib.postgres.search import SearchVectorField
 from django.db import models
 from django.db.models import Q
 
+from orders.base.discount_codes import fold_code
 from orders.models.merchants import Merchant, merchant_foreign_key
 
 
@@ -171,6 +173,8 @@ class DiscountCode(models.Model):
     id = models.CharField(primary_key=True, max_length=40, default=new_discount_code_id)
     merchant = merchant_foreign_key("discount_codes")
     code = models.CharField(max_length=50)
+    # Null for a code from 0.6.0 or earlier that folds like another. It matches only as stored.
+    folded = models.TextField(null=True)  # noqa: DJ001
     percent_off = models.DecimalField(max_digits=7, decimal_places=4, null=True)
     amount_off = models.BigIntegerField(null=True)
     minimum_subtotal = models.BigIntegerField(null=True)
@@ -181,6 +185,11 @@ class DiscountCode(models.Model):
     class Meta:
         constraints = [
             models.UniqueConstraint(fields=["merchant", "code"], name="one_discount_per_code"),
+            models.UniqueConstraint(
+                fields=["merchant", "folded"],
+                condition=Q(folded__isnull=False),
+                name="one_discount_per_folded_code",
+            ),
             models.CheckConstraint(
                 condition=Q(percent_off__isnull=True, amount_off__isnull=False)
                 | Q(percent_off__isnull=False, amount_off__isnull=True),
@@ -194,6 +203,12 @@ class DiscountCode(models.Model):
 
     def __str__(self) -> str:
         return self.code
+
+    def save(self, *, update_fields: Any = None, **options: Any) -> None:
+        self.folded = fold_code(self.code)
+        if update_fields and "code" in update_fields:
+            update_fields = [*update_fields, "folded"]
+        super().save(update_fields=update_fields, **options)
 
 
 class ProductImport(models.Model):

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any
 
 from orders import currencies
+from orders.base.discount_codes import without_marks
 from orders.base.geography.addresses import (
     missing_fields,
     state_conflict,
@@ -52,7 +53,7 @@ def clean(field: str, value: Any, currency: str) -> Any:
 
 def normal_code(code: str) -> str:
     """Return a discount code as it is stored."""
-    return code.strip().upper()
+    return without_marks(code).upper()
 
 
 def known_state(country: str, text: str) -> str:

@@ -13,6 +13,7 @@ from itertools import starmap
 
 from orders import currencies
 from orders.base.cart_texts import cart_text
+from orders.base.discount_codes import distinct_codes, fold_code
 from orders.base.geography.addresses import address_lines
 from orders.base.shares import prorate, spread
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
@@ -229,8 +230,9 @@ def _usable_codes(
     """Return each usable code once, percentages first, and a warning for each of the others."""
     usable: list[DiscountCode] = []
     warnings = []
-    for normal, typed in {normal_code(typed): typed for typed in cart.discount_codes}.items():
-        code = prices.discount_codes.get(normal)
+    folded = {fold_code(code.code): code for code in prices.discount_codes.values()}
+    for typed in distinct_codes(cart.discount_codes):
+        code = prices.discount_codes.get(normal_code(typed)) or folded.get(fold_code(typed))
         if code is None:
             reason = cart_text("code_unknown")
         elif code.expires_at and code.expires_at <= now:

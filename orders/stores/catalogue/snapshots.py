@@ -12,6 +12,7 @@ from django.db import models
 from django.utils import timezone
 
 from idempotency.statements import fetch_row
+from orders.base.discount_codes import fold_code
 from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRate
 from orders.stores.base import UnknownProducts
 from orders.stores.catalogue.fields import normal_code
@@ -57,7 +58,11 @@ SNAPSHOT = f"""json_build_array(
         SELECT to_json(discount) FROM json_array_elements_text($3::json) AS wanted(code), LATERAL (
             SELECT id, code, percent_off::text, amount_off, minimum_subtotal, expires_at, max_uses,
                 combinable
-            FROM orders_discountcode WHERE merchant_id = m.id AND code = wanted.code OFFSET 0
+            FROM (  -- with OR, the plan may read all of a merchant's codes
+                SELECT * FROM orders_discountcode WHERE merchant_id = m.id AND code = wanted.code
+                UNION ALL
+                SELECT * FROM orders_discountcode WHERE merchant_id = m.id AND folded = wanted.code
+            ) AS found OFFSET 0
         ) AS discount
     )
 )::text"""  # noqa: S608 (a constant)
@@ -86,10 +91,11 @@ def read_snapshot(merchant: Merchant, cart: Cart) -> Snapshot:
 
 def parameters_for(cart: Cart) -> list[str | None]:
     """Return the three parameters of `SNAPSHOT`."""
+    codes = [spell(code) for code in cart.discount_codes for spell in (normal_code, fold_code)]
     return [
         orjson.dumps([item.sku for item in cart.items]).decode(),
         ",".join(rate_countries(cart.address)) if cart.address else None,
-        orjson.dumps([normal_code(code) for code in cart.discount_codes]).decode(),
+        orjson.dumps(codes).decode(),
     ]
 
 

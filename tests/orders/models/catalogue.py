@@ -20,8 +20,13 @@ VALID = {
 
 def write(kind, times=1, **values):
     merchant = a_merchant()
-    for _ in range(times):
-        kind.objects.create(merchant=merchant, **VALID[kind] | values)
+    kind.objects.bulk_create(kind(merchant=merchant, **VALID[kind] | values) for _ in range(times))
+
+
+def write_two_spellings():
+    merchant = a_merchant()
+    for code in ("BIN", "B\u0130N"):
+        DiscountCode.objects.create(merchant=merchant, code=code, percent_off=10)
 
 
 VIOLATIONS = [
@@ -43,3 +48,4 @@ VIOLATIONS = [
         ("discounts_are_in_range", DiscountCode, {"percent_off": None, "amount_off": 0}),
     ]
 ]
+VIOLATIONS.append(Violation("one_discount_per_folded_code", "two spellings", write_two_spellings))

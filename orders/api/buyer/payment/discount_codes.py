@@ -15,6 +15,7 @@ from orders.api.buyer.payment.open_purchases import OpenPurchase
 from orders.api.protocols import guest_limits
 from orders.api.validation.cart_inputs import MAX_CODES
 from orders.base.cart_texts import cart_text
+from orders.base.discount_codes import distinct_codes, fold_code
 from orders.core.responses import success_response
 from orders.models import CheckoutSession
 from orders.stores.quotes import Message, discount_code_invalid, load_messages
@@ -42,11 +43,9 @@ def apply_code(request: HttpRequest, purchase: OpenPurchase, typed: str) -> None
     Raises:
         CodeRejected, RateLimited, and the errors of `change_purchase`.
     """
-    code, codes = typed.strip(), _codes(purchase.checkout)
-    if not code:
+    code, codes = typed.strip(), list(distinct_codes([*_codes(purchase.checkout), typed]))
+    if not fold_code(code):
         raise CodeRejected(_("Enter a discount code."))
-    if code.casefold() not in map(str.casefold, codes):
-        codes = [*codes, code]
     if len(codes) > MAX_CODES:
         raise CodeRejected(_("Remove a code before you add another."))
     # A guest could avoid the page's own limit by opening more checkouts.

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from orders.base.discount_codes import store_spelling
 from orders.stores.base import StoreUnavailable
 from orders.stores.quotes import Cart, CartItem
 from orders.stores.woocommerce.addresses import address_fields
@@ -121,7 +122,7 @@ def steps_for(cart: Cart, products: Mapping[str, Product | KnownProduct]) -> lis
         # A step of its own, so that an email that WordPress rejects does not lose the address.
         steps.append((EMAIL, "", {"billing_address": {"email": cart.email}}))
     steps += [_item_step(item, products[item.sku]) for item in cart.items]
-    steps += [(COUPON, code, {"code": code}) for code in cart.discount_codes]
+    steps += [(COUPON, code, {"code": store_spelling(code)}) for code in cart.discount_codes]
     if cart.shipping_option:
         steps.append((RATE, "", {"rate_id": cart.shipping_option}))
     return [*steps, (TOTALS, "", {})]

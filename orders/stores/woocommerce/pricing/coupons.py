@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from orders.base.cart_texts import cart_text
+from orders.base.discount_codes import fold_code, store_spelling
 from orders.stores.quotes import CODE_NEEDS_EMAIL, Cart
 from orders.stores.woocommerce.client import Client, as_list
 from orders.stores.woocommerce.values import plain_name
@@ -26,7 +27,7 @@ class Limits:
 
 def code_key(code: object) -> str:
     """The store ignores a code's case."""
-    return plain_name(code).casefold()
+    return fold_code(plain_name(code))
 
 
 def read_ahead(client: Client, cart: Cart) -> None:
@@ -68,7 +69,7 @@ def unusable_codes(cart: Cart, limits: Mapping[str, Limits]) -> dict[str, str]:
 
 def _find(client: Client, code: str) -> list[dict[str, Any]]:
     """The store's filter also ignores accents, and so does its cart."""
-    return client.get_list("coupons", {"code": code, "_fields": FIELDS})
+    return client.get_list("coupons", {"code": store_spelling(code), "_fields": FIELDS})
 
 
 def _aliases(client: Client, email: str) -> set[str]:

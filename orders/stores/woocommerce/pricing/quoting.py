@@ -22,6 +22,7 @@ from decimal import ROUND_HALF_UP, Decimal
 from typing import Any
 
 from orders.base import storable
+from orders.base.discount_codes import store_spelling
 from orders.currencies import is_currency
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import (
@@ -275,7 +276,7 @@ def _shipping_reference(rate: Mapping[str, Any], price: _Prices) -> dict[str, An
 
 def _discounts(cart: Cart, store_cart: StoreCart, price: _Prices) -> tuple[AppliedDiscount, ...]:
     """The store ignores a code's case, so each keeps the buyer's spelling."""
-    spellings = {code_key(code): code for code in reversed(cart.discount_codes)}
+    spellings = {code_key(code): store_spelling(code) for code in reversed(cart.discount_codes)}
     return tuple(
         AppliedDiscount(
             code=spellings.get(code_key(coupon["code"])) or plain_name(coupon["code"]),
