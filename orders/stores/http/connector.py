@@ -11,6 +11,7 @@ from secrets import token_bytes
 from typing import Any, ClassVar, Literal
 from urllib.parse import quote as percent_encode
 
+from orders.base.discount_codes import store_spelling
 from orders.errors import Invalid
 from orders.stores.base import NO_FILTER, ProductFilter, StoreUnavailable, UnknownProducts
 from orders.stores.http import copies, pricing, product_search
@@ -103,7 +104,7 @@ class HttpStore:
             "line_items": [asdict(item) for item in cart.items],
             "shipping_address": copies.address_document(cart.address),
             "shipping_option": cart.shipping_option or None,
-            "discount_codes": cart.discount_codes,
+            "discount_codes": list(map(store_spelling, cart.discount_codes)),
             "email": cart.email or None,
         }
         try:

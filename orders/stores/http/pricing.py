@@ -7,6 +7,7 @@ from contextlib import suppress
 from typing import Any
 
 from orders.base.cart_texts import cart_text
+from orders.base.discount_codes import fold_code
 from orders.currencies import MAX_AMOUNT
 from orders.stores import quotes
 from orders.stores.catalogue.fields import clean
@@ -200,16 +201,16 @@ def _error(error: Fields) -> Message:
 def _unapplied_codes(
     body: Fields, cart: Cart, discounts: tuple[AppliedDiscount, ...]
 ) -> list[Message]:
-    applied = {discount.code.casefold() for discount in discounts}
+    applied = {fold_code(discount.code) for discount in discounts}
     reasons = {
-        rejection.key("code", max_length=100).casefold(): rejection.text("message", max_length=300)
-        for rejection in body.objects("rejected_discounts", required=False)
+        fold_code(entry.key("code", max_length=100)): entry.text("message", max_length=300)
+        for entry in body.objects("rejected_discounts", required=False)
     }
     default = cart_text("code_not_accepted")
     return [
-        quotes.discount_code_invalid(code, reasons.get(code.casefold(), default))
+        quotes.discount_code_invalid(code, reasons.get(fold_code(code), default))
         for code in cart.discount_codes
-        if code.casefold() not in applied
+        if fold_code(code) not in applied
     ]
 
 
