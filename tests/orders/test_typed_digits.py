@@ -14,12 +14,13 @@ from idempotency.fingerprints import fingerprint
 from idempotency.models import IdempotencyRecord
 from orders.base.geography.addresses import place_of, region_of, store_address
 from orders.base.spreadsheets.spreadsheet_damage import restored_number
-from orders.models import CheckoutSession, Order, ShippingOption, TaxRate
+from orders.models import CheckoutSession, Order, Product, ShippingOption, TaxRate
 from orders.search_words import vector
 from orders.stores.catalogue.fields import clean
 from orders.stores.catalogue.product_import import cells
 from orders.ui.sign_in.second_factor import match_device
 from tests.orders.order_requests.test_pages import link_of, requests_of
+from tests.orders.pages.store.rows import BASE, submit
 from tests.orders.search.test_search import found
 from tests.orders.ui.purchases.test_shipment_lines import read
 from tests.protocols import acp, ucp
@@ -211,6 +212,15 @@ def test_a_pasted_one_time_code_signs_in(acme):
     device = TOTPDevice.objects.create(user=user)
 
     assert match_device(user, f"\u200e{in_script(f'{totp(device.bin_key):06}')}") == device
+
+
+@pytest.mark.slow
+def test_a_full_width_price_that_may_have_decimals_needs_a_confirmation(acme):
+    price = in_script("1.250", "\uff10")
+
+    submit(member_of(acme, "manager"), f"{BASE}/products/new", sku="A", name="A", unit_amount=price)
+
+    assert not Product.objects.filter(merchant=acme.id).exists()
 
 
 class TestCells:

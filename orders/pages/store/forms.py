@@ -12,6 +12,7 @@ from django import forms
 from django.template.defaultfilters import pluralize
 from django.utils import timezone
 
+from orders.base.typed_text import plain_digits
 from orders.currencies import decimal_text, format_amount, get_currency
 from orders.errors import Invalid
 from orders.models import Merchant, Product
@@ -128,7 +129,7 @@ class EntryForm(EditActionForm):
             format_amount(amount, currency)
             for name, amount in self.cleaned_data.items()
             if isinstance(self.fields.get(name), AmountField)
-            and AMBIGUOUS.fullmatch(typed := self.data.get(name, "").strip())
+            and AMBIGUOUS.fullmatch(typed := plain_digits(self.data.get(name, "")).strip())
             and typed != decimal_text(amount, currency)
         ]
 
