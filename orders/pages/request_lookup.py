@@ -6,7 +6,7 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.views.decorators.http import require_safe
 
-from orders.base.id_formats import MAX_TERM_LENGTH
+from orders.base.id_formats import MAX_TERM_LENGTH, without_link_secret
 from orders.models import Member
 from orders.pages.permissions import for_members, viewer_of
 from orders.pages.rendering import page
@@ -19,7 +19,7 @@ from orders.ui.purchases.customer_page import rows_of
 @for_members
 def look_up_request(request: HttpRequest, member: Member) -> HttpResponse:
     """Redirect to the matching purchase, or to a list if several match."""
-    text = request.GET.get("q", "").strip()[:MAX_TERM_LENGTH]
+    text = without_link_secret(request.GET.get("q", "")).strip()[:MAX_TERM_LENGTH]
     context: dict[str, object] = {"text": text}
     if text:
         status = get_request_status(text, merchant_id=member.merchant_id)

@@ -25,9 +25,11 @@ from orders.base.id_formats import (
     KEY,
     OPERATION_ID,
     ORDER_ID,
+    ORDER_REQUEST_ID,
     PROVIDER_ID,
     SPENDING_ID,
     SPENDING_PROVIDER_ID,
+    id_in_link,
     unquoted,
 )
 from orders.base.inline import Inline
@@ -42,6 +44,7 @@ from orders.models import (
     Merchant,
     Operation,
     Order,
+    OrderRequest,
     OrphanCharge,
     ProviderEvent,
 )
@@ -102,11 +105,12 @@ def find_by_id(text: str, *, merchants: Merchants, order_numbers: Sequence[str] 
 
     Idempotency keys and merchant order ids have no fixed format, so they are always looked up.
     Request ids are tried only if nothing else matches. Merchant order ids and `order_numbers` match
-    as typed, in upper case and in lower case.
+    as typed, in upper case and in lower case. A text that matches nothing is read as a link, or in
+    ASCII digits. A link's secret is not needed: it grants nothing that `merchants` does not.
     """
     text = unquoted(text)
     matches = _with_sent_key(_by_stored_id(text, merchants, order_numbers), text, merchants)
-    if not matches and (meant := plain_digits(text)) not in ("", text):
+    if not matches and (meant := id_in_link(text) or plain_digits(text)) not in ("", text):
         return find_by_id(meant, merchants=merchants, order_numbers=order_numbers)
     return matches
 
@@ -221,6 +225,8 @@ def _by_id_format(text: str, merchants: Merchants) -> IdMatches:
         orders |= Q(id=text.lower())
     if CHECKOUT_ID.fullmatch(text):
         orders |= Q(checkout_id=text)
+    if ORDER_REQUEST_ID.fullmatch(text):
+        orders |= Q(id=OrderRequest.objects.filter(id=text).values("order")[:1])
     if HANDLER_KEY.fullmatch(text):
         by_handler_key = Operation.objects.filter(probing(merchants), handler_key=text)
         by_handler_key = by_handler_key.filter(handler__in=list(settings.PAYMENT_HANDLERS))

@@ -12,6 +12,7 @@ from django.template.loader import render_to_string
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
+from orders.base.id_formats import without_link_secret
 from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
@@ -37,6 +38,7 @@ register.filter("card_name", labels.card_name)
 register.filter("spending_state", labels.state_of)
 register.filter("advice_for", advice_for)
 register.filter("store_label", store_label)
+register.filter("without_link_secret", without_link_secret)
 register.simple_tag(links.url_of, name="url_of")
 register.simple_tag(parcel_rows)
 

@@ -13,7 +13,7 @@ from zoneinfo import ZoneInfo
 from django import forms
 from django.db.models import Q
 
-from orders.base.id_formats import MAX_TERM_LENGTH
+from orders.base.id_formats import MAX_TERM_LENGTH, without_link_secret
 from orders.core.purchase_status.flags import PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import state_of
 from orders.currencies import InvalidAmount, is_currency, read_amount
@@ -93,8 +93,8 @@ def _status_field(label: str, statuses: dict[str, StatusFilter]) -> forms.Choice
 
 
 def _upgraded(query: Any) -> dict[str, str]:
-    """Return the parameters with a moved `state` under its new name."""
-    parameters = dict(query.items())
+    """Return the parameters with a moved `state` under its new name, and no link's secret."""
+    parameters = {name: without_link_secret(text) for name, text in query.items()}
     if name := MOVED_STATES.get(parameters.get("state", "")):
         state = parameters.pop("state")
         parameters[name] = parameters.get(name) or state

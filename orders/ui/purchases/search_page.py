@@ -14,7 +14,7 @@ from django.views.decorators.http import require_safe
 
 from idempotency.models import IdempotencyRecord
 from orders.accounting.line_items import line_name
-from orders.base.id_formats import MAX_TERM_LENGTH
+from orders.base.id_formats import MAX_TERM_LENGTH, without_link_secret
 from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
@@ -59,7 +59,7 @@ class Row:
 @require_safe
 def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     """Show the matching purchases. An exact id redirects to its purchase."""
-    text = request.GET.get("q", "").strip()[:MAX_TERM_LENGTH]
+    text = without_link_secret(request.GET.get("q", "")).strip()[:MAX_TERM_LENGTH]
     limit = _result_limit(request)
     merchants = None if viewer.is_staff else viewer.merchant_ids
     result = search(text, merchants=merchants, time_zone=str(viewer.clock.zone), limit=limit)
