@@ -185,7 +185,7 @@ class TestSearch:
         for model, pk in ((Order, order.id), (CheckoutSession, unpaid)):
             model.objects.filter(id=pk).update(search=terms, shipping_address=LAS_PALMAS | TYPED)
 
-        migration = import_module("orders.migrations.0260_plain_digits_in_search")
+        migration = import_module("orders.migrations.0257_plain_digits_in_search")
         migration.add_plain_terms(None, SimpleNamespace(connection=connection))
 
         for query in ("35001", PHONE, *TYPED.values()):

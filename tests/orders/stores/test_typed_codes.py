@@ -122,7 +122,7 @@ def test_earlier_codes_keep_their_own_discounts_and_uses(mugs):
     )
     assert mugs.complete(open_cart(mugs, discount_codes=[DOTTED]), new_key()).status == 200
 
-    import_module("orders.migrations.0262_fold_codes").fold_codes(
+    import_module("orders.migrations.0259_fold_codes").fold_codes(
         apps, SimpleNamespace(connection=connection)
     )
 

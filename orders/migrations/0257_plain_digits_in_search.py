@@ -31,5 +31,5 @@ def add_plain_terms(apps, schema_editor):
 
 class Migration(migrations.Migration):
     atomic = False
-    dependencies = [("orders", "0253_find_repaid_and_exchanged")]
+    dependencies = [("orders", "0256_changes_before_imports")]
     operations = [migrations.RunPython(add_plain_terms, migrations.RunPython.noop)]

@@ -36,7 +36,7 @@ def fold_codes(apps, schema_editor):
 
 class Migration(migrations.Migration):
     atomic = False
-    dependencies = [("orders", "0261_folded_codes")]
+    dependencies = [("orders", "0258_folded_codes")]
     operations = [
         migrations.RunPython(fold_codes, migrations.RunPython.noop),
         migrations.RunSQL(
