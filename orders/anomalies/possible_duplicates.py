@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.db.models import Exists, F, JSONField, OuterRef, Q, Value
+from django.db.models import BigIntegerField, Exists, F, JSONField, OuterRef, Q, Value
 from django.db.models.fields.json import KeyTransform
-from django.db.models.functions import Coalesce, NullIf
+from django.db.models.functions import Cast, Coalesce, NullIf
 from django.db.models.lookups import Exact, IsNull
 
 from audit.models import MutationAttempt
@@ -115,7 +115,7 @@ def similar_erased_order(order: Order) -> Order | None:
             IsNull(BuyerEmail("buyer"), True),  # the indexed key
             IS_COUNTED,
             Q(shipping_address__line1=ERASED) | Exists(erasures.exclude(order_id=Inline(""))),
-            Exact(F("amount_total") + 0, order.amount_total),
+            Exact(Cast(F("amount_total") + 0, BigIntegerField()), order.amount_total),
             ~Q(checkout=order.checkout_id),
             merchant=order.merchant_id,
             currency=order.currency,
