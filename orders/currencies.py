@@ -17,12 +17,10 @@ from iso4217 import Currency as Iso
 
 from orders.base.locales import active_formats
 
-# The default maximum, in minor units: Stripe accepts it for every payment method.
+# The maximum of a handler that declares none. Stripe accepts it for every payment method.
 DEFAULT_MAXIMUM = 99_999_999
-# The upper bound of any amount field, whatever the currency.
+# The upper bound of any amount, in minor units of any currency: the 12 digits of a card payment.
 MAX_AMOUNT = 999_999_999_999
-# Currencies for which Stripe documents a higher maximum.
-MAXIMUMS = {"idr": MAX_AMOUNT, "cop": 9_999_999_999, "inr": 999_999_999}
 # The smallest charges that Stripe documents, in minor units. Refunds can be smaller.
 MINIMUMS = {
     "usd": 50, "aed": 200, "ars": 50, "aud": 50, "brl": 50, "cad": 50, "chf": 50, "cop": 50,
@@ -73,7 +71,7 @@ class Currency:
     decimals: int
     step: int
     minimum: int
-    maximum: int = DEFAULT_MAXIMUM
+    maximum: int = MAX_AMOUNT
 
     def pricing_step(self, prices: Iterable[int]) -> int:
         """Return the multiple to which discounts and taxes on these prices are rounded.
@@ -110,7 +108,7 @@ def _row(code: str, iso_decimals: int) -> Currency:
     step = 10 if exponent == 3 else 10 ** (exponent - decimals)
     # Nothing smaller than one step can be charged anywhere.
     minimum = max(MINIMUMS.get(code, 1), step)
-    return Currency(code, exponent, decimals, step, minimum, MAXIMUMS.get(code, DEFAULT_MAXIMUM))
+    return Currency(code, exponent, decimals, step, minimum)
 
 
 # Funds, metals, bond units and test codes have no minor units, and are not used for prices.

@@ -11,6 +11,7 @@ from dataclasses import dataclass, field, replace
 from fractions import Fraction
 
 from orders import currencies
+from orders.currencies import DEFAULT_MAXIMUM, MAX_AMOUNT
 
 DECIMAL = re.compile(r"-?[0-9]{1,18}(\.[0-9]{1,9})?")
 
@@ -27,6 +28,7 @@ class AmountRules:
     # The provider's number of decimals, where it differs from ISO 4217.
     exponents: Mapping[str, int] = field(default_factory=dict)
     minimums: Mapping[str, int] = field(default_factory=dict)  # for charges only
+    maximum: int = DEFAULT_MAXIMUM  # for the currencies that `maximums` omits
     maximums: Mapping[str, int] = field(default_factory=dict)
     steps: Mapping[str, int] = field(default_factory=dict)
 
@@ -37,7 +39,7 @@ class AmountRules:
         row = currencies.get_currency(currency)
         step = self.step(currency)
         minimum = max(self.minimums.get(currency, 1), step)
-        maximum = self.maximums.get(currency, currencies.DEFAULT_MAXIMUM)
+        maximum = min(self.maximums.get(currency, self.maximum), MAX_AMOUNT)
         return replace(row, step=step, minimum=minimum, maximum=maximum).limit_error(
             amount, charge=charge
         )
@@ -91,6 +93,9 @@ def _whole(amount: Fraction) -> int:
 DEFAULT_AMOUNTS = AmountRules(
     exponents=currencies.STRIPE_EXPONENTS,
     minimums=currencies.MINIMUMS,
-    maximums=currencies.MAXIMUMS,
+    maximums={"idr": MAX_AMOUNT, "cop": 9_999_999_999, "inr": 999_999_999},
     steps={code: row.step for code, row in currencies.TABLE.items()},
 )
+# Stripe takes 12 digits for most cards (https://docs.stripe.com/currencies). Only Stripe knows
+# whether a token is an American Express card or a Link account, for which it takes fewer.
+STRIPE_AMOUNTS = replace(DEFAULT_AMOUNTS, maximum=MAX_AMOUNT, maximums={})

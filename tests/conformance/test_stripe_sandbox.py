@@ -166,7 +166,7 @@ def test_errors(stripe_account, stripe, traffic):
     stripe_account.refund(paid)
     for changes in (
         {"amount": 1},
-        {"amount": 10**9},
+        {"amount": 10**12},
         {"amount": "x"},
         {"amount": None},
         {"colour": "red"},

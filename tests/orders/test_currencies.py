@@ -136,7 +136,7 @@ class TestAmountValidation:
             (49, "usd"),
             (29, "gbp"),
             (17499, "huf"),
-            (100_000_000, "usd"),
+            (1_000_000_000_000, "usd"),
             (12345, "kwd"),
             (3550, "isk"),
             (99, "ugx"),
@@ -151,7 +151,7 @@ class TestAmountValidation:
             (50, "usd"),
             (30, "gbp"),
             (17555, "huf"),
-            (99_999_999, "usd"),
+            (999_999_999_999, "usd"),
             (12340, "kwd"),
             (9899, "jpy"),
             (100, "ugx"),
@@ -181,7 +181,7 @@ class TestAmountValidation:
 
     def test_error_states_the_valid_amounts(self) -> None:
         assert amount_limit_error(49, "usd", charge=True) == (
-            "Must be from 0.50 USD to 999,999.99 USD, not 0.49 USD."
+            "Must be from 0.50 USD to 9,999,999,999.99 USD, not 0.49 USD."
         )
         assert amount_limit_error(12345, "kwd") == (
             "Must be a multiple of 0.010 KWD for card payments, not 12.345 KWD."

@@ -13,7 +13,7 @@ from orders.handlers.credentials import CredentialField, CredentialSchema, Webho
 DEFAULT_TIME_ZONE = "Europe/Amsterdam"
 # Adyen departs from ISO 4217 in these: https://docs.adyen.com/development-resources/currency-codes
 AMOUNTS = AmountRules(
-    exponents={"clp": 2, "cve": 0, "idr": 0, "isk": 2}, maximums=currencies.MAXIMUMS
+    exponents={"clp": 2, "cve": 0, "idr": 0, "isk": 2}, maximum=currencies.MAX_AMOUNT
 )
 
 

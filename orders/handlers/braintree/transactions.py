@@ -7,11 +7,13 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
+from orders.currencies import MAX_AMOUNT
 from orders.handlers.amounts import AmountRules
 from orders.handlers.base import ProviderPayment, Reversal
 from orders.handlers.braintree import order_ids
 
-AMOUNTS = AmountRules(exponents={"lak": 0})
+# The maximum depends on the merchant's processor. Braintree rejects more with the code 81528.
+AMOUNTS = AmountRules(exponents={"lak": 0}, maximum=MAX_AMOUNT)
 LEGACY_ID = re.compile(r"[0-9a-z]{6,16}")
 
 SUBMITTED = "SUBMITTED_FOR_SETTLEMENT"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from orders.currencies import MAX_AMOUNT
 from orders.handlers.amounts import AmountRules, InexactAmount
 from orders.handlers.paypal.errors import unreadable
 from orders.handlers.paypal.fields import text
@@ -10,7 +11,10 @@ from orders.handlers.paypal.fields import text
 CURRENCIES = """
     aud brl cad chf cny czk dkk eur gbp hkd huf ils jpy mxn myr nok nzd php pln sek sgd thb twd usd
 """
-AMOUNTS = AmountRules(currencies=frozenset(CURRENCIES.split()), exponents={"huf": 0, "twd": 0})
+# PayPal's own maximum, 999999999999999.99, is higher than Sarvex's.
+AMOUNTS = AmountRules(
+    currencies=frozenset(CURRENCIES.split()), exponents={"huf": 0, "twd": 0}, maximum=MAX_AMOUNT
+)
 
 
 def to_money(amount: int, currency: str) -> dict[str, str]:

@@ -9,10 +9,11 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Self
 
+from orders.currencies import MAX_AMOUNT
 from orders.handlers.amounts import AmountRules
 from orders.handlers.shop_pay import labels
 
-AMOUNTS = AmountRules()
+AMOUNTS = AmountRules(maximum=MAX_AMOUNT)
 SUCCEEDED, PENDING, FAILED = "succeeded", "pending", "failed"
 # Every other status, including UNKNOWN, can still change.
 FINAL_STATUSES = {"SUCCESS": SUCCEEDED, "FAILURE": FAILED, "ERROR": FAILED}

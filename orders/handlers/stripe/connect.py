@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from datetime import datetime
 
-from orders.handlers.amounts import DEFAULT_AMOUNTS
+from orders.handlers.amounts import STRIPE_AMOUNTS
 from orders.handlers.base import Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payouts import (
@@ -27,7 +27,7 @@ ACCOUNT_ID = re.compile(r"acct_[0-9A-Za-z_]{1,250}")
 class StripePayouts(PayoutProvider):
     """Pays from the merchant's Stripe balance into a connected account's balance."""
 
-    amounts = DEFAULT_AMOUNTS
+    amounts = STRIPE_AMOUNTS
     proves_absence = True
     creates_recipients = True
     lists_returns = True

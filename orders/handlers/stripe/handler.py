@@ -15,6 +15,7 @@ from django.utils.functional import cached_property
 from orders.base.lost_orders import OrderRecord
 from orders.base.refund_reasons import REASON_CODES
 from orders.clock import RemoteClock
+from orders.handlers.amounts import STRIPE_AMOUNTS
 from orders.handlers.balance import BalanceCoverage, BalanceTransactionData
 from orders.handlers.base import (
     ChargeRequest,
@@ -60,6 +61,7 @@ class StripeHandler(Handler):
     replays = "stored"
     id_prefixes: Mapping[str, tuple[str, ...]] = {"charge": CHARGE_IDS, "refund": REFUND_IDS}
     supports_partial_capture = True
+    amounts = STRIPE_AMOUNTS
     balance_coverage = BalanceCoverage(names_own_payments=True)
     capabilities = Capabilities(
         label="Stripe",

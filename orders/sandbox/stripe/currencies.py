@@ -26,8 +26,8 @@ MIN_BY_CURRENCY = {
     "inr": 50, "jpy": 50, "krw": 50, "mxn": 1000, "myr": 200, "nok": 300, "nzd": 50, "php": 50,
     "pln": 200, "ron": 200, "rub": 50, "sek": 300, "sgd": 50, "thb": 1000, "zar": 50,
 }  # fmt: skip
-# The limits that hold for every payment method; most card networks allow twelve digits.
-MAX_AMOUNT = 99_999_999
+MAX_FOR_CARDS, MAX_FOR_AMEX, MAX_FOR_OTHER_METHODS = 999_999_999_999, 999_999_999, 99_999_999
+# Higher maximums for other methods than cards.
 MAX_BY_CURRENCY = {"idr": 999_999_999_999, "cop": 9_999_999_999, "inr": 999_999_999}
 
 
@@ -39,24 +39,25 @@ def check_currency(currency: str) -> str:
     return code
 
 
-def check_amount(amount: int, currency: str, *, param: str = "amount") -> int:
-    """Validate a charge amount and return it. Raises `Refused`."""
+def check_amount(amount: int, currency: str, *, method_type: str = "card", brand: str = "") -> None:
+    """Validate a charge amount, also for its payment method once it is known. Raises `Refused`."""
     minimum = MIN_BY_CURRENCY.get(currency, 1)
     if amount < minimum:
         raise invalid(
             f"Amount must be at least {minimum} in the minor unit of {currency}",
-            param=param,
+            param="amount",
             code="amount_too_small",
         )
-    maximum = MAX_BY_CURRENCY.get(currency, MAX_AMOUNT)
+    maximum = MAX_FOR_AMEX if brand == "amex" else MAX_FOR_CARDS
+    if method_type != "card":
+        maximum = MAX_BY_CURRENCY.get(currency, MAX_FOR_OTHER_METHODS)
     if amount > maximum:
         raise invalid(
             f"Amount must be no more than {maximum} in the minor unit of {currency}",
-            param=param,
+            param="amount",
             code="amount_too_large",
         )
-    check_divisible(amount, currency, param=param)
-    return amount
+    check_divisible(amount, currency)
 
 
 def check_divisible(amount: int, currency: str, *, param: str = "amount") -> None:

@@ -7,6 +7,8 @@ from dataclasses import replace
 from ..identifiers import new_id
 from . import charging, intent_params, lists, payment_methods, shared_tokens
 from .calls import Call
+from .cards import stored_card
+from .currencies import check_amount
 from .errors import invalid, state_error
 from .forms import boolean, integer, missing, only, required
 from .records import PaymentIntent, PaymentMethod
@@ -120,6 +122,8 @@ def _check_method(intent: PaymentIntent, method: PaymentMethod) -> None:
             code="payment_method_unactivated",
             param="payment_method",
         )
+    brand = stored_card(method.card).brand
+    check_amount(intent.amount, intent.currency, method_type=method.type, brand=brand)
 
 
 def retrieve(call: Call) -> Document:

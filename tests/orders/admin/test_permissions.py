@@ -333,8 +333,8 @@ class TestSupportRefundLimit:
     ) -> None:
         path = f"/admin/orders/merchant/{acme.id}/refund-limit/"
 
-        page_text = finance.do(path, amount="1000000.00")
-        finance.do(path, amount="999999.99")
+        page_text = finance.do(path, amount="10000000000.00")
+        finance.do(path, amount="9999999999.99")
 
-        assert "maximum checkout total of 999,999.99 USD" in page_text
-        assert Merchant.objects.get(id=acme.id).support_refund_limits == {"usd": 99_999_999}
+        assert "maximum checkout total of 9,999,999,999.99 USD" in page_text
+        assert Merchant.objects.get(id=acme.id).support_refund_limits == {"usd": 999_999_999_999}

@@ -68,13 +68,16 @@ def test_warns_if_only_another_provider_can_charge_it(shop, monkeypatch):
     assert (ucp["status"], ucp["messages"][0]["content"]) == ("ready_for_complete", text)
 
 
-def test_applies_the_limits_of_the_providers_on_offer(acme, monkeypatch):
+def test_applies_the_limits_of_the_providers_on_offer(acme, monkeypatch, settings):
+    path = "tests.orders.handlers.examplepay.minimal.ExamplePay"
+    settings.PAYMENT_HANDLERS = settings.PAYMENT_HANDLERS | {"third_party": path}
     for handlers, total, currency, expected in [
         (["paypal"], 30, "usd", None),
         ([], 30, "usd", None),
         (["stripe"], 50, "usd", None),
         (["paypal"], 100_050, "huf", "multiple of 1.00 HUF"),
-        (["braintree"], 200_000_000, "inr", "above the largest"),
+        (["braintree"], 200_000_000, "inr", None),
+        (["third_party"], 200_000_000, "usd", "above the largest"),
     ]:
         monkeypatch.setattr(chargeable_totals, "offered_handlers", lambda _, names=handlers: names)
         error = total_message(acme.id, Quote(currency=currency, lines=(), shipping_amount=total))

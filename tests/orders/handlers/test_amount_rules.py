@@ -3,7 +3,7 @@
 import pytest
 
 from orders.currencies import TABLE, amount_limit_error
-from orders.handlers.amounts import DEFAULT_AMOUNTS, AmountRules, InexactAmount
+from orders.handlers.amounts import DEFAULT_AMOUNTS, STRIPE_AMOUNTS, AmountRules, InexactAmount
 
 RULES = AmountRules(exponents={"clp": 2, "huf": 0}, minimums={"eur": 100})
 
@@ -63,6 +63,25 @@ def test_rejects_a_currency_that_the_provider_lacks():
 @pytest.mark.parametrize("charge", [True, False])
 def test_defaults_are_the_limits_of_earlier_releases(charge):
     for currency in TABLE:
-        for amount in (1, 49, 50, 1234, 17500, 99_999_999, 100_000_000):
+        for amount in (1, 49, 50, 1234, 17500, 99_999_999):
             expected = amount_limit_error(amount, currency, charge=charge)
-            assert DEFAULT_AMOUNTS.limit_error(amount, currency, charge=charge) == expected
+            assert STRIPE_AMOUNTS.limit_error(amount, currency, charge=charge) == expected
+            error = DEFAULT_AMOUNTS.limit_error(amount, currency, charge=charge)
+            assert bool(error) == bool(expected)
+
+
+@pytest.mark.parametrize(
+    ("rules", "currency", "maximum"),
+    [
+        (DEFAULT_AMOUNTS, "usd", 99_999_999),
+        (DEFAULT_AMOUNTS, "inr", 999_999_999),
+        (DEFAULT_AMOUNTS, "cop", 9_999_999_999),
+        (DEFAULT_AMOUNTS, "idr", 999_999_999_999),
+        (AmountRules(), "idr", 99_999_999),
+        (AmountRules(maximum=10**10, maximums={"jpy": 500}), "jpy", 500),
+        (AmountRules(maximum=10**17), "usd", 999_999_999_999),
+    ],
+)
+def test_a_handler_has_a_higher_maximum_only_if_it_declares_one(rules, currency, maximum):
+    assert rules.limit_error(maximum, currency) is None
+    assert rules.limit_error(maximum + 1, currency)

@@ -99,7 +99,7 @@ INVALID_PARAMS: list[tuple[dict[str, Any], str, str | None]] = [
     ({"currency": None}, "currency", "parameter_missing"),
     ({"payment_method": None}, "payment_method", "parameter_missing"),
     ({"amount": 49}, "amount", "amount_too_small"),
-    ({"amount": 100_000_000}, "amount", "amount_too_large"),
+    ({"amount": 10**12}, "amount", "amount_too_large"),
     ({"amount": 0}, "amount", "parameter_invalid_integer"),
     ({"amount": -5}, "amount", "parameter_invalid_integer"),
     ({"amount": "12.5"}, "amount", "parameter_invalid_integer"),

@@ -69,7 +69,7 @@ class TestATotal:
         ("change", "total"),
         [
             ({"discount_amount": 3501}, -1),
-            ({"shipping_amount": 99_997_000}, 100_000_000),
+            ({"shipping_amount": 999_999_997_000}, 1_000_000_000_000),
             ({"line_items": [{"quantity": 1_000_000, "unit_amount": 99_999_999}] * 500}, None),
         ],
     )
@@ -83,12 +83,12 @@ class TestATotal:
             assert f"total is {total}." in error["detail"]
 
     def test_maximum_is_charged_exactly(self, acme: Shop, stripe: SandboxControl) -> None:
-        checkout = acme.checkout(shipping_amount=99_996_999)
+        checkout = acme.checkout(shipping_amount=999_999_996_999)
 
-        order = acme.complete(checkout, new_key(), expected_amount_total=99_999_999).json()
+        order = acme.complete(checkout, new_key(), expected_amount_total=999_999_999_999).json()
 
-        assert order["amount_captured"] == 99_999_999
-        assert stripe.summary(acme.account).amount_captured == 99_999_999
+        assert order["amount_captured"] == 999_999_999_999
+        assert stripe.summary(acme.account).amount_captured == 999_999_999_999
 
     @pytest.mark.parametrize(
         ("currency", "minimum"),
