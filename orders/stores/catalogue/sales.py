@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any
 
-from django.db.models import Case, F, Q, When
+from django.db.models import BigIntegerField, Case, F, Q, When
 
 from orders.models import Product
 
@@ -47,4 +47,6 @@ def current_price_sql(now: datetime) -> Case:
         & (Q(sale_starts_at=None) | Q(sale_starts_at__lte=now))
         & (Q(sale_ends_at=None) | Q(sale_ends_at__gt=now))
     )
-    return Case(When(running, then="sale_amount"), default="unit_amount")
+    return Case(
+        When(running, then="sale_amount"), default="unit_amount", output_field=BigIntegerField()
+    )
