@@ -6,7 +6,7 @@ import csv
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from io import StringIO
-from itertools import islice
+from itertools import chain, islice
 
 from orders.base.spreadsheets.spreadsheet import (
     DELIMITERS,
@@ -20,6 +20,7 @@ from orders.base.spreadsheets.workbook_cells import Cell, HiddenRow, text_of
 
 Score = Callable[[list[str]], int]
 TypedRow = tuple[int, list[Cell]]
+Header = tuple[int, Row, bool]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,16 +79,26 @@ def open_worksheet(
     )  # openpyxl is slow to import
 
     reader = WorkbookReader(content, max_size=max_size)
-    scores = {
-        name: found[0]
-        for name in reader.sheets
-        if (found := _find_header(_limited(reader.rows(name), max_size), score))
-    }
+
+    def start(name: str) -> tuple[Header | None, Iterator[TypedRow]]:
+        """Read the top of a sheet. Return its header and all its rows."""
+        rows = _limited(reader.rows(name, progress), max_size)
+        top = list(islice(rows, MAX_TITLE_ROWS))
+        return _find_header(top, score), chain(top, rows)
+
+    scores: dict[str, int] = {}
+    best_score, best = -1, {}  # only the likeliest sheet stays in memory
+    for name in reader.sheets:
+        found, rows = start(name)
+        if found:
+            if found[0] > best_score:
+                best_score, best = found[0], {name: (found, rows)}
+            scores[name] = found[0]
     if not scores:
         raise UnreadableFile("The workbook's visible sheets are empty.")
     tables = [name for name, count in scores.items() if count > 1] or list(scores)
     name = choose(tables) if len(tables) > 1 else tables[0]
-    found = _find_header(reader.rows(name), score)
+    found, rows = best.get(name) or start(name)
     assert found is not None
     others = [f"“{other}”" for other in scores if other != name]
     others += [f"“{other}” (hidden)" for other in reader.hidden]
@@ -97,18 +108,18 @@ def open_worksheet(
         is_csv=found[2],
         rows=(
             (number, cells)
-            for number, cells in _limited(reader.rows(name, progress), max_size)
+            for number, cells in rows
             if not isinstance(cells, HiddenRow) or number <= header_number or reads_hidden_row()
         ),
         notes=[f"The sheet “{name}” was read, and not {', '.join(others)}."] if others else [],
     )
 
 
-def _find_header(rows: Iterable[TypedRow], score: Score) -> tuple[int, Row, bool] | None:
+def _find_header(rows: Iterable[TypedRow], score: Score) -> Header | None:
     """Return the best score, the first row that has it, and whether that row is a line of CSV."""
 
-    def readings() -> Iterator[tuple[int, Row, bool]]:
-        for number, cells in islice(rows, MAX_TITLE_ROWS):
+    def readings() -> Iterator[Header]:
+        for number, cells in rows:
             texts = list(map(text_of, cells))
             yield score(texts), (number, texts), False
             for delimiter in DELIMITERS if len(texts) == 1 else ():

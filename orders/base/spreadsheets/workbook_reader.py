@@ -25,6 +25,7 @@ from openpyxl.worksheet._reader import WorkSheetParser
 from openpyxl.xml.constants import ARC_CONTENT_TYPES, ARC_STYLE, SHARED_STRINGS, SHEET_MAIN_NS
 
 from orders.base.spreadsheets.spreadsheet import (
+    MAX_FILE_SIZE,
     MAX_ROW_LENGTH,
     MAX_ROWS,
     SAVE_AS_WORKBOOK,
@@ -33,6 +34,7 @@ from orders.base.spreadsheets.spreadsheet import (
     trimmed,
 )
 from orders.base.spreadsheets.spreadsheet_damage import UNCALCULATED, formula_error
+from orders.base.spreadsheets.workbook_blanks import SKIPPED, without_blanks
 from orders.base.spreadsheets.workbook_cells import (
     Cell,
     HiddenRow,
@@ -41,8 +43,11 @@ from orders.base.spreadsheets.workbook_cells import (
     number_cell,
 )
 
-MAX_MARKUP_RATIO = 10  # of the unpacked size to the limit for text
-MAX_PARTS, MAX_STYLES = 50_000, 2**16
+MAX_MARKUP_RATIO = 10  # of the parsed XML to the limit for text
+MAX_UNPACKED_SIZE = MAX_MARKUP_RATIO * MAX_FILE_SIZE  # including blank rows and cells
+MAX_PARTS, MAX_STYLES, MAX_COLUMNS = 50_000, 2**16, 2**14
+# Rows that show nothing but are not blank. Each takes as long to read as a row of values.
+MAX_UNUSED_ROWS = 150_000
 CHUNK_SIZE = 16 * 1024
 DAMAGED = f"The workbook is damaged, or is not an ordinary .xlsx file. {SAVE_AS_WORKBOOK}"
 # Built-in formats that openpyxl does not list.
@@ -99,22 +104,32 @@ class WorkbookReader:
         self, name: str, progress: Callable[[int, int], None] | None = None
     ) -> Iterator[tuple[int, list[Cell]]]:
         """Yield the rows that are not blank. `progress` gets the kilobytes read and their total."""
-        parser, previous = WorkSheetParser(None, self._strings, data_only=True), 0
+        parser = WorkSheetParser(None, self._strings, data_only=True)
+        previous = last_used = unused_count = 0
         with _reading():
             for row in self._archive.children(self.sheets[name], "{*}sheetData", progress):
-                number = int(row.get("r", previous + 1))
+                number = int(row.get("r", previous + int(row.get(SKIPPED, 1))))
                 if not previous < number <= MAX_ROWS:
                     raise UnreadableFile(DAMAGED)
                 previous, parser.col_counter, length = number, 0, 0
                 cells: list[Cell] = []
                 for element in row:
-                    if cell := self._cell(parser, element):
-                        if (length := length + len(cell)) > MAX_ROW_LENGTH:
+                    if skipped := element.get(SKIPPED):
+                        parser.col_counter += int(skipped)
+                    elif cell := self._cell(parser, element):
+                        length += len(cell)
+                        if length > MAX_ROW_LENGTH or parser.col_counter > MAX_COLUMNS:
                             raise UnreadableFile("The row is too long.", row=number)
                         cells += [""] * (parser.col_counter - len(cells))
                         cells[parser.col_counter - 1] = cell
                 if cells:
+                    last_used = number
                     yield number, HiddenRow(cells) if _is_hidden(row) else cells
+                elif (unused_count := unused_count + any(map(len, row))) > MAX_UNUSED_ROWS:
+                    raise UnreadableFile(
+                        f"The sheet “{name}” has more than {MAX_UNUSED_ROWS:,} rows of empty texts"
+                        f" or formulas. Delete the unused rows below row {last_used}."
+                    )
 
     def _cell(self, parser: Any, element: Element) -> Cell:
         if (inline := element.find(_INLINE)) is not None:
@@ -167,6 +182,8 @@ class WorkbookReader:
 class _Archive(ZipFile):
     """Never holds more than `MAX_ROW_LENGTH` bytes of a part in memory."""
 
+    max_parsed = parsed = 0
+
     def read(self, name: str | ZipInfo, pwd: bytes | None = None) -> bytes:
         with self.open(name) as part:
             return part.read(MAX_ROW_LENGTH)  # a longer part fails to parse
@@ -182,8 +199,11 @@ class _Archive(ZipFile):
             next(iterparse(BytesIO(part.read(CHUNK_SIZE)), ["start"], forbid_dtd=True))
             part.seek(0)
             while chunk := part.read(CHUNK_SIZE):
-                parser.feed(chunk)
-                if (pending := pending + len(chunk)) > MAX_ROW_LENGTH:
+                parser.feed(markup := without_blanks(chunk))
+                self.parsed += len(markup)
+                if self.parsed > self.max_parsed:
+                    raise _too_large(self.max_parsed)
+                if (pending := pending + len(markup)) > MAX_ROW_LENGTH:
                     raise UnreadableFile("The workbook has a row or a style that is too long.")
                 if progress:
                     progress(part.tell() >> 10, self.getinfo(name).file_size >> 10)
@@ -229,12 +249,17 @@ def _open_archive(content: bytes, max_size: int) -> _Archive:
     # zipfile stops at a part's declared size, but unpacks other methods without a limit first.
     if any(part.compress_type not in (ZIP_STORED, ZIP_DEFLATED) for part in archive.infolist()):
         raise UnreadableFile(DAMAGED)
-    if sum(part.file_size for part in archive.infolist()) > (limit := MAX_MARKUP_RATIO * max_size):
-        raise UnreadableFile(
-            f"The workbook is larger than {limit >> 20} MB when unpacked. Delete its unused sheets,"
-            " rows and columns, or split it."
-        )
+    if sum(part.file_size for part in archive.infolist()) > MAX_UNPACKED_SIZE:
+        raise _too_large(MAX_UNPACKED_SIZE)
+    archive.max_parsed = MAX_MARKUP_RATIO * max_size
     return archive
+
+
+def _too_large(limit: int) -> UnreadableFile:
+    return UnreadableFile(
+        f"The workbook is larger than {limit >> 20} MB when unpacked. Delete its unused sheets,"
+        " rows and columns, or split it."
+    )
 
 
 def _is_hidden(row: Element) -> bool:

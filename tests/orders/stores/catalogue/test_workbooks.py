@@ -3,8 +3,9 @@
 from datetime import date, datetime
 
 import pytest
+from openpyxl.worksheet._reader import WorkSheetParser
 
-from orders.base.spreadsheets.spreadsheet import UnreadableFile
+from orders.base.spreadsheets.spreadsheet import UnreadableFile, column_letter
 from orders.stores.catalogue.product_import.product_file import read_products
 from orders.stores.catalogue.product_import.questions import Questions
 from orders.ui.purchases.shipment_lines import workbook_text
@@ -171,9 +172,13 @@ def test_unreadable_files_say_why():
             read(broken)
 
 
-@pytest.mark.parametrize(("rows", "message"), [(1, "MB of text"), (10, "when unpacked")])
-def test_the_limit_applies_to_the_unpacked_workbook(rows, message):
-    content = workbook([[str(number) * 20_000] for number in range(rows)])
+@pytest.mark.parametrize(
+    ("markup", "message"),
+    [("x" * 20_000, "MB of text"), ("<br/>" * 20_000, "when unpacked")],
+    ids=["text", "markup"],
+)
+def test_the_limit_applies_to_the_unpacked_workbook(markup, message):
+    content = edited(workbook(MUG), "Mug", markup)
 
     with pytest.raises(UnreadableFile, match=message):
         workbook_text(content, max_size=10_000)
@@ -190,3 +195,80 @@ def test_parcels_with_lost_digits_or_results_do_not_ship():
     assert "no saved result" in formula.error
     with pytest.raises(UnreadableFile, match="“Monday” or “Tuesday”"):
         workbook_text(workbook(Monday=rows, Tuesday=rows), max_size=2**20)
+
+
+def text_row(texts, *, attributes="", before=""):
+    cells = "".join(f'<c t="inlineStr"><is><t>{text}</t></is></c>' for text in texts)
+    return f"<row{attributes}>{before}{cells}</row>"
+
+
+def with_rows(rows, markup):
+    return edited(workbook(rows), "</sheetData>", f"{markup}</sheetData>")
+
+
+@pytest.fixture
+def parsed_cells(monkeypatch):
+    """The cells that reach openpyxl, which is where the time goes."""
+    cells, parse_cell = [], WorkSheetParser.parse_cell
+    monkeypatch.setattr(
+        WorkSheetParser, "parse_cell", lambda self, cell: cells.append(1) or parse_cell(self, cell)
+    )
+    return cells
+
+
+def test_a_sheet_is_read_once(parsed_cells):
+    read(workbook(MUG))
+
+    assert len(parsed_cells) == 6
+
+
+@pytest.mark.parametrize(
+    "blank",
+    [
+        '<row s="0" customFormat="1"><c s="0"/><c s="0"/></row>',
+        '<row r="{0}"><c r="A{0}" s="0"/><c r="B{0}" s="0"></c></row>',
+        '<row hidden="1" r="{0}">\n  <c s="0" r="A{0}" />\n</row>\n',
+    ],
+)
+def test_formatted_blank_rows_are_skipped_but_not_the_rows_below_them(parsed_cells, blank):
+    gap = "".join(blank.format(number) for number in range(3, 20_003))
+
+    file = read(with_rows(MUG, gap + text_row(["CUP", "Cup", "9"]) + text_row(["JUG", "Jug", "?"])))
+
+    assert [number for number, _ in file.rows.values()] == [2, 20_003]
+    assert [problem.row for problem in file.problems] == [20_004]
+    assert len(parsed_cells) < 1000
+
+
+@pytest.mark.parametrize(
+    ("blanks", "column"),
+    [
+        ('<c s="0"/>' * 16_000, 16_000),
+        ("".join(f'<c r="{column_letter(index)}2" s="0"/>' for index in range(16_000)), 16_000),
+        ('<c/><c/><c r="Z2"/>' + "<c/>" * 10, 36),
+    ],
+    ids=["unnumbered", "numbered", "mixed"],
+)
+def test_a_cell_after_formatted_blank_cells_keeps_its_column(parsed_cells, blanks, column):
+    text = text_of(with_rows([["Order"]], text_row(["A-1"], before=blanks)))
+
+    assert text.splitlines()[2].split("\t").index("A-1") == column
+    assert len(parsed_cells) < 3000
+
+
+@pytest.mark.slow
+def test_parcels_below_a_million_formatted_blank_rows_are_read():
+    gap = '<row s="0" customFormat="1"><c s="0"/></row>' * 1_000_000
+    content = with_rows([["Order", "Tracking"]], gap + text_row(["A-1", "JD0000000011"]))
+
+    [line] = parse_lines(text_of(content))
+
+    assert (line.order, line.number) == ("A-1", 1_000_002)
+
+
+@pytest.mark.slow
+def test_too_many_rows_that_only_look_blank_are_refused():
+    content = with_rows(MUG, '<row><c t="str"><f>""</f><v></v></c></row>' * 150_001)
+
+    with pytest.raises(UnreadableFile, match="Delete the unused rows below row 2"):
+        read(content)
