@@ -540,6 +540,9 @@ SARVEX_SCRIPT_INTEGRITY = integrity_hashes("SARVEX_SCRIPT_INTEGRITY")
 # 256 KiB fits the maximum of 500 line items with the longest ASCII names. Fewer fit in other
 # scripts, which take two to four bytes per character.
 DATA_UPLOAD_MAX_MEMORY_SIZE = 256 * 1024
+# A refund form has three fields for each of 500 lines. A restock form has one more for each product
+# that a line was exchanged for.
+DATA_UPLOAD_MAX_NUMBER_FIELDS = 5000
 
 # --- Web server ---------------------------------------------------------------------------------
 
