@@ -45,13 +45,13 @@ QUANTITY_FIELD = re.compile(r"quantity:([^\0]{1,100})")
 @with_pictures
 @writes_on_get  # it may call a connected store
 def payment_link(request: HttpRequest, member: Member) -> HttpResponse:
-    """A search sends the form by GET, with its picks. A POST creates the link, once per form."""
-    merchant, is_post = member.merchant, request.method == "POST"
-    values = request.POST if is_post else request.GET
+    """Create the link, once per form. A search posts the form too: its picks may not fit a URL."""
+    values = request.POST if request.method == "POST" else request.GET
+    merchant, is_submitted = member.merchant, request.method == "POST" and "find" not in values
     picks, query = _picks(values), _text(values, "search")
     has_provider = bool(offered_forms(merchant))
     form_token, problem = request.POST.get("intent") or new_form_token(), ""
-    if is_post and has_provider:
+    if is_submitted and has_provider:
         try:
             return _create(request, member, picks, form_token)
         except KeyReused:
@@ -73,7 +73,7 @@ def payment_link(request: HttpRequest, member: Member) -> HttpResponse:
         "form_token": form_token,
         "problem": problem,
     }
-    status = 422 if is_post else 200
+    status = 422 if is_submitted else 200
     return page(request, member, "payment_link.html", context, section="orders", status=status)
 
 

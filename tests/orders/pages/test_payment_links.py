@@ -246,6 +246,14 @@ class TestTheLink:
 
 
 class TestTheForm:
+    def test_a_search_sends_the_picks_in_the_body_and_creates_no_link(self, shop, anna):
+        """A proxy refuses a URL with a hundred long SKUs."""
+        page = anna.do(NEW, **quantities(MUG=2), search="book", find="")
+
+        assert '<form class="narrow stack" method="post"' in page
+        assert 'name="quantity:MUG" value="2"' in page
+        assert not CheckoutSession.objects.filter(merchant=shop.id).exists()
+
     def test_keeps_the_picks_through_a_search_of_a_large_catalogue(self, shop, anna):
         for number in range(25):
             add_product(shop, f"CUP{number}")
