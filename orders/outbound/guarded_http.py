@@ -132,4 +132,4 @@ def _reason(failure: Exception, timeout: float) -> str:
         return "The connection failed."
     if isinstance(failure, TimeoutError | urllib3.exceptions.TimeoutError):
         return f"No complete response within {round(timeout, 1):g} s."
-    return "The connection was interrupted, or the response headers were too large."
+    return "The connection was interrupted, or the response was too large."

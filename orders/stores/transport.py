@@ -14,6 +14,9 @@ from orders.outbound.guarded_http import RequestFailed, Response, request
 from orders.stores.base import StoreUnavailable, WriteUnconfirmed
 
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024
+# 16 MiB of real orders have about a million values. As many bytes of `{}` take gigabytes to parse.
+MAX_VALUES = 2_000_000
+MAX_ENTRIES = 1000  # of an array that a connector reads, such as a cart's shipping options
 HEADERS = {"User-Agent": "Sarvex/1.0", "Accept": "application/json", "Connection": "close"}
 
 _deadline: ContextVar[float] = ContextVar("store_deadline", default=math.inf)
@@ -43,7 +46,7 @@ def send(
 
     Raises:
         StoreUnavailable: a read got no complete response, or a write was not sent.
-        WriteUnconfirmed: a write got no complete response.
+        WriteUnconfirmed: a write got no complete response, or one above the limits.
     """
     timeout = min(
         settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), _deadline.get() - time.monotonic()
@@ -52,7 +55,7 @@ def send(
         raise StoreUnavailable("The store did not respond in time.")
     headers = {**HEADERS, **headers}
     try:
-        return request(
+        response = request(
             method,
             url,
             headers=headers,
@@ -64,3 +67,7 @@ def send(
     except RequestFailed as error:
         kind = WriteUnconfirmed if is_write and error.may_have_arrived else StoreUnavailable
         raise kind(str(error)) from error
+    if sum(map(response.body.count, b",[{")) > MAX_VALUES:
+        kind = WriteUnconfirmed if is_write else StoreUnavailable
+        raise kind(f"The store's response has more than {MAX_VALUES:,} JSON values.")
+    return response

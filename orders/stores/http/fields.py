@@ -7,6 +7,7 @@ from typing import Any, TypeVar
 from orders.base import storable
 from orders.base.text import single_line
 from orders.currencies import MAX_AMOUNT, is_currency
+from orders.stores.transport import MAX_ENTRIES
 
 T = TypeVar("T")
 
@@ -86,6 +87,8 @@ class Fields:
         value = self._values.get(name) if required or self.has(name) else []
         if not isinstance(value, list):
             raise self.error(name, "must be an array")
+        if len(value) > MAX_ENTRIES:
+            raise self.error(name, f"must have at most {MAX_ENTRIES:,} entries")
         return value
 
     def objects(self, name: str, *, required: bool = True) -> list[Fields]:

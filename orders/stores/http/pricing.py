@@ -31,9 +31,9 @@ TAX_ON_TOP = ("US", "CA")
 
 
 def parse_products(body: Fields, *, sku: str, limit: int) -> ProductPage:
-    products = tuple(_product(product) for product in body.objects("products"))
-    if len(products) > limit:
+    if len(body.array("products")) > limit:
         raise body.error("products", "must not have more entries than limit")
+    products = tuple(_product(product) for product in body.objects("products"))
     if sku and any(product.sku != sku for product in products):
         raise body.error("products", "must have only the requested sku")
     cursor = body.key("next_cursor", max_length=MAX_CURSOR, required=False)

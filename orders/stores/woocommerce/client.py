@@ -14,7 +14,7 @@ from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, Writ
 from orders.stores.cache import StoreCache
 from orders.stores.prefetch import Prefetcher
 from orders.stores.woocommerce import oauth
-from orders.stores.woocommerce.responses import ApiError, Reply
+from orders.stores.woocommerce.responses import ApiError, Reply, check_length
 
 Arguments = ParamSpec("Arguments")
 Result = TypeVar("Result")
@@ -98,7 +98,10 @@ class Client:
 
     def get(self, route: str, query: Mapping[str, object], *, allow: str = "") -> Reply:
         """Read from the REST API. `allow` is an error code to return instead of raising."""
-        return self._readable(self._read(route, query), allow)
+        reply = self._readable(self._read(route, query), allow)
+        if "per_page" in query:  # other lists can be long, such as a zone's postcodes
+            check_length(reply.body, "records in one page")
+        return reply
 
     def setting(
         self, route: str, query: Mapping[str, object], *, may_be_blocked: bool = False

@@ -12,6 +12,7 @@ from typing import Any
 
 from orders.outbound.guarded_http import Response
 from orders.stores.base import StoreError, StoreUnavailable
+from orders.stores.transport import MAX_ENTRIES
 from orders.stores.woocommerce.values import plain_text
 
 # PHP ends a notice with a newline or a tag.
@@ -116,6 +117,12 @@ def find_json(content: bytes) -> Any:
         if text[end : end + 1] in ("", "\r", "\n", "<") or text[end:].isspace():
             return value
     return None
+
+
+def check_length(entries: object, noun: str) -> None:
+    """Raise `StoreUnavailable` for a list that is too long to read."""
+    if isinstance(entries, list) and len(entries) > MAX_ENTRIES:
+        raise StoreUnavailable(f"The store's response has more than {MAX_ENTRIES:,} {noun}.")
 
 
 @contextmanager

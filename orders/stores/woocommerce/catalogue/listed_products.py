@@ -12,6 +12,7 @@ from orders.stores.quotes import ListedProduct
 from orders.stores.woocommerce.catalogue import skus
 from orders.stores.woocommerce.catalogue.products import (
     FIELDS,
+    MAX_ATTRIBUTES,
     Product,
     stock_sku,
     variation_options,
@@ -30,6 +31,7 @@ LIST_FIELDS = (
     "categories,brands,tags,global_unique_id,on_sale,regular_price,variations"
 )
 MAX_VARIANTS = 1000  # of one variation with attributes that are set to "Any"
+MAX_URL_LENGTH = 2000
 
 
 def page_of(
@@ -44,7 +46,7 @@ def listed_product(record: Record, currency: str) -> ListedProduct:
     """Describe a simple product. An attribute with one value counts as an option."""
     options = {
         plain_name(attribute["name"]): plain_name(attribute["options"][0])
-        for attribute in record.get("attributes") or ()
+        for attribute in islice(record.get("attributes") or (), MAX_ATTRIBUTES)
         if attribute.get("visible") and len(attribute["options"]) == 1
     }
     return replace(_listed(record, record, currency), options=options)
@@ -80,10 +82,15 @@ def _selection(choice: skus.Choice) -> tuple[str, str]:
     return name, plain_name(choice.value)
 
 
+def _url(value: object) -> str:
+    url = str(value or "")
+    return url if len(url) <= MAX_URL_LENGTH else ""
+
+
 def _listed(record: Record, parent: Record, currency: str) -> ListedProduct:
     product = Product.of(record)
     images = [record.get("image"), *(record.get("images") or ()), *(parent.get("images") or ())]
-    url = str(record.get("permalink") or "")
+    url = _url(record.get("permalink"))
     regular = record.get("on_sale") and record.get("regular_price")
     return ListedProduct(
         sku=skus.base_sku(record),
@@ -93,7 +100,7 @@ def _listed(record: Record, parent: Record, currency: str) -> ListedProduct:
         regular_amount=minor(regular, currency) if regular else 0,
         stock=product.stock,
         description=plain_text(parent.get("short_description") or parent.get("description")),
-        image_url=next((image["src"] for image in images if image), ""),
+        image_url=_url(next((image["src"] for image in images if image), "")),
         requires_shipping=product.requires_shipping,
         taxable=product.is_taxable,
         category=plain_name(", ".join(term_names(parent, "categories")), max_length=500),

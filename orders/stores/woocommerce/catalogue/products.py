@@ -27,6 +27,7 @@ SANITISED = re.compile(r"%[0-9a-fA-F]{2}|<[^>]*>?|\s{2,}")
 SKUS_PER_REQUEST = 20
 PAGE_SIZE = 100
 MAX_TERM_PAGES = 10
+MAX_ATTRIBUTES = 100  # that become a product's options
 MAX_LISTED = 20  # choices in a message
 
 
@@ -90,7 +91,8 @@ class Product:
 
 def variation_options(record: skus.Record, choices: Iterable[skus.Choice] = ()) -> dict[str, str]:
     """Return a variation's own attributes, and the choices for those that are set to "Any"."""
-    fixed = [(entry["name"], entry.get("option")) for entry in record.get("attributes") or ()]
+    attributes = islice(record.get("attributes") or (), MAX_ATTRIBUTES)
+    fixed = [(entry["name"], entry.get("option")) for entry in attributes]
     chosen = [(choice.attribute["name"], choice.value) for choice in choices]
     return {plain_name(name): plain_name(value) for name, value in fixed + chosen if value}
 

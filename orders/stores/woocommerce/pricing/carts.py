@@ -17,7 +17,7 @@ from orders.stores.woocommerce.catalogue.known_products import KnownProduct
 from orders.stores.woocommerce.catalogue.products import Product, describe_choices
 from orders.stores.woocommerce.client import STORE_API, Client
 from orders.stores.woocommerce.pricing import checkout_fields, coupons, locations
-from orders.stores.woocommerce.responses import ApiError
+from orders.stores.woocommerce.responses import ApiError, check_length
 
 BATCH_SIZE = 25
 NONCE = "Nonce"
@@ -182,6 +182,13 @@ def _record(store_cart: StoreCart, steps: list[Step], responses: list[tuple[int,
             store_cart.errors[kind, subject] = error
         else:
             raise StoreUnavailable(f"The store's cart returned {error.code}: {error.message}")
+    contents = store_cart.contents
+    for name in ("items", "coupons", "fees", "errors"):
+        check_length(contents[name], name)
+    check_length(contents["totals"].get("tax_lines"), "tax lines")
+    check_length(store_cart.packages, "packages")
+    for package in store_cart.packages:
+        check_length(package["shipping_rates"], "shipping rates")
 
 
 def _send_batch(
