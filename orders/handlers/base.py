@@ -432,8 +432,7 @@ class Handler(Protocol):
 
     # The provider's name and features. A class attribute.
     capabilities: Capabilities = Capabilities()
-    # The provider's currencies, decimals and limits. A class attribute; the default is Stripe's for
-    # other methods than cards, with at most 8 digits in most currencies.
+    # Currencies, decimals and limits. A class attribute; by default, Stripe's for non-card methods.
     amounts: AmountRules = DEFAULT_AMOUNTS
     # The fields that `set_provider` stores. A class attribute; without it, Sarvex stores none.
     credential_schema: CredentialSchema | None = None
