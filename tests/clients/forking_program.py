@@ -76,6 +76,19 @@ def fork():
     assert_parent_is_undisturbed(client, parent)
 
 
+def fork_before_the_first_call():
+    transport = httpx.HTTPTransport(limits=LIMITS)
+    shared = httpx.Client(transport=transport)
+    parent = shared.get(f"{URL}/merchants/m/orders/o1").json()["port"]
+    given = shared if KIND == "instance" else partial(httpx.Client, transport=transport)
+
+    def compare():
+        assert port(connect(http_client=given)) != parent
+
+    in_child(compare)
+    assert port(connect(http_client=given)) == parent
+
+
 def fork_during_a_call():
     client, ports = connect(**options()), []
     thread = Thread(target=lambda: ports.append(port(client, "held")))

@@ -53,6 +53,8 @@ class TestASharedClient:
             pytest.param("fork", "default", "http", marks=pytest.mark.fast),
             ("fork", "function", "https"),
             ("fork", "instance", "https"),
+            ("fork_before_the_first_call", "function", "http"),
+            ("fork_before_the_first_call", "instance", "http"),
             ("fork_during_a_call", "default", "https"),
             ("fork_during_a_call", "instance", "http"),
             ("pools", "default", "https"),

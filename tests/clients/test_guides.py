@@ -93,8 +93,8 @@ def test_other_routes_work_and_one_client_serves_two_event_loops(acme, sarvex):
 class TestTheSyncExample:
     SKU = "MUG #2/blue?"
     PRODUCTS = {
-        SKU: {"name": "Mug", "unit_amount": 900, "requires_shipping": False},
-        "SPARE": {"name": "Spare lid", "unit_amount": 200, "hidden": True, "active": False},
+        SKU: {"name": "Mug", "regular_amount": 900, "requires_shipping": False},
+        "SPARE": {"name": "Spare lid", "regular_amount": 200, "hidden": True, "active": False},
     }
 
     def sync(self, client, *, deliveries=(), counts=(), products=PRODUCTS):
@@ -141,12 +141,21 @@ class TestTheSyncExample:
         assert self.sync(client, counts=[self.count(1, 1)]) == [self.SKU]
         assert self.product(client).stock == 0
 
+    def test_leaves_a_sale_running(self, acme):
+        client = connect(acme)
+        self.sync(client)
+        client.request("POST", "products/SPARE", {"sale_amount": 100})
+
+        self.sync(client)
+
+        assert client.request("GET", "products/SPARE").unit_amount == 100
+
     def test_returns_to_an_earlier_price(self, acme):
         stock_shop(acme, ships=False)
         client = connect(acme)
 
         for price in (900, 1000, 700, 1000):
-            self.sync(client, products={self.SKU: {"name": "Mug", "unit_amount": price}})
+            self.sync(client, products={self.SKU: {"name": "Mug", "regular_amount": price}})
 
         assert self.product(client).unit_amount == 1000
 

@@ -89,9 +89,8 @@ def test_repeats_the_same_request_until_the_deadline(reply, clock):
 MISCONFIGURED = {
     **{
         str(status): httpx.Response(status, headers={"Location": "https://sarvex.invalid/"})
-        for status in (301, 302, 303, 307, 308)
+        for status in (301, 308)
     },
-    "300": httpx.Response(300, json=REFUND),
     "proxy's 407": httpx.Response(407),
     "proxy's password": httpx.ProxyError("407 Proxy Authentication Required"),
     "proxy's rule": httpx.ProxyError("403 Forbidden"),
@@ -132,6 +131,18 @@ class TestAFailureThatNoRetryMends:
 
         with pytest.raises(OutcomeUnknownError):
             refund(replying(replay, reply)[0])
+
+
+@pytest.mark.parametrize("status", [300, 302, 303, 307])
+def test_a_temporary_redirect_proves_nothing_unless_it_keeps_the_path(status, clock):
+    def redirecting(url):
+        return replying(httpx.Response(status, json=REFUND, headers={"Location": url}))[0]
+
+    with pytest.raises(ConfigurationError):
+        refund(redirecting("https://sarvex.invalid/api/merchants/m/orders/o1/refund"))
+    with pytest.raises(OutcomeUnknownError, match=r"status\.example"):
+        refund(redirecting("https://status.example/"))
+    assert clock.now == 0
 
 
 def test_names_the_target_of_a_redirect():

@@ -19,6 +19,7 @@ from sarvex_sdk.errors import ConfigurationError
 LOCKS: dict[int, RLock] = {}
 # The process whose connections a user's own client has. Several `SarvexClient`s can share it.
 OWNERS: WeakKeyDictionary[httpx.Client | httpx.AsyncClient, int] = WeakKeyDictionary()
+FIRST_PID = os.getpid()
 
 
 @dataclass
@@ -44,6 +45,7 @@ class Connections[C: (httpx.Client, httpx.AsyncClient)]:
                 for key in [key for key in list(self.opened) if key[1] and key[1].is_closed()]:
                     del self.opened[key]
                 self.opened[pid, loop] = self.source()
+                _take_over(self.opened[pid, loop], pid)  # the function may reuse a transport
             return self.opened[pid, loop]
 
     def release(self, loop: AbstractEventLoop | None = None) -> C | None:
@@ -53,7 +55,8 @@ class Connections[C: (httpx.Client, httpx.AsyncClient)]:
 
 def _take_over(client: httpx.Client | httpx.AsyncClient, pid: int) -> None:
     """Drop the connections that a user's client has inherited from another process."""
-    if OWNERS.setdefault(client, pid) == pid:
+    # A blocking client that is first seen in a child may have connected in the parent.
+    if OWNERS.setdefault(client, FIRST_PID if isinstance(client, httpx.Client) else pid) == pid:
         return
     if isinstance(client, httpx.AsyncClient):  # closing would shut down the parent's sockets too
         raise ConfigurationError(

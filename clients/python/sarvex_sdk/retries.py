@@ -91,7 +91,7 @@ class Call:
         while True:
             timeout = min(max(self.ends_at - time.monotonic(), MIN_TIMEOUT), MAX_TIMEOUT)
             response = yield Request(method, path, params, content, headers, timeout)
-            was_in_doubt = self.is_in_doubt
+            was_in_doubt = self.is_in_doubt or (method != "GET" and _is_diverted(response, path))
             self.is_in_doubt |= method != "GET" and not isinstance(response, UNSENT)
             try:
                 _require_reachable(response)
@@ -123,6 +123,13 @@ def _encode(value: Any, *, strict: bool = True) -> Any:
     if strict:
         raise TypeError(f"{value!r} is not a JSON value. Amounts are integers in minor units.")
     return value
+
+
+def _is_diverted(response: httpx.Response | httpx.RequestError, path: str) -> bool:
+    """Whether it redirects to another page, as a proxy may after Sarvex's response was lost."""
+    if isinstance(response, httpx.RequestError) or response.status_code in (301, 308):
+        return False
+    return response.is_redirect and path not in response.headers.get("Location", "")
 
 
 def _require_reachable(response: httpx.Response | httpx.RequestError) -> None:
