@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any, NoReturn
 
 from django.db.models import Q
+from django.utils import timezone
 
 from idempotency.claims import ClaimedKey, State
 from idempotency.fingerprints import fingerprint
@@ -148,7 +149,7 @@ def _adopt(orphan: OrphanCharge, charge: Charge, claim: Claim, _: ClaimedKey | N
     if not order.actor.startswith("agent:"):
         order.actor = claim.actor
     if charge.buyer and not (order.buyer.get("email") or orphan.is_buyer_erased()):
-        order.buyer, order.search = charge.buyer, None
+        order.buyer, order.search, order.updated_at = charge.buyer, None, timezone.now()
     response = success_response(order_document(order))
     return keys.Change(rows=[order], response=response, result_id=order.id)
 

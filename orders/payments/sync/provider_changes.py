@@ -164,9 +164,9 @@ def _apply(
         for operation, reversal in matches
         if operation is not None and _contradicts(operation, reversal)
     ]
-    had_failed = order.capture_failed
+    differed = order.capture_failed, bool(order.provider_differs)
     _record_sync(order, payment, read_at=read_at)
-    if order.capture_failed != had_failed:
+    if (order.capture_failed, bool(order.provider_differs)) != differed:
         rows += events.order_updated(order, origin=origin)
     write([order, *rows, *sync_merchant_order_hold(order.checkout, order)])
     return _summary(rows), contradicted

@@ -7,10 +7,13 @@ import pytest
 from django.utils import timezone
 
 from orders.models import Order, Product
+from tests.orders.admin import test_wrong_verdicts as verdicts
 from tests.orders.api.rest.test_catalogue import send
+from tests.orders.erasure.scans import erase
 from tests.support.database.threads import at_once
 from tests.support.shops.shop import new_key
 from tests.support.shops.stores import add_product, items, open_cart, stock_of
+from tests.support.shops.users import staff_of
 
 
 def sell(shop, **quantities):
@@ -138,6 +141,32 @@ class TestUpdatedOrders:
 
         listed = [order["order_id"] for order in first["data"] + rest["data"]]
         assert listed == [refunded, shipped, refunded]
+
+    def is_listed(self, shop, order):
+        page = shop.get(f"{{m}}/orders?updated_after={quote(order['updated_at'])}").json()
+        return order["order_id"] in [each["order_id"] for each in page["data"]]
+
+    @pytest.mark.slow
+    def test_include_an_erased_one(self, acme):
+        order = acme.order(acme.bought(buyer={"email": "ada@example.com"}))
+
+        erase(acme.id, "--order", order["order_id"], "--yes", "--force")
+
+        assert self.is_listed(acme, order)
+
+    @pytest.mark.slow
+    def test_include_one_that_differs_at_the_provider(self, acme, stripe):
+        finance = staff_of("finance")
+        order_id, operation = verdicts.unknown_operation(acme, stripe, "capture", capture="manual")
+        verdicts.fail_look_ups(acme, stripe)
+        path = verdicts.resolve_path(operation)
+        finance.do(path, verdict="succeeded", reference="", reason=verdicts.EVIDENCE)
+        stripe.clear_faults()
+        order = acme.order(order_id)
+
+        verdicts.anomaly_after_sync(acme, operation)
+
+        assert self.is_listed(acme, order)
 
     def test_need_a_timestamp(self, acme):
         assert "updated_after" in acme.get("{m}/orders?updated_after=yesterday").json()["errors"]
