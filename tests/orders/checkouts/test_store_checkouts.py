@@ -109,7 +109,9 @@ class TestCreating:
 
     @pytest.mark.fast
     def test_refuses_a_total_that_cannot_be_charged(self, acme):
-        response = create_cart(acme, items(MUG=1_000_000))
+        add_product(acme, "VAN", price=1_000_000, stock=None)
+
+        response = create_cart(acme, items(VAN=1_000_000))
 
         assert list(response.json()["errors"]) == ["amount_total"]
 

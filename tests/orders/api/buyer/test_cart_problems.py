@@ -100,8 +100,8 @@ def test_a_rejected_code_gives_its_reason():
         (["stripe"], 30, "jpy", "von 30 ¥ liegt"),
         (["paypal", "stripe"], 30, "eur", "Bezahlen Sie mit PayPal"),
         (["paypal"], 100_050, "huf", "1,00 HUF sein. Ändern"),
-        (["paypal"], 200_000_000, "inr", "Währung"),
-        (["braintree"], 200_000_000, "inr", "Höchstbetrag"),
+        (["paypal"], 10**12, "inr", "Währung"),
+        (["braintree"], 10**12, "inr", "Höchstbetrag"),
     ],
 )
 def test_totals_that_cannot_be_charged(monkeypatch, handlers, total, currency, expected):
