@@ -156,13 +156,16 @@ class SaveEntry(EntryAction):
     def write(self, values: dict[str, Any], claim: Claim) -> Entry:
         actor, now, model = claim.actor, timezone.now(), self.pages.model
         if self.entry:
+            stored, shown = self.form_class.values_of(self.entry), values.pop("shown", {})
+            if changed := [name for name in shown if shown[name] != stored.get(name, "")]:
+                raise _changed_meanwhile({name: stored.get(name, "") for name in changed})
             try:
                 return update_entry(
                     self.entry, changes=values, actor=actor, now=now, claim=claim, is_edited=True
                 )
             except StockChanged as error:
-                errors = {"stock": [f"{error.detail} Check your count, and save again."]}
-                raise Invalid(error.detail, errors=errors, **error.extra_fields) from error
+                stock = error.extra_fields["stock"]
+                raise _changed_meanwhile({"stock": "" if stock is None else str(stock)}) from error
         return create_entry(
             model, merchant=self.row, values=values, actor=actor, now=now, claim=claim
         )
@@ -178,6 +181,15 @@ class SaveEntry(EntryAction):
             before = self.row.products.filter(sku__lt=sku).latest("sku")
             return f"{self.back}?{urlencode({'after': before.sku})}"
         return self.back
+
+
+def _changed_meanwhile(stored: dict[str, str]) -> Invalid:
+    advice = "since you opened the form. Check your entry, and save again."
+    errors = {
+        name: [f"This has {f'changed to {text}' if text else 'been cleared'} {advice}"]
+        for name, text in stored.items()
+    }
+    return Invalid("The entry has changed.", errors=errors, stored=stored)
 
 
 class DeleteEntry(EntryAction):

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+from copy import copy
 from datetime import datetime
 from decimal import Decimal
-from typing import Any
+from typing import Any, cast
 from zoneinfo import ZoneInfo
 
 from django import forms
+from django.http import QueryDict
 from django.template.defaultfilters import pluralize
 from django.utils import timezone
 
@@ -20,7 +22,7 @@ from orders.pages.store.country_fields import CountriesField, country_choices
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.entries import Entry
 from orders.stores.catalogue.fields import pickup_address_errors, split_tags
-from orders.stores.catalogue.rate_defaults import own_countries, rate_defaults
+from orders.stores.catalogue.rate_defaults import own_country, rate_defaults
 from orders.stores.catalogue.sales import SALE_FIELDS, SALE_TIMES, current_price, has_sale
 from orders.stores.catalogue.tax_warnings import rated_classes
 from orders.ui.forms.action_forms import ActionForm
@@ -94,6 +96,9 @@ class OnByDefaultField(forms.BooleanField):
 
 
 class EntryForm(EditActionForm):
+    # An edit of one of these relies on all of them, so the user must have seen their stored values.
+    checked: tuple[str, ...] = ()
+
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         for field in self.fields.values():
@@ -109,6 +114,24 @@ class EntryForm(EditActionForm):
         """Read times in the merchant's time zone."""
         with timezone.override(self.action.viewer.clock.zone):
             super().full_clean()
+
+    def clean(self) -> Any:
+        if self.action.entry and not set(self.checked).isdisjoint(self.changed_data):
+            shown = {name: self.data.get(self.add_initial_prefix(name)) for name in self.checked}
+            self.cleaned_data["shown"] = {
+                name: shown[name] for name in shown if shown[name] is not None
+            }
+        return super().clean()
+
+    def with_errors(self, error: Invalid) -> ActionForm:
+        """Show the values that have changed since the form was opened. The next save sees them."""
+        data = copy(cast("QueryDict", self.data))
+        for name, text in error.extra_fields.get("stored", {}).items():
+            data[self.add_initial_prefix(name)] = text
+            if name not in self.changed_data:
+                data[name] = text
+        self.data = data
+        return super().with_errors(error)
 
     def body(self) -> dict[str, Any]:
         entry = self.action.entry
@@ -222,6 +245,8 @@ class ProductForm(EntryForm):
         self._offer_tax_classes()
         if product := self.action.entry:
             del self.fields["sku"]
+            has_ended = product.sale_amount is not None and not has_sale(product, timezone.now())
+            self.checked = ("unit_amount",) if has_ended else ("unit_amount", *SALE_FIELDS)
             if (price := current_price(product, timezone.now())) != product.unit_amount:
                 self.fields["unit_amount"].help_text = (
                     f"Buyers now pay {format_amount(price, self.action.row.currency)}. A new price"
@@ -255,12 +280,6 @@ class ProductForm(EntryForm):
             self.cleaned_data["expected_stock"] = self.fields["stock"].clean(self.data[SHOWN_STOCK])
         return super().clean()
 
-    def with_errors(self, error: Invalid) -> ActionForm:
-        """Once the user has seen a changed stock, their count replaces that one."""
-        if "stock" in error.extra_fields:
-            self.data = {**dict(self.data.items()), SHOWN_STOCK: error.extra_fields["stock"]}
-        return super().with_errors(error)
-
     def ambiguous_amounts(self) -> list[str]:
         """A sale price of 0 could also be meant as no sale."""
         is_free = self.is_valid() and self.cleaned_data.get("sale_amount") == 0
@@ -276,6 +295,7 @@ class ProductForm(EntryForm):
 
 class ShippingOptionForm(EntryForm):
     ADDRESS_FIELDS = ("line1", "city", "state", "postal_code", "country")
+    checked = ("countries",)
 
     name = forms.CharField(help_text="Buyers see it, such as Standard.")
     amount = AmountField(label="Price")
@@ -366,9 +386,8 @@ class TaxRateForm(EntryForm):
         """Suggest the shop's own country or else a delivery country, if it has no rate."""
         served = [code for option in merchant.shipping_options.all() for code in option.countries]
         rated = {rate.country for rate in merchant.tax_rates.all()}
-        country = next(
-            (code for code in [*own_countries(merchant)[:1], *served] if code not in rated), ""
-        )
+        suggested = filter(None, [own_country(merchant), *served])
+        country = next((code for code in suggested if code not in rated), "")
         return {"country": country, **rate_defaults(merchant, country)}
 
 

@@ -25,13 +25,14 @@ def rate_defaults(merchant: Merchant, country: str) -> dict[str, bool]:
     return defaults
 
 
-def own_countries(merchant: Merchant) -> list[str]:
-    """Return the countries that the shop's VAT number, address and time zone suggest."""
-    prefix = country_code(merchant.tax_number[:2])
-    last = re.split("[,\n]", merchant.seller_address.strip())[-1]
+def own_country(merchant: Merchant) -> str:
+    """Return the country that the shop's VAT number, address or time zone suggests, or ""."""
+    vat = re.match("([A-Z]{2})[0-9A-Z]{0,2}[0-9]{7}", merchant.tax_number.replace(" ", ""))
+    last = re.split("[,\n]", merchant.seller_address.strip())[-1].strip()
+    is_state = len(last) < 4 or state_code("US", last)  # TO is also Turin, and Georgia a state
     suggested = (
-        prefix if prefix in europe.COUNTRIES else None,
-        None if state_code("US", last) else country_code(last),  # DE is also Delaware
+        vat and country_code(vat[1]),
+        None if is_state else country_code(last),
         get_global("zone_territories").get(merchant.time_zone),
     )
-    return [code for code in suggested if code and code in countries()]
+    return next((code for code in suggested if code and code in countries()), "")

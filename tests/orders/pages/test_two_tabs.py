@@ -1,15 +1,17 @@
 """A form that was opened before another change saves only what its user edited."""
 
 import re
+from html import unescape
 
 import pytest
 from django.contrib.auth.models import User
 from django.utils import timezone
 
 from orders.merchants.set_merchant import set_merchant
-from orders.models import Merchant, Platform, Product
+from orders.models import Merchant, Platform, Product, PublishedFeed, ShippingOption
 from tests.orders.api.rest.test_sync import sell
 from tests.orders.pages.store.rows import BASE, form_of
+from tests.orders.stores.feeds.test_export import add
 from tests.support.shops.shop import open_shop
 from tests.support.shops.stores import add_product
 from tests.support.shops.users import CONFIRMED, member_of, staff_of
@@ -95,6 +97,51 @@ def test_a_published_feed(manager):
     assert shows(save_from_two_tabs(manager, path, *(edit | publish for edit in edits)), *edits)
 
 
+def test_a_feed_keeps_an_edit_while_its_brand_is_chosen(acme, manager):
+    path = f"{BASE}/feed"
+    add(acme, brand="")
+    manager.send(path, {"platform": "openai", "publish": "1"})
+    form = fields(manager.see(path)) | {"seller_url": LINK}
+    del form["publish"]
+    offer = manager.send(path, form).text.partition("they can have the brand")[2]
+    inputs = re.findall(r'name="([^"]+)" value="([^"]*)"', offer.partition("</form>")[0])
+
+    manager.send(path, fields(manager.send(path, {k: unescape(v) for k, v in inputs}).text))
+
+    options = PublishedFeed.objects.get(merchant=acme.id).options
+    assert (options["seller_url"], bool(options["default_brand"])) == (LINK, True)
+
+
+@pytest.mark.parametrize("edit", [{"sale_ends_at": "2099-01-01T00:00"}, {"unit_amount": "16"}])
+def test_a_price_is_shown_again_if_the_sale_has_changed(acme, manager, edit):
+    products = Product.objects.filter(id=add_product(acme).id)
+    products.update(sale_amount=900)
+    path = f"{BASE}/products/{products.get().id}"
+    form = form_of(manager.see(path)) | edit
+    products.update(sale_amount=1200)
+
+    page = manager.send(path, form).text
+
+    assert "This has changed to 12.00" in page
+    assert products.get().sale_amount == 1200
+    assert shows(form_of(page), edit, {"sale_amount": "12.00"})
+    assert manager.send(path, form_of(page)).redirect_chain
+
+
+def test_countries_are_shown_again_if_they_have_changed(acme, manager):
+    options = ShippingOption.objects.filter(merchant=acme.id)
+    option = options.create(merchant_id=acme.id, name="Post", amount=5, countries=["DE", "RU"])
+    path = f"{BASE}/shipping-options/{option.id}"
+    form = form_of(manager.see(path)) | {"countries": ["AT", "DE", "RU"]}
+    options.update(countries=["DE"])
+
+    page = manager.send(path, form).text
+
+    assert ("This has changed to DE" in page, options.get().countries) == (True, ["DE"])
+    manager.send(path, form_of(page) | {"countries": ["AT", "DE"]})
+    assert options.get().countries == ["AT", "DE"]
+
+
 class TestPlatform:
     @pytest.fixture
     def path(self, acme):
@@ -125,7 +172,7 @@ def test_a_typed_count_is_shown_again_after_a_sale(acme, manager):
 
     page = manager.send(path, form)
 
-    assert "The stock has changed from 10 to 7" in page.text
+    assert "This has changed to 7 since" in page.text
     assert Product.objects.get(merchant=acme.id).stock == 7
     manager.send(path, form_of(page.text) | {"stock": "12"})
     assert Product.objects.values_list("name", "stock").get(merchant=acme.id) == ("Cup", 12)

@@ -61,6 +61,8 @@ def test_the_api_and_feeds_take_names_too(acme):
         ({"seller_address": "Laden\nWeg 1, 8000 Zürich, Schweiz\n", "tax_number": "1/2"}, "CH"),
         ({"seller_address": "1 Main St\nDover, DE", "time_zone": "America/New_York"}, "US"),
         ({"seller_address": "Weg 1\n53111 Bonn", "time_zone": "Europe/Berlin"}, "DE"),
+        ({"tax_number": "HRB 12345", "time_zone": "Europe/Berlin"}, "DE"),
+        ({"seller_address": "Via Roma 1\n10121 Torino, TO", "time_zone": "Europe/Rome"}, "IT"),
         ({"time_zone": "Asia/Kolkata"}, "IN"),
         ({}, "FR"),
     ],
