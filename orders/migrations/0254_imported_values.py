@@ -10,6 +10,6 @@ class Migration(migrations.Migration):
         migrations.AddField(
             "product",
             "imported_values",
-            models.JSONField(db_default={}, default=dict, editable=False),
+            models.JSONField(db_default={"stock": "unknown"}, default=dict, editable=False),
         ),
     ]

@@ -22,7 +22,8 @@ TIMES = ("sale_starts_at", "sale_ends_at")
 FILL = """
 UPDATE orders_product SET imported_values = filled.value FROM (
     SELECT id, value FROM orders_product JOIN jsonb_each(%s::jsonb) ON sku = key COLLATE "C"
-    WHERE merchant_id = %s AND imported_values = '{}' ORDER BY sku FOR NO KEY UPDATE
+    WHERE merchant_id = %s AND imported_values = '{"stock": "unknown"}'
+    ORDER BY sku FOR NO KEY UPDATE
 ) AS filled WHERE orders_product.id = filled.id
 """
 
@@ -73,7 +74,9 @@ def _sold(apps: Any, merchant_ids: list[str]) -> set[tuple[str, str | None]]:
 
 
 def fill(apps: Any, schema_editor: Any) -> None:
-    products = apps.get_model("orders", "Product").objects.filter(imported_values={})
+    products = apps.get_model("orders", "Product").objects.filter(
+        imported_values={"stock": "unknown"}
+    )
     merchant_ids = list(products.values_list("merchant_id", flat=True).distinct())
     sold = _sold(apps, merchant_ids)
     for merchant_id in merchant_ids:

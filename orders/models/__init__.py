@@ -7,7 +7,14 @@ from orders.models.attempt_rollups import AttemptRollup, AttemptRollupCursor
 from orders.models.balance_transactions import BalanceReading, BalanceTransaction
 from orders.models.buyer_accounts import Buyer, Connection, Consent, SignInCode
 from orders.models.cards import Card, CardAuthorization, CardTransaction
-from orders.models.catalogue import DiscountCode, Product, ProductImport, ShippingOption, TaxRate
+from orders.models.catalogue import (
+    DeletedProduct,
+    DiscountCode,
+    Product,
+    ProductImport,
+    ShippingOption,
+    TaxRate,
+)
 from orders.models.checkouts import CheckoutSession
 from orders.models.client_keys import ClientPublicKey
 from orders.models.comments import Comment
@@ -78,6 +85,7 @@ __all__ = [
     "Connection",
     "Consent",
     "DailyRollup",
+    "DeletedProduct",
     "DiscountCode",
     "ExternalMovement",
     "FeedId",

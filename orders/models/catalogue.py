@@ -73,7 +73,9 @@ class Product(models.Model):
     always_in_stock = models.BooleanField(default=False, db_default=False)
     # The stock, and each field that was ever edited, as the last import or the creation left it.
     # See `orders.stores.catalogue.imported_values`.
-    imported_values = models.JSONField(default=dict, db_default={}, editable=False)
+    imported_values = models.JSONField(
+        default=dict, db_default={"stock": "unknown"}, editable=False
+    )
     # A trigger fills it, whatever is written. See `orders.stores.catalogue.search`.
     search = SearchVectorField(null=True, editable=False)
 
@@ -94,6 +96,22 @@ class Product(models.Model):
             models.Index(
                 fields=["merchant", "group"], condition=~Q(group=""), name="product_variants"
             ),
+        ]
+
+    def __str__(self) -> str:
+        return self.sku
+
+
+class DeletedProduct(models.Model):
+    """A SKU that an import asks about before it creates the product again."""
+
+    id = models.BigAutoField(primary_key=True)
+    merchant = merchant_foreign_key("deleted_products")
+    sku = models.CharField(max_length=100)
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(fields=["merchant", "sku"], name="one_deletion_per_sku")
         ]
 
     def __str__(self) -> str:

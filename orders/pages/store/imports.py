@@ -107,14 +107,14 @@ def product_import(request: HttpRequest, viewer: Viewer, import_id: UUID) -> Htt
     """
     merchant = _managed_merchant(viewer)
     imports = current_imports(merchant).filter(id=import_id)
-    saved = first_or_404(imports, "No such import.")
+    saved = first_or_404(imports, "This import has expired. Upload the file again.")
     if request.method != "POST":
         return _show(request, viewer, saved)
     options = _changed_options(saved.summary, request.POST)
     is_confirmed = saved.total and not options and "preview" not in request.POST
     with transaction.atomic():
         is_preview = bool(imports.select_for_update().filter(done=0, finished_at=None))
-        if is_preview and is_confirmed and saved.summary.get("file"):
+        if is_preview and is_confirmed:
             options = _options_if_outdated(request, saved)
         content = stored_file(saved) if is_preview and options else None
     if content is not None:
@@ -203,9 +203,9 @@ def _page_of_changes(
 
 
 def current_imports(merchant: Merchant) -> QuerySet[ProductImport]:
-    """Leave out old imports, whose stock counts and preview are out of date."""
+    """Leave out old imports, and those of 0.6.0, whose writes could undo a later change."""
     recent = merchant.product_imports.filter(created_at__gte=timezone.now() - IMPORT_RETENTION)
-    return recent.defer("rows")
+    return recent.filter(summary__has_key="outdated").defer("rows")
 
 
 def _managed_merchant(viewer: Viewer) -> Merchant:

@@ -118,7 +118,9 @@ def delete_entry(entry: Entry, *, actor: str, now: datetime) -> None:
         names = [name for name in fields if name not in internal]
         _audit("delete", current, {"before": _facts(current, names)}, actor, now, None)
         current.delete()
-        if isinstance(entry, ShippingOption):
+        if isinstance(entry, Product):
+            entry.merchant.deleted_products.get_or_create(sku=entry.sku)
+        elif isinstance(entry, ShippingOption):
             entry.merchant.had_shipping_option = True
             entry.merchant.save(update_fields=["had_shipping_option"])
         elif isinstance(entry, TaxRate):

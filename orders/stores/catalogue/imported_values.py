@@ -10,6 +10,8 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any
 
+UNKNOWN = "unknown"  # the imported stock of a product that 0.6.0 has created or sold
+
 
 def comparable(value: Any) -> Any:
     """Return a field's value as JSON that is equal for equal values."""

@@ -4,11 +4,20 @@ from __future__ import annotations
 
 from functools import partial
 
-from orders.models import DiscountCode, FeedId, Product, PublishedFeed, ShippingOption, TaxRate
+from orders.models import (
+    DeletedProduct,
+    DiscountCode,
+    FeedId,
+    Product,
+    PublishedFeed,
+    ShippingOption,
+    TaxRate,
+)
 from tests.audit.rules import Violation
 from tests.orders.models.rows import a_merchant
 
 VALID = {
+    DeletedProduct: {"sku": "TEE-M"},
     FeedId: {"published": "short", "sku": "long"},
     PublishedFeed: {"platform": "google"},
     Product: {"sku": "TEE-M", "name": "T-shirt", "unit_amount": 1500},
@@ -33,6 +42,7 @@ VIOLATIONS = [
     Violation(rule, f"{kind.__name__} with {values}", partial(write, kind, **values))
     for rule, kind, values in [
         ("one_sku_per_feed_id", FeedId, {"times": 2}),
+        ("one_deletion_per_sku", DeletedProduct, {"times": 2}),
         ("one_feed_per_platform", PublishedFeed, {"times": 2}),
         ("one_product_per_sku", Product, {"times": 2}),
         ("product_prices_are_not_negative", Product, {"unit_amount": -1}),

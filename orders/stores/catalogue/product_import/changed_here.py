@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from datetime import datetime
 from typing import Any
 
 from orders.models import Merchant
-from orders.stores.catalogue.imported_values import comparable, differing
+from orders.stores.catalogue.imported_values import UNKNOWN, comparable, differing
 from orders.stores.catalogue.product_import.changes import compared
 from orders.stores.catalogue.product_import.questions import Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
@@ -33,6 +33,14 @@ QUESTIONS = {
             "file": "Use the file's value, and undo the edits",
         },
     ),
+    "deleted": (
+        "These products were deleted here.",
+        {"keep": "Leave them deleted", "file": "Create them again, with the file's stock"},
+    ),
+    "split": (
+        "The file replaces these products with variants, which would not get their sales or edits.",
+        {"file": "Replace them, with the file's stock and values"},
+    ),
 }
 
 Values = dict[str, Any]
@@ -47,40 +55,51 @@ class ChangedHere:
         self, merchant: Merchant, questions: Questions, notes: RowNotes, now: datetime
     ) -> None:
         self._merchant, self._questions, self._notes, self._now = merchant, questions, notes, now
+        self._deleted = set(merchant.deleted_products.values_list("sku", flat=True))
 
-    def complete(self, number: int, values: Values, stored: Values, given: Collection[str]) -> None:
-        """Put the kept values in a row's `values`, and add the product's next `imported_values`.
+    def stays_deleted(self, sku: str) -> bool:
+        """Whether to leave out the row of a product that is not stored."""
+        return sku in self._deleted and self._answer("deleted", sku) != "file"
 
-        `stored` is empty for a new product. `given` names the values that the file itself has.
-        """
-        if not stored:
-            values["imported_values"] = {"stock": values.get("stock")}
-            return
-        imported, kept = stored["imported_values"], self._kept(values, stored)
-        if kept:
-            self._notes.add("Products that keep a value that has changed here", number)
-        values |= {name: stored[name] for name in kept}
-        values["imported_values"] = imported | {
-            name: comparable(values[name])
-            for name in values.keys() & {"stock", *imported} - kept
-            if name in given or values[name] != stored[name]
-        }
+    def confirm_split(self, stored: Values) -> None:
+        """Stop the import unless the merchant agrees: no share of the changes would be right."""
+        if stored.get("is_active") and differing(stored, stored["imported_values"]):
+            self._answer("split", stored["sku"], default="")
 
-    def _kept(self, values: Values, stored: Values) -> set[str]:
-        imported, kept = stored["imported_values"], set[str]()
+    def keep(self, number: int, values: Values, stored: Values) -> set[str]:
+        """Put the kept values in a row's `values`, and return their names."""
+        imported, kept = stored.get("imported_values", {}), set[str]()
         changed = differing(stored, imported) & values.keys()
-        if values.get("sale_amount", 0) is None and not has_sale(prices_of(stored), self._now):
-            changed -= {*SALE_FIELDS}  # clearing a sale that is over undoes nothing
+        if self._is_sale_obsolete(values, stored, changed):
+            changed -= {*SALE_FIELDS}
         conflicts = (name for name in sorted(changed) if values[name] != stored[name])
         for group in dict.fromkeys(RELATED.get(name, (name,)) for name in conflicts):
             names = [name for name in group if values.get(name, stored[name]) != stored[name]]
             is_new = any(
-                name not in changed or comparable(values[name]) != imported[name] for name in names
+                name not in changed or imported[name] not in (comparable(values[name]), UNKNOWN)
+                for name in names
             )
             answer = self._ask(names, values, stored)
             if not (answer == "file" or (answer == "new" and is_new)):
                 kept.update(group)
+        if "stock" in kept and imported["stock"] == UNKNOWN:
+            # The next file can then be compared with this one.
+            values["imported_values"] = imported | {"stock": values["stock"]}
+        if kept:
+            self._notes.add("Products that keep a value that has changed here", number)
+        values |= {name: stored[name] for name in kept}
         return kept
+
+    def _is_sale_obsolete(self, values: Values, stored: Values, changed: set[str]) -> bool:
+        """An edited sale that has expired only stops the file from restarting the imported one."""
+        sale = changed.intersection(SALE_FIELDS)
+        if not sale or stored["sale_amount"] is None or has_sale(prices_of(stored), self._now):
+            return False
+        imported = {name: stored["imported_values"][name] for name in sale}
+        return values.get("sale_amount") is None or bool(differing(values, imported))
+
+    def _answer(self, key: str, product: str, *, default: str = "keep") -> str:
+        return self._questions.ask_about(product, key, *QUESTIONS[key], default=default)
 
     def _ask(self, names: list[str], values: Values, stored: Values) -> str:
         differences = "; ".join(
@@ -90,5 +109,14 @@ class ChangedHere:
             for name in names
         )
         key = "changed_stock" if "stock" in names else "changed_values"
-        product = f"{stored['sku']} ({stored['name']}): {differences}"
-        return self._questions.ask_about(product, key, *QUESTIONS[key], default="keep")
+        return self._answer(key, f"{stored['sku']} ({stored['name']}): {differences}")
+
+
+def imported_values(values: Values, stored: Values, given: set[str], kept: set[str]) -> Values:
+    """Return a product's next `imported_values`. `given` names the values that the file has."""
+    imported = (stored | values).get("imported_values", {"stock": values.get("stock")})
+    return imported | {
+        name: comparable(values[name])
+        for name in values.keys() & {"stock", *imported} - kept
+        if name in given or values[name] != stored.get(name)
+    }

@@ -36,7 +36,7 @@ class Change:
 
 def describe(write: dict[str, Any], merchant: Merchant) -> Change | None:
     """Return the effect of one of `ImportReport.writes`, unless it changes nothing to be seen."""
-    if (before := write.get("before")) is None:
+    if (before := write["before"]) is None:
         shown = _USUAL | {"stock": None} | write
         values = [
             f"{_COLUMNS.get(name, name)} {_text(name, shown[name], merchant)}"

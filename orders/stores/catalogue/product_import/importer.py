@@ -45,6 +45,7 @@ DEFAULTS = {
 
 _BUSY = (QueryCanceled, LockNotAvailable, DeadlockDetected)
 _COLUMNS = [f'"{name}"' for name in PRODUCT_FIELDS]
+_OWN = ('"sku"', '"test_sold"')
 # One JSON parameter: building the same statement with `bulk_create` takes longer than running it.
 _INSERT = f"""
     INSERT INTO orders_product (merchant_id, {", ".join(_COLUMNS)})
@@ -54,7 +55,7 @@ _INSERT = f"""
 """  # noqa: S608 (the names are constants)
 _CREATE = f"{_INSERT} DO NOTHING RETURNING sku"
 _REPLACE = f"""{_INSERT} DO UPDATE SET
-    {", ".join(f"{column} = excluded.{column}" for column in _COLUMNS if column != '"sku"')},
+    {", ".join(f"{column} = excluded.{column}" for column in _COLUMNS if column not in _OWN)},
     test_sold = CASE excluded.stock WHEN orders_product.stock
         THEN orders_product.test_sold ELSE 0 END
     RETURNING sku
@@ -155,6 +156,7 @@ def save_import(
                 for question in report.questions
             ],
             "options": options or {},
+            "outdated": [],
         },
         total=len(report.writes),
         created_at=now,
@@ -165,7 +167,7 @@ def save_import(
 
 def outdated_notes(product_import: ProductImport) -> list[str]:
     """Name the products that changed between the preview and their batch."""
-    if not (skus := product_import.summary.get("outdated")):
+    if not (skus := product_import.summary["outdated"]):
         return []
     return [
         (
@@ -226,7 +228,7 @@ def _advance(
         return current
     batch = next_batch(current.done)[:size]
     if outdated := batch and _apply_batch(current, batch, actor=actor, now=now):
-        skus = [*current.summary.get("outdated", ()), *outdated]
+        skus = [*current.summary["outdated"], *outdated]
         current.summary["outdated"] = skus[:MAX_DETAILS]
         current.save(update_fields=["summary"])
     current.done += len(batch)
@@ -282,11 +284,9 @@ def _by_sku(products: QuerySet[Product]) -> dict[str, Any]:
 
 def _outdated(write: dict[str, Any], stored: dict[str, Any] | None) -> set[str]:
     """Return the fields that have changed since the preview: all, if the product came or went."""
-    before = write.get("before", {})  # 0.6.0 stored none
-    if stored and before is not None:
-        return with_related(differing(stored, before))
-    is_new = not stored and not before and {"name", "unit_amount"} <= write.keys()
-    return set() if is_new else set(PRODUCT_FIELDS)
+    if bool(stored) != (write["before"] is not None):
+        return set(PRODUCT_FIELDS)
+    return with_related(differing(stored, write["before"])) if stored else set()
 
 
 def _merged(write: dict[str, Any], stored: dict[str, Any], kept: set[str]) -> dict[str, Any]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any
 
+from orders.stores.catalogue.imported_values import UNKNOWN
 from orders.stores.catalogue.product_import.questions import Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
 from orders.stores.catalogue.shop_formats.variants import Stored
@@ -55,7 +56,8 @@ class MissingCounts:
             return
         if not (is_waiting or (is_missing and product.get("stock") is None)):
             return
-        if self.is_plain and "stock" in product and not is_waiting:
+        was_made_unlimited = stored.get("imported_values", {}).get("stock") not in (None, UNKNOWN)
+        if not is_waiting and (was_made_unlimited or (self.is_plain and "stock" in product)):
             return
         if stored and not (is_waiting or self.is_tracked or questions.given("stock")):
             return  # an earlier file may have said that the shop does not count it

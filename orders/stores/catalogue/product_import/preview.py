@@ -17,7 +17,12 @@ from django.utils import timezone
 from orders.base.spreadsheets.spreadsheet import Problem, UnreadableFile
 from orders.models import Merchant, Product
 from orders.stores.catalogue.imported_values import comparable
-from orders.stores.catalogue.product_import.changed_here import ChangedHere, with_related
+from orders.stores.catalogue.price_changes import NO_SALE
+from orders.stores.catalogue.product_import.changed_here import (
+    ChangedHere,
+    imported_values,
+    with_related,
+)
 from orders.stores.catalogue.product_import.columns import excerpt
 from orders.stores.catalogue.product_import.gift_cards import decide_gift_card
 from orders.stores.catalogue.product_import.imported_sales import ImportedSales
@@ -42,7 +47,7 @@ PRODUCT_FIELDS = (
     *("tax_class", "tags"),
     *SALE_FIELDS,
     *("shop_sku", "shop_variant", "always_in_stock", "is_hidden", "awaits_count"),
-    "imported_values",
+    *("imported_values", "test_sold"),
 )
 
 
@@ -107,11 +112,11 @@ def preview_import(
         file.missing_counts.last_answer = merchant.uncounted_stock
         if file.lacks_attributes:
             update_variations(merchant, file)
+        split = frozenset(file.replaced)
         if not (questions.unanswered() or file.is_inventory):
             resolve_unlisted(merchant, file, questions)
-        report = _with_problems(
-            _compare(merchant, file, progress, questions, now), file, skip_invalid=skip_invalid
-        )
+        report = _Comparison(merchant, file, questions, now).run(split, progress)
+        report = _with_problems(report, file, skip_invalid=skip_invalid)
     except UnreadableFile as error:
         report = ImportReport(errors=[error.problem], error_count=1)
     if unanswered := questions.unanswered():
@@ -138,64 +143,88 @@ def _with_problems(report: ImportReport, file: ProductFile, *, skip_invalid: boo
     return report
 
 
-def _compare(
-    merchant: Merchant, file: ProductFile, progress: Progress, questions: Questions, now: datetime
-) -> ImportReport:
+class _Comparison:
     """Also rejects the rows of new products that lack a required value."""
-    writes: SpooledList[dict[str, Any]] = SpooledList()
-    report, skus, notes = (
-        ImportReport(writes=writes),
-        sorted([*file.rows, *file.replaced]),
-        RowNotes(),
-    )
-    rated = rated_classes(merchant)
-    empty_cells: Counter[str] = Counter()
-    sales = ImportedSales(file, questions, notes, now)
-    changed_here = ChangedHere(merchant, questions, notes, now)
-    succeeded = set(file.predecessors.values())
-    for start in range(0, len(skus), BATCH_SIZE):
-        batch = skus[start : start + BATCH_SIZE]
-        predecessors = [file.predecessors[sku] for sku in batch if sku in file.predecessors]
-        rows = products_with(merchant.id, sorted(batch + predecessors)).values(*PRODUCT_FIELDS)
-        stored: dict[str, Any] = {row["sku"]: row for row in rows}
-        for sku in batch:
-            if sku in file.replaced:
-                _deactivate(report, writes, stored.get(sku, {}), has_heir=sku in succeeded)
-                continue
-            number, values = file.rows[sku]
-            before = stored.get(file.predecessors.get(sku, sku), {})
-            kept_tags = _kept_tags(file, before)
-            given = values.keys() - kept_tags.keys()
-            sales.complete(number, values, before)
-            if number in file.gift_card_rows:
-                decide_gift_card(values, questions, last_answer=merchant.imported_gift_cards)
-                notes.add("Gift cards, whose codes Sarvex does not issue", number)
+
+    def __init__(
+        self, merchant: Merchant, file: ProductFile, questions: Questions, now: datetime
+    ) -> None:
+        self._merchant, self._file, self._questions = merchant, file, questions
+        self._writes: SpooledList[dict[str, Any]] = SpooledList()
+        self._report, self._notes = ImportReport(writes=self._writes), RowNotes()
+        self._sales = ImportedSales(file, questions, self._notes, now)
+        self._changed_here = ChangedHere(merchant, questions, self._notes, now)
+        self._rated, self._empty_cells = rated_classes(merchant), Counter[str]()
+
+    def run(self, split: frozenset[str], progress: Progress) -> ImportReport:
+        """`split` are the products that the file itself replaces with variants."""
+        file, report = self._file, self._report
+        skus, succeeded = sorted([*file.rows, *file.replaced]), set(file.predecessors.values())
+        for start in range(0, len(skus), BATCH_SIZE):
+            batch = skus[start : start + BATCH_SIZE]
+            predecessors = [file.predecessors[sku] for sku in batch if sku in file.predecessors]
+            rows = products_with(self._merchant.id, sorted(batch + predecessors))
+            stored: dict[str, Any] = {row["sku"]: row for row in rows.values(*PRODUCT_FIELDS)}
+            for sku in batch:
+                own, before = stored.get(sku, {}), stored.get(file.predecessors.get(sku, sku), {})
+                if sku in split:
+                    self._changed_here.confirm_split(own)
+                if sku in file.replaced:
+                    _deactivate(report, self._writes, own, has_heir=sku in succeeded)
+                elif before or not self._changed_here.stays_deleted(sku):
+                    number, values = file.rows[sku]
+                    self._add(number, self._completed(number, values, own, before), own)
+            progress("Comparing", start + len(batch), len(skus))
+        report.notes += [*self._notes.sentences(), *file.notes]
+        report.notes += [
+            f"Products that keep their {column} because the cell is empty: {count:,}."
+            for column, count in self._empty_cells.items()
+        ]
+        return report
+
+    def _completed(
+        self, number: int, values: dict[str, Any], own: dict[str, Any], before: dict[str, Any]
+    ) -> dict[str, Any]:
+        """`own` is the stored product, and `before` that or the one that the row replaces."""
+        file, questions = self._file, self._questions
+        kept_tags = _kept_tags(file, before)
+        given = values.keys() - kept_tags.keys()
+        self._sales.complete(number, values, before)
+        if "sale_price" in file.labels and before and (before | values)["sale_amount"] is None:
+            values, given = values | NO_SALE, given | NO_SALE.keys()  # an empty cell says so
+        if number in file.gift_card_rows:
+            decide_gift_card(values, questions, last_answer=self._merchant.imported_gift_cards)
+            self._notes.add("Gift cards, whose codes Sarvex does not issue", number)
+        decide_zero_price(values, before, questions)
+        values = ({} if before is own else before) | values | kept_tags
+        file.missing_counts.complete(number, values, own, questions, self._notes)
+        values |= _lost_options(file, values) if own else {}
+        kept = self._changed_here.keep(number, values, before)
+        if kept & {"unit_amount", "is_active"}:  # a kept value must not make the product free
             decide_zero_price(values, before, questions)
-            values = stored.get(file.predecessors.get(sku, ""), {}) | values | kept_tags
-            file.missing_counts.complete(number, values, stored.get(sku, {}), questions, notes)
-            values |= _lost_options(file, values) if sku in stored else {}
-            changed_here.complete(number, values, before, given)
-            if sku in stored:
-                if write := _change(report, values, stored[sku]):
-                    writes.append(write)
-                empty_cells.update(_kept_columns(file, values, stored[sku]))
-            elif not (missing := _missing_values(file, number, values)):
-                report.new += 1
-                writes.append(values | {"before": None})
-            elif values.get("is_active") is False or number in file.optional_rows:
-                kind = "Parents and new" if values.get("is_active", True) else "New inactive"
-                notes.add(f"{kind} products skipped as they lack a name or a price", number)
-            else:
-                file.reject(*missing)
-            for subject in _price_notes(stored.get(sku, {}) | values, rated):
-                notes.add(subject, number)
-        progress("Comparing", start + len(batch), len(skus))
-    report.notes += [*notes.sentences(), *file.notes]
-    report.notes += [
-        f"Products that keep their {column} because the cell is empty: {count:,}."
-        for column, count in empty_cells.items()
-    ]
-    return report
+        if values.get("stock") != before.get("stock"):
+            values.pop("test_sold", None)
+        # A stored product that takes over from another starts afresh.
+        forgotten = values.keys() & own.get("imported_values", ()) if before is not own else ()
+        imported = {name: comparable(values[name]) for name in forgotten}
+        return values | {"imported_values": imported | imported_values(values, before, given, kept)}
+
+    def _add(self, number: int, values: dict[str, Any], stored: dict[str, Any]) -> None:
+        file = self._file
+        if stored:
+            if write := _change(self._report, values, stored):
+                self._writes.append(write)
+            self._empty_cells.update(_kept_columns(file, values, stored))
+        elif not (missing := _missing_values(file, number, values)):
+            self._report.new += 1
+            self._writes.append(values | {"before": None})
+        elif values.get("is_active") is False or number in file.optional_rows:
+            kind = "Parents and new" if values.get("is_active", True) else "New inactive"
+            self._notes.add(f"{kind} products skipped as they lack a name or a price", number)
+        else:
+            file.reject(*missing)
+        for subject in _price_notes(stored | values, self._rated):
+            self._notes.add(subject, number)
 
 
 def _kept_tags(file: ProductFile, stored: dict[str, Any]) -> dict[str, Any]:
@@ -258,7 +287,7 @@ def _change(
 ) -> dict[str, Any]:
     """Count a stored product, and return its write. That is empty if nothing differs."""
     write = {name: value for name, value in values.items() if value != stored[name]}
-    if names := write.keys() - {"imported_values"}:
+    if names := write.keys() - {"imported_values", "test_sold"}:
         report.changed += 1
         names = with_related([*names, *relies_on, "name"])
     else:

@@ -1,7 +1,7 @@
 """Store an import's products so that saving or applying them holds only one batch in memory.
 
 `ProductImport.rows` is a series of compressed JSON arrays. `summary["batches"]` maps the number of
-products before each to its offset and length. Version 0.3.0 stored one uncompressed array.
+products before each to its offset and length.
 
 For a preview on a page, the file follows in compressed parts, which `summary["file"]` locates.
 """
@@ -61,10 +61,7 @@ def save_with_batches(
 def batch_reader(product_import: ProductImport) -> Callable[[int], list[Values]]:
     """Return a function from `done` to the next batch. It needs the unfinished import locked."""
     imports = ProductImport.objects.filter(id=product_import.id)
-    batches = imports.values_list("summary", flat=True).get().get("batches")
-    if batches is None:
-        rows = orjson.loads(imports.values_list("rows", flat=True).get() or b"[]")
-        return lambda done: rows[done:]
+    batches = imports.values_list("summary", flat=True).get()["batches"]
 
     def read(done: int) -> list[Values]:
         if not batches:

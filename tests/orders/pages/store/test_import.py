@@ -121,7 +121,8 @@ def test_remembers_the_answer_about_missing_counts(acme, manager):
     upload("A", "unlimited")  # not confirmed
     manager.client.post(upload("A"))
     manager.client.post(upload("B"))
-    products(acme).filter(sku="A").update(stock=None, awaits_count=False)
+    as_imported = {"stock": None, "awaits_count": False, "imported_values": {"stock": None}}
+    products(acme).filter(sku="A").update(**as_imported)
     assert "No changes" in text(manager.see(upload("A", "unlimited")))
     manager.client.post(upload("C"))
 

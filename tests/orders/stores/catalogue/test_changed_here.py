@@ -7,11 +7,12 @@ from types import SimpleNamespace
 
 import pytest
 from django.apps import apps
+from django.core.management import CommandError
 from django.db import connection
 from django.utils import timezone
 
 from orders.pages.store import imports
-from orders.stores.catalogue.entries import update_entry
+from orders.stores.catalogue.entries import delete_entry, update_entry
 from orders.stores.catalogue.product_import.importer import apply_import, outdated_notes
 from tests.orders.api.rest.test_sync import sell
 from tests.orders.pages.store.test_import import many_rows, preview
@@ -32,7 +33,7 @@ def values(merchant, *names, sku="MUG"):
 
 def record_imports(merchant):
     """Forget what the imports recorded, as 0.6.0 did, and upgrade."""
-    merchant.products.update(imported_values={})
+    merchant.products.update(imported_values={"stock": "unknown"})
     migration = import_module("orders.migrations.0256_changes_before_imports")
     migration.fill(apps, SimpleNamespace(connection=connection))
 
@@ -149,8 +150,101 @@ class TestScheduledImport:
         assert output.count("xxx' → …xxxxxxxxxxxxxxxxxxxxy'") == 12
 
 
+@pytest.mark.slow
+class TestOtherChanges:
+    SHOPIFY = (
+        "Handle,Title,Option1 Name,Option1 Value,Variant SKU,Variant Price,Status,"
+        "Variant Inventory Tracker,Variant Inventory Qty\nmug,Mug,Size,S,{},{},{},shopify,{}\n"
+    )
+    SALE = "sku,name,price,sale_price,sale_ends\nMUG,Mug,{},{},{}\n"
+
+    @pytest.mark.fast
+    @pytest.mark.parametrize(
+        ("changes", "price"), [({"is_active": True}, 0), ({"unit_amount": 0}, 10)]
+    )
+    def test_a_kept_value_makes_nothing_free(self, merchant, run, changes, price):  # noqa: F811
+        run(self.SHOPIFY.format("MUG", 10, "draft", 20))
+        edit(merchant, **changes)
+
+        run(self.SHOPIFY.format("MUG", price, "active", 20))
+
+        assert values(merchant, "unit_amount", "is_active") == (0, False)
+
+    def test_a_deleted_product_returns_only_on_request(self, merchant, imported):
+        delete_entry(merchant.products.get(sku="MUG"), **AUDIT_ARGS)
+
+        assert "0 new" in imported(FILE)
+        assert "1 new" in imported(FILE, "--answer=deleted=file")
+
+    def test_a_sale_that_was_ended_here_follows_a_file_that_agreed(self, merchant, run):  # noqa: F811
+        run(self.SALE.format(10, 8, ""))
+        edit(merchant, sale_amount=None)
+
+        for row, sale in (((10, 8), None), ((10, ""), None), ((12, 9), 900)):
+            run(self.SALE.format(*row, ""))
+            assert values(merchant, "sale_amount") == (sale,)
+
+    def test_a_sale_that_was_shortened_gives_way_only_to_another(self, merchant, run):  # noqa: F811
+        run(self.SALE.format(10, 8, "2099-01-31"))
+        edit(merchant, sale_ends_at=timezone.now() + timedelta(days=1))
+        merchant.products.update(sale_ends_at=timezone.now())
+
+        assert "0 changed" in run(self.SALE.format(10, 8, "2099-01-31"))
+        assert "1 changed" in run(self.SALE.format(12, 9, "2099-02-28"))
+
+    def test_an_upgraded_stock_follows_only_a_count_that_moves(self, acme, merchant, imported):
+        sell(acme, MUG=5)
+        record_imports(merchant)
+
+        for count, stock in ((20, 15), (20, 15), (30, 30)):
+            imported(FILE.replace("10,20", f"10,{count}"), "--answer=changed_stock=new")
+            assert values(merchant, "stock") == (stock,)
+
+    def test_a_stock_that_was_made_unlimited_needs_no_count(self, merchant, run):  # noqa: F811
+        file = self.SHOPIFY.format("MUG", 10, "active", "")
+        run(file)
+        edit(merchant, stock=None)
+
+        assert "question" not in run(file, "--answer=changed_stock=new").replace(
+            "such question", ""
+        )
+        assert values(merchant, "stock") == (None,)
+
+    def test_a_sku_that_changes_twice_keeps_its_test_sales(self, acme, merchant, run):  # noqa: F811
+        run(self.SHOPIFY.format("MUG", 10, "active", 20))
+        sell(acme, MUG=5)
+
+        for sku, status in (("CUP", "active"), ("MUG", "active"), ("MUG", "draft")):
+            run(self.SHOPIFY.format(sku, 10, status, 20))
+            assert values(merchant, "stock", "test_sold", sku=sku) == (15, 5)
+        assert values(merchant, "is_active") == (False,)
+
+    def test_a_variation_that_has_sold_is_split_only_on_request(self, merchant, run):  # noqa: F811
+        file = (
+            "ID,Type,SKU,Name,Published,In stock?,Stock,Regular price,Parent,Attribute 1 name,"
+            'Attribute 1 value(s)\n1,variable,TEE,Tee,1,1,,,,Size,"S, M"\n'
+            "2,variation,RED,Tee - Red,1,1,10,10,TEE,Size,{}\n"
+        )
+        run(file.format("S"))
+        edit(merchant, sku="RED", stock_change=-6)
+
+        with pytest.raises(CommandError, match="add --answer for split"):
+            run(file.format(""))
+        assert "2 new" in run(file.format(""), "--answer=split=file")
+
+
 @pytest.mark.usefixtures("imported")
 class TestPage:
+    @pytest.mark.slow
+    def test_expires_if_0_6_0_made_it(self, merchant, manager):
+        url = preview(manager, "sku,stock\nMUG,30\n")
+        upload = merchant.product_imports.latest("created_at")
+        del upload.summary["outdated"]
+        upload.save(update_fields=["summary"])
+
+        assert manager.send(url, {}).status_code == 404
+        assert values(merchant) == (1000, 20)
+
     def test_shows_the_preview_again_after_a_sale(self, acme, merchant, manager):
         url = preview(manager, "sku,price,stock\nMUG,11,30\nTEE,16,8\n")
         sell(acme, MUG=5)

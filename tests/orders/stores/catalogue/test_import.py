@@ -13,7 +13,7 @@ from django.db import connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
-from orders.models import Product, ProductImport, ShippingOption, TaxRate
+from orders.models import Product, ShippingOption, TaxRate
 from orders.stores.catalogue.product_import import importer
 from orders.stores.catalogue.product_import.importer import apply_import, save_import
 from orders.stores.catalogue.product_import.preview import preview_import
@@ -315,20 +315,6 @@ class TestApply:
             run(FILE)
 
         assert stored(merchant) == (STORED if capacity else [])
-
-    def test_continues_an_import_that_0_3_stored(self, merchant):
-        rows = [{"sku": sku, "name": "Old", "unit_amount": 100} for sku in "AB"]
-        upload = ProductImport.objects.create(
-            merchant=merchant,
-            summary={"new": 2, "changed": 0, "unchanged": 0, "notes": [], "samples": []},
-            rows=json.dumps(rows).encode(),
-            total=2,
-            done=1,
-            created_at=AUDIT_ARGS["now"],
-        )
-
-        assert apply_import(upload, **AUDIT_ARGS).finished_at
-        assert stored(merchant) == [("B", "Old", 100, None)]
 
     @pytest.mark.fast
     def test_skips_a_product_that_was_deleted_after_the_preview(self, run, merchant):
