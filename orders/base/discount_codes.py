@@ -35,8 +35,8 @@ def without_marks(code: str) -> str:
 def store_spelling(code: str) -> str:
     """Return the code to send to a connected store, which compares codes by its own rules.
 
-    Its code may be İNDİRİM or have Persian digits, so only a code that stands for ASCII text is
-    converted.
+    Its code may be İNDİRİM or have Persian digits, so only full-width ASCII is converted.
     """
-    plain = plain_digits(code).strip()
-    return plain if plain.isascii() else unicodedata.normalize("NFC", without_marks(code))
+    plain, typed = plain_digits(code).strip(), without_marks(code)
+    is_ascii = plain.isascii() and plain == unicodedata.normalize("NFKC", typed.strip(_JOINERS))
+    return plain if is_ascii else unicodedata.normalize("NFC", typed)

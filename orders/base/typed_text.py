@@ -9,6 +9,8 @@ from typing import Any
 
 # Japanese keyboards type the long vowel mark for a dash.
 _DASH = re.compile(r"[\u2010-\u2015\u2212]|(?<=\d)\u30fc")
+# Besides format characters: a joiner, the variation selectors of emoji, and a filler.
+_INVISIBLE = "\u034f\ufe0e\ufe0f\u3164"
 
 
 def plain_digits(text: str) -> str:
@@ -22,11 +24,11 @@ def plain_digits(text: str) -> str:
 def plain_contact(fields: Mapping[str, Any]) -> dict[str, Any]:
     """Return a buyer or an address with `plain_digits` in its postal code and phone number."""
     numbers = (name for name in ("postal_code", "phone") if fields.get(name))
-    return {**fields, **{name: plain_digits(fields[name]) for name in numbers}}
+    return {**fields, **{name: plain_digits(fields[name]).strip() for name in numbers}}
 
 
 def _plain(char: str) -> str:
     category = unicodedata.category(char)
     if category == "Zs" or unicodedata.east_asian_width(char) == "F":
         return unicodedata.normalize("NFKC", char)
-    return "" if category == "Cf" else str(unicodedata.decimal(char, char))
+    return "" if category == "Cf" or char in _INVISIBLE else str(unicodedata.decimal(char, char))

@@ -233,6 +233,8 @@ def _usable_codes(
     folded = {fold_code(code.code): code for code in prices.discount_codes.values()}
     for typed in distinct_codes(cart.discount_codes):
         code = prices.discount_codes.get(normal_code(typed)) or folded.get(fold_code(typed))
+        if code in usable:  # another spelling
+            continue
         if code is None:
             reason = cart_text("code_unknown")
         elif code.expires_at and code.expires_at <= now:

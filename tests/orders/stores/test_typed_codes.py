@@ -7,6 +7,7 @@ import pytest
 from django.apps import apps
 from django.db import connection
 
+from orders.base.discount_codes import store_spelling
 from orders.models import CheckoutSession, DiscountCode
 from tests.orders.pages.store.rows import BASE, submit
 from tests.orders.stores.test_following import buy, shop, sync  # noqa: F401
@@ -151,3 +152,21 @@ def test_woocommerce_applies_and_counts_a_pasted_code(shop, woo):  # noqa: F811
     sync(buy(shop, discount_codes=[f"{full_width('SAVE10')}\u200b"]))
 
     assert [line["code"] for line in woo.orders()[0]["coupon_lines"]] == ["save10"]
+
+
+@pytest.mark.parametrize("code", ["nowruz\u06f1\u06f4", "sale\u201310"])
+def test_a_store_gets_its_own_digits_and_dashes(code):
+    assert store_spelling(f"\u200e{code}") == code
+
+
+@pytest.mark.fast
+def test_two_spellings_apply_a_code_once(mugs):
+    add(mugs, "discount-codes", code="I\u0307NDIRIM", amount_off=500, combinable=True)
+
+    assert discount(mugs, "indirim", "\u0131\u0307ndirim") == 500
+
+
+def test_an_emoji_matches_without_its_variation_selector(mugs):
+    add(mugs, "discount-codes", code="LOVE\u2764\ufe0f", amount_off=500)
+
+    assert discount(mugs, "love\u2764") == 500
