@@ -14,13 +14,16 @@ SKIPPED = "skipped"
 
 def _run_of(tag: str, inner_tags: str) -> re.Pattern[bytes]:
     """Match two or more blank elements, up to the start of a sibling that is kept."""
-    start = rf"<(?:x:)?{tag}[\s/>]"
+    start = rf"<(?:\w+:)?{tag}[\s/>]"
     blank = rf"{start}[^<]*+(?:<(?:{inner_tags})[\s/>][^<]*+)*+(?={start})"
-    return re.compile(rf"{blank}(?:{blank})++(?=(?P<tag><[\w:]+)(?P<numbered>[^>]* r=)?)".encode())
+    return re.compile(
+        rf"{blank}(?:{blank})++(?=(?P<tag><[\w:]+)(?P<numbered>[^>]*\sr\s*=)?)".encode()
+    )
 
 
-_ROWS = _run_of("row", "/?(?:x:)?c|/(?:x:)?row")
-_CELLS = _run_of("c", "/(?:x:)?c")
+_POSITION = re.compile(rb"\sr\s*=")
+_ROWS = _run_of("row", r"/?(?:\w+:)?c|/(?:\w+:)?row")
+_CELLS = _run_of("c", r"/(?:\w+:)?c")
 
 
 def without_blanks(xml: bytes) -> bytes:
@@ -33,6 +36,6 @@ def _placeholder(run: re.Match[bytes]) -> bytes:
     """An element without a position (`r`) follows the previous one."""
     if run["numbered"]:
         return b""
-    if b"r=" in run[0]:
+    if _POSITION.search(run[0]):
         return run[0]
     return b'<blanks %s="%d"/>' % (SKIPPED.encode(), run[0].count(run["tag"]))

@@ -113,6 +113,7 @@ class WorkbookReader:
                     raise UnreadableFile(DAMAGED)
                 previous, parser.col_counter, length = number, 0, 0
                 cells: list[Cell] = []
+                has_content = any(map(len, row))  # reading a cell can empty it
                 for element in row:
                     if skipped := element.get(SKIPPED):
                         parser.col_counter += int(skipped)
@@ -125,7 +126,7 @@ class WorkbookReader:
                 if cells:
                     last_used = number
                     yield number, HiddenRow(cells) if _is_hidden(row) else cells
-                elif (unused_count := unused_count + any(map(len, row))) > MAX_UNUSED_ROWS:
+                elif (unused_count := unused_count + has_content) > MAX_UNUSED_ROWS:
                     raise UnreadableFile(
                         f"The sheet “{name}” has more than {MAX_UNUSED_ROWS:,} rows of empty texts"
                         f" or formulas. Delete the unused rows below row {last_used}."

@@ -9,6 +9,8 @@ from orders.base.text import single_line
 from orders.currencies import MAX_AMOUNT, is_currency
 from orders.stores.transport import MAX_ENTRIES
 
+MAX_TEXT_READ = 100_000  # characters, of which most may be white space
+
 T = TypeVar("T")
 
 
@@ -60,7 +62,7 @@ class Fields:
 
     def text(self, name: str, *, max_length: int, required: bool = True) -> str:
         """Return display text as one line, cut to `max_length` characters."""
-        text = single_line(self._string(name))
+        text = single_line(self._string(name)[:MAX_TEXT_READ])
         if required and not text:
             raise self.error(name, "is required")
         return storable.text(text, max_length=max_length)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
+from itertools import islice
 from typing import Any
 
 from orders.base.cart_texts import cart_text
@@ -23,6 +24,7 @@ from orders.stores.quotes import (
     ShippingRate,
     TaxLine,
 )
+from orders.stores.transport import MAX_ENTRIES
 
 MAX_CURSOR = 1000
 TEXT_DETAILS = ("group", "category", "url", "brand", "gtin")
@@ -71,7 +73,9 @@ def _details(product: Fields) -> dict[str, Any]:
 
 def _options(item: Fields) -> dict[str, str]:
     options: dict[str, Any] = item.added("options", {})
-    texts = {name: text for name, text in options.items() if isinstance(text, str)}
+    texts = {
+        name: text for name, text in islice(options.items(), MAX_ENTRIES) if isinstance(text, str)
+    }
     with suppress(ValueError):
         return dict(clean("options", texts, currency=""))
     return {}

@@ -120,8 +120,8 @@ def find_json(content: bytes) -> Any:
 
 
 def check_length(entries: object, noun: str) -> None:
-    """Raise `StoreUnavailable` for a list that is too long to read."""
-    if isinstance(entries, list) and len(entries) > MAX_ENTRIES:
+    """Raise `StoreUnavailable` for a list or an id that is too long to read."""
+    if isinstance(entries, list | str) and len(entries) > MAX_ENTRIES:
         raise StoreUnavailable(f"The store's response has more than {MAX_ENTRIES:,} {noun}.")
 
 

@@ -189,6 +189,9 @@ def _record(store_cart: StoreCart, steps: list[Step], responses: list[tuple[int,
     check_length(store_cart.packages, "packages")
     for package in store_cart.packages:
         check_length(package["shipping_rates"], "shipping rates")
+        for rate in package["shipping_rates"]:
+            check_length(rate.get("meta_data"), "details of a shipping rate")
+            check_length(rate["rate_id"], "characters in a shipping rate's id")
 
 
 def _send_batch(

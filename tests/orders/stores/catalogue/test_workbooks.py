@@ -256,6 +256,18 @@ def test_a_cell_after_formatted_blank_cells_keeps_its_column(parsed_cells, blank
     assert len(parsed_cells) < 3000
 
 
+def test_a_position_can_have_spaces_around_its_equals_sign():
+    text = text_of(with_rows([["Order"]], text_row(["A-1"], before='<c r ="E2"/><c/>')))
+
+    assert text.splitlines()[-1].split("\t").index("A-1") == 6
+
+
+def test_a_parcels_quantity_is_read_in_any_script():
+    [line] = parse_lines("Order,Tracking,SKU,Quantity\nA-1,JD0000000011,MUG,\u0662")
+
+    assert line.quantity == 2
+
+
 @pytest.mark.slow
 def test_parcels_below_a_million_formatted_blank_rows_are_read():
     gap = '<row s="0" customFormat="1"><c s="0"/></row>' * 1_000_000
@@ -267,8 +279,9 @@ def test_parcels_below_a_million_formatted_blank_rows_are_read():
 
 
 @pytest.mark.slow
-def test_too_many_rows_that_only_look_blank_are_refused():
-    content = with_rows(MUG, '<row><c t="str"><f>""</f><v></v></c></row>' * 150_001)
+@pytest.mark.parametrize("cell", ['t="str"><f>""</f><v></v>', 't="inlineStr"><is><t/></is>'])
+def test_too_many_rows_that_only_look_blank_are_refused(cell):
+    content = with_rows(MUG, f"<row><c {cell}</c></row>" * 150_001)
 
     with pytest.raises(UnreadableFile, match="Delete the unused rows below row 2"):
         read(content)

@@ -38,6 +38,8 @@ def test_a_page_is_limited(proxy, proxied):
     [
         *({name: TOO_MANY} for name in ("items", "coupons", "fees", "errors", "shipping_rates")),
         {"shipping_rates": [{"shipping_rates": TOO_MANY}]},
+        {"shipping_rates": [{"shipping_rates": [{"rate_id": "a", "meta_data": TOO_MANY}]}]},
+        {"shipping_rates": [{"shipping_rates": [{"rate_id": "a" * 1001}]}]},
         {"totals": {"tax_lines": TOO_MANY}},
     ],
 )
