@@ -16,6 +16,7 @@ from babel.numbers import format_currency
 from iso4217 import Currency as Iso
 
 from orders.base.locales import active_formats
+from orders.base.typed_text import plain_digits
 
 # The maximum of a handler that declares none. Stripe accepts it for every payment method.
 DEFAULT_MAXIMUM = 99_999_999
@@ -44,8 +45,7 @@ _SYMBOLS = {
     "円": ("jpy",), "sfr": ("chf",), "sfr.": ("chf",),
 }  # fmt: skip
 _SPACES = re.compile(r"[\s\u00a0\u2009\u202f]+")
-# East Asian keyboards type full-width digits and marks.
-_TO_ASCII = str.maketrans("’０１２３４５６７８９．，", "'0123456789.,")
+_MARKS = str.maketrans("’", "'")
 _NAME = r"(?:[^\W\d_]{2,3}\.?|(?:US|R)?\$|[€£¥₹₩₺₪₫฿₴元円])"
 _AMOUNT = re.compile(
     rf"(?P<before>{_NAME} ?)?(?P<number>[0-9](?:[0-9 .,']{{0,20}}[0-9])?)(?P<after> ?{_NAME})?",
@@ -181,7 +181,7 @@ def read_amount(text: str, currency: str) -> int:
         InvalidAmount: the text is not a number, names another currency or has too many decimals.
     """
     row = get_currency(currency)
-    match = _AMOUNT.fullmatch(_SPACES.sub(" ", text.strip()).translate(_TO_ASCII))
+    match = _AMOUNT.fullmatch(_SPACES.sub(" ", plain_digits(text).strip()).translate(_MARKS))
     number = _number(match["number"], row.decimals) if match else None
     if match is None or number is None or (match["before"] and match["after"]):
         raise InvalidAmount(

@@ -41,7 +41,9 @@ def unquoted(text: str) -> str:
 
 def id_in_link(text: str) -> str:
     """Return the id of the order, checkout, operation or order request that a link opens, or ""."""
-    match = _LINKED_ID.search(unquote(text)) if _LINK.search(unquote(text)) else None
+    matches = _LINKED_ID.finditer(unquote(text)) if _LINK.search(unquote(text)) else ()
+    # A redirector may have an id of its own, which only looks like an order's.
+    match = max(matches, key=lambda each: bool(each[2]), default=None)
     if match is None:
         return ""
     return f"{match[1] or 'cs_'}{match[2]}" if match[2] else match[0]

@@ -22,7 +22,7 @@ def tracking_warning(tracking_number: str) -> str:
 
 def clean_tracking_number(typed: str | None) -> str | None:
     """Return the number as carriers read it. Raises `Invalid` if a spreadsheet has damaged it."""
-    number = plain_digits(typed or "")
+    number = plain_digits(typed or "").strip()
     if message := tracking_error(number):
         raise Invalid(message, errors={"tracking_number": [message]})
     return number or None

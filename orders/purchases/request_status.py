@@ -84,7 +84,8 @@ def _purchases(text: str, merchant_id: str) -> tuple[list[RequestStatus], bool]:
 
     The best match comes first.
     """
-    matches = find_by_id(text, merchants=[merchant_id])
+    # An unused key can be a path with an order's id.
+    matches = find_by_id(text, merchants=[merchant_id], reads_links="://" in text)
     purchases = _best_key_status(merchant_id, text, matches)
     orders = Order.objects.filter(merchant_id=merchant_id, id__in=sorted(matches.order_ids))
     newest = list(

@@ -100,7 +100,9 @@ class _Trace:
     keys: set[str]
 
 
-def find_by_id(text: str, *, merchants: Merchants, order_numbers: Sequence[str] = ()) -> IdMatches:
+def find_by_id(
+    text: str, *, merchants: Merchants, order_numbers: Sequence[str] = (), reads_links: bool = True
+) -> IdMatches:
     """Return these merchants' rows that match an id of any kind.
 
     Idempotency keys and merchant order ids have no fixed format, so they are always looked up.
@@ -110,8 +112,11 @@ def find_by_id(text: str, *, merchants: Merchants, order_numbers: Sequence[str] 
     """
     text = unquoted(text)
     matches = _with_sent_key(_by_stored_id(text, merchants, order_numbers), text, merchants)
-    if not matches and (meant := id_in_link(text) or plain_digits(text)) not in ("", text):
-        return find_by_id(meant, merchants=merchants, order_numbers=order_numbers)
+    linked = id_in_link(text) if reads_links else ""
+    if not matches and (meant := linked or plain_digits(text)) not in ("", text):
+        return find_by_id(
+            meant, merchants=merchants, order_numbers=order_numbers, reads_links=False
+        )
     return matches
 
 

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 
 import orjson
 
 from idempotency.statements import fetch_all
+from orders.base.typed_text import plain_digits
 from orders.stores.matching.dictionaries import borrowed_connection, languages_of
 from orders.stores.matching.ranks import Rank, RankQueries
 from orders.stores.matching.terms import Term, read_terms
@@ -64,7 +65,14 @@ class Query:
     @classmethod
     def of(cls, text: str) -> Query:
         text = _UNSTORABLE.sub("", text[:MAX_QUERY_LENGTH]).strip()
-        return cls(text, *read_terms(text))
+        plain = re.sub(r"\d+", lambda digits: plain_digits(digits[0]), text)
+        terms, fillers = read_terms(plain)
+        if plain != text:  # a product's name may have the digits as they were typed
+            typed = {plain_digits(term.text): term.readings for term in read_terms(text)[0]}
+            terms = tuple(
+                replace(term, readings=term.readings + typed.get(term.text, ())) for term in terms
+            )
+        return cls(plain, terms, fillers)
 
     @property
     def nouns(self) -> list[Term]:

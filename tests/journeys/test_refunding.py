@@ -186,7 +186,7 @@ class TestRefunding:
     @pytest.mark.extended
     def test_rejects_invalid_amounts(self, order: SampleOrder, manager: Visitor) -> None:
         manager.go(f"/orders/{order.id}/refund")
-        for text in ("-5", "1e1", "٣"):
+        for text in ("-5", "1e1", "十"):
             manager.fill("Extra amount in USD", text)
             with manager.page.expect_navigation():
                 manager.page.locator("main form button").click()

@@ -99,7 +99,7 @@ class TestAnAmount:
     @pytest.mark.parametrize(
         "text",
         ["", " ", ".", "1.", ".5", "-1", "+1", "1e3", "0x1", "1_0", "1 0", "1,00,000", "1,234,50",
-         "1.234.50", "\u0663", "NaN", "12.3.4", "$5 USD", "9" * 16],
+         "1.234.50", "\u00b2", "NaN", "12.3.4", "$5 USD", "9" * 16],
     )  # fmt: skip
     def test_must_be_a_plain_number(self, text: str) -> None:
         with pytest.raises(InvalidAmount, match="Write the amount in USD"):

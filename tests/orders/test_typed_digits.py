@@ -2,6 +2,7 @@
 
 from importlib import import_module
 from types import SimpleNamespace
+from urllib.parse import quote
 
 import pytest
 from django.contrib.auth.models import User
@@ -12,12 +13,18 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from idempotency.fingerprints import fingerprint
 from idempotency.models import IdempotencyRecord
+from orders.api.buyer.budgets.budget_limits import read_monthly_limit
 from orders.base.geography.addresses import place_of, region_of, store_address
+from orders.base.locales import use_locale
 from orders.base.spreadsheets.spreadsheet_damage import restored_number
-from orders.models import CheckoutSession, Order, Product, ShippingOption, TaxRate
+from orders.base.typed_text import plain_contact
+from orders.currencies import InvalidAmount, read_amount
+from orders.fulfilment.tracking_numbers import clean_tracking_number
+from orders.models import CheckoutSession, Merchant, Order, Product, ShippingOption, TaxRate
 from orders.search_words import vector
 from orders.stores.catalogue.fields import clean
 from orders.stores.catalogue.product_import import cells
+from orders.stores.catalogue.product_import.preview import preview_import
 from orders.ui.sign_in.second_factor import match_device
 from tests.orders.order_requests.test_pages import link_of, requests_of
 from tests.orders.pages.store.rows import BASE, submit
@@ -243,3 +250,39 @@ class TestCells:
 
     def test_an_exponent_is_no_digit_of_an_order_number(self):
         assert restored_number("100\u00b2") == "100\u00b2"
+
+
+@pytest.mark.parametrize("spelling", spellings("12.50"))
+def test_an_amount_is_read_in_any_script(spelling):
+    assert read_amount(spelling, "usd") == read_monthly_limit(spelling, "usd") == 1250
+
+
+def test_a_full_width_limit_is_not_read_as_a_thousand_times_more():
+    with use_locale("de"), pytest.raises(InvalidAmount):
+        read_monthly_limit("100\uff0c000", "eur")
+
+
+def test_marks_leave_no_spaces_behind():
+    assert clean_tracking_number("\u200e JD0123456789 \u200f") == "JD0123456789"
+    assert plain_contact({"postal_code": "\u200e 35001"}) == {"postal_code": "35001"}
+
+
+@pytest.mark.slow
+def test_a_sale_date_is_read_in_any_script(acme):
+    merchant, ends = Merchant.objects.get(id=acme.id), f"2099-05-12\u200f {in_script('10:30')}"
+    content = f"sku,name,price,sale_price,sale_ends\nMUG,Mug,10,8,{ends}\n".encode()
+
+    [write] = preview_import(merchant=merchant, content=content).writes
+
+    assert write["sale_ends_at"].startswith("2099-05-12T10:30")
+
+
+@pytest.mark.slow
+def test_products_are_found_by_numbers_in_any_script(acme):
+    charger = f"Charger {in_script('20')}"
+    for sku, name in (("4711", "Zinc 25 mg"), ("B", "Zinc 50 mg"), ("C", charger)):
+        Product.objects.create(merchant_id=acme.id, sku=sku, name=name, unit_amount=1)
+
+    for query, sku in (("zinc 25 mg", "4711"), ("4711", "4711"), ("charger 20", "C")):
+        page = acme.get(f"{{m}}/products?q={quote(in_script(query))}").json()
+        assert ([each["sku"] for each in page["data"]], page["near"]) == ([sku], False)

@@ -136,7 +136,7 @@ class ShipmentTable:
                 if (advice := formula_error(cell))
             ),
         ]
-        count = _QUANTITY.fullmatch(quantity)
+        count = _QUANTITY.fullmatch(plain_digits(quantity))
         if quantity and not count:
             errors.append(f"The quantity {quantity[:20]} is not a whole number, such as 2.")
         elif sku and not count and columns.quantity is not None:

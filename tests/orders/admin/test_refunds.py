@@ -152,7 +152,7 @@ class TestARefund:
             ("usd", "5 EUR", "not in EUR"),
             ("usd", "-1", "in digits"),
             ("usd", "1e3", "in digits"),
-            ("usd", "١٠", "in digits"),
+            ("usd", "十", "in digits"),
             ("usd", "0", "above zero"),
             ("usd", "", "Enter a quantity or an amount"),
         ],

@@ -79,5 +79,11 @@ def test_a_key_that_contains_an_id_is_still_a_key(acme, order):
     acme.complete(checkout_id, key)
 
     assert found(key, acme) == [checkout_id]
-    unused = get_request_status(f"orders/{order.id}/refund", merchant_id=acme.id)
-    assert UNUSED_KEY_ADVICE in unused.sentences
+    for unused in (f"orders/{order.id}/refund", f"/orders/{order.id}/refund"):
+        assert UNUSED_KEY_ADVICE in get_request_status(unused, merchant_id=acme.id).sentences
+
+
+def test_a_link_is_found_behind_a_redirector_with_an_id(acme, order):
+    text = f"https://mail.example/{'a' * 24}?u={quote(SITE + order_path(order), safe='')}"
+
+    assert found(text, acme) == found(order.id, acme)

@@ -9,11 +9,18 @@ from django.core import signing
 from django.utils.translation import gettext as _
 
 from orders.base.locales import active_formats, active_locale, use_locale
+from orders.base.typed_text import plain_digits
 from orders.buyers.consents import wording_of
-from orders.currencies import InvalidAmount, decimal_text, format_amount, get_currency, read_amount
+from orders.currencies import (
+    MAX_AMOUNT,
+    InvalidAmount,
+    decimal_text,
+    format_amount,
+    get_currency,
+    read_amount,
+)
 from orders.models import Connection, Merchant
 
-MAX_LIMIT = 10**12
 _NO_CENTS = re.compile(r"(?<=\d)[.,][-–—]{1,2}(?!\d)")  # as in "100,-"
 _ONE_SEPARATOR = re.compile(r"\D*[1-9]\d{0,2}([.,])\d{3}\D*")
 
@@ -30,7 +37,7 @@ def agreed_limit(amount: int, currency: str) -> str:
 
 def read_monthly_limit(text: str, currency: str) -> int:
     """Parse a typed limit into minor units. Raises `InvalidAmount` with a translated message."""
-    row, text = get_currency(currency), _NO_CENTS.sub("", text)
+    row, text = get_currency(currency), _NO_CENTS.sub("", plain_digits(text))
     example = limit_text(1234 * 10**row.exponent, currency)
     unreadable = InvalidAmount(
         _("Write the amount in %(currency)s in digits, such as %(example)s.")
@@ -72,7 +79,7 @@ def read_terms(connection: Connection, signed: str, typed: str, currency: str) -
             raise InvalidAmount(f"{advice} {error}") from error
         if limit < 1:
             raise InvalidAmount(_("The monthly limit is too low."))
-        if limit > MAX_LIMIT:
+        if limit > MAX_AMOUNT:
             raise InvalidAmount(_("The monthly limit is too high."))
         return limit, wording.replace("\0", agreed_limit(limit, currency))
 

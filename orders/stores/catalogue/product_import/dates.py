@@ -8,6 +8,8 @@ from contextlib import suppress
 from datetime import date, datetime, time, timedelta, tzinfo
 from functools import cache, lru_cache
 
+from orders.base.typed_text import plain_digits
+
 MAX_LENGTH = 60
 ORDERS = {"dmy": "Day first", "mdy": "Month first", "ymd": "Year first"}
 LANGUAGES = (
@@ -82,7 +84,7 @@ def sale_time_text(moment: datetime, *, is_end: bool) -> str:
 @lru_cache(maxsize=2000)
 def _parse(text: str) -> tuple[dict[str, date], time | None, bool]:
     """Return the valid days by order, the time, and whether the order depends on a locale."""
-    text = " ".join(unicodedata.normalize("NFKC", text).lower().lstrip("'").split())
+    text = " ".join(unicodedata.normalize("NFKC", plain_digits(text)).lower().lstrip("'").split())
     if serial := _SERIAL.fullmatch(text):
         minutes = min(round(float(f"0.{serial['fraction'] or 0}") * 24 * 60), 24 * 60 - 1)
         days = {"ymd": _SERIAL_EPOCH + timedelta(days=int(serial["days"]))}
