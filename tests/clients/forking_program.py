@@ -83,7 +83,7 @@ def fork_before_the_first_call():
     given = shared if KIND == "instance" else partial(httpx.Client, transport=transport)
 
     def compare():
-        assert port(connect(http_client=given)) != parent
+        assert parent != port(connect(http_client=given)) == port(connect(http_client=given))
 
     in_child(compare)
     assert port(connect(http_client=given)) == parent

@@ -149,6 +149,8 @@ class TestTheSyncExample:
         self.sync(client)
 
         assert client.request("GET", "products/SPARE").unit_amount == 100
+        self.sync(client, products={"SPARE": {"regular_amount": 90}})
+        assert client.request("GET", "products/SPARE").unit_amount == 90
 
     def test_returns_to_an_earlier_price(self, acme):
         stock_shop(acme, ships=False)

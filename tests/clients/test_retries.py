@@ -141,7 +141,7 @@ def test_a_temporary_redirect_proves_nothing_unless_it_keeps_the_path(status, cl
     with pytest.raises(ConfigurationError):
         refund(redirecting("https://sarvex.invalid/api/merchants/m/orders/o1/refund"))
     with pytest.raises(OutcomeUnknownError, match=r"status\.example"):
-        refund(redirecting("https://status.example/"))
+        refund(redirecting("https://status.example/?from=/api/merchants/m/orders/o1/refund"))
     assert clock.now == 0
 
 

@@ -17,8 +17,8 @@ from sarvex_sdk.errors import ConfigurationError
 
 # By process, because a child inherits the locks that its parent's other threads hold.
 LOCKS: dict[int, RLock] = {}
-# The process whose connections a user's own client has. Several `SarvexClient`s can share it.
-OWNERS: WeakKeyDictionary[httpx.Client | httpx.AsyncClient, int] = WeakKeyDictionary()
+# The process whose connections a transport has. Several clients can share one.
+OWNERS: WeakKeyDictionary[object, int] = WeakKeyDictionary()
 FIRST_PID = os.getpid()
 
 
@@ -44,8 +44,8 @@ class Connections[C: (httpx.Client, httpx.AsyncClient)]:
                 # Each `asyncio.run` leaves a closed loop behind.
                 for key in [key for key in list(self.opened) if key[1] and key[1].is_closed()]:
                     del self.opened[key]
-                self.opened[pid, loop] = self.source()
-                _take_over(self.opened[pid, loop], pid)  # the function may reuse a transport
+                _take_over(client := self.source(), pid)  # the function may reuse a transport
+                self.opened[pid, loop] = client
             return self.opened[pid, loop]
 
     def release(self, loop: AbstractEventLoop | None = None) -> C | None:
@@ -55,8 +55,9 @@ class Connections[C: (httpx.Client, httpx.AsyncClient)]:
 
 def _take_over(client: httpx.Client | httpx.AsyncClient, pid: int) -> None:
     """Drop the connections that a user's client has inherited from another process."""
+    transport = client._transport  # noqa: SLF001 (httpx has no public name for it)
     # A blocking client that is first seen in a child may have connected in the parent.
-    if OWNERS.setdefault(client, FIRST_PID if isinstance(client, httpx.Client) else pid) == pid:
+    if OWNERS.setdefault(transport, FIRST_PID if isinstance(client, httpx.Client) else pid) == pid:
         return
     if isinstance(client, httpx.AsyncClient):  # closing would shut down the parent's sockets too
         raise ConfigurationError(
@@ -65,4 +66,4 @@ def _take_over(client: httpx.Client | httpx.AsyncClient, pid: int) -> None:
     # The copy empties the pools that it shares with `client`, which stays open. It closes only this
     # process's file descriptors, and sends nothing.
     copy(client).close()
-    OWNERS[client] = pid
+    OWNERS[transport] = pid

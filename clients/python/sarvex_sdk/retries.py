@@ -129,7 +129,9 @@ def _is_diverted(response: httpx.Response | httpx.RequestError, path: str) -> bo
     """Whether it redirects to another page, as a proxy may after Sarvex's response was lost."""
     if isinstance(response, httpx.RequestError) or response.status_code in (301, 308):
         return False
-    return response.is_redirect and path not in response.headers.get("Location", "")
+    return (
+        response.is_redirect and path not in response.headers.get("Location", "").partition("?")[0]
+    )
 
 
 def _require_reachable(response: httpx.Response | httpx.RequestError) -> None:
