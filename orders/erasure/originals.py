@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from typing import Any
 
 from django.db.models import Q
-from django.utils import timezone
 
 from orders.base.emails import is_same_email
 from orders.erasure.purchases import Purchases, locked, rewrite
@@ -74,8 +73,7 @@ def _order(order: Order, redactor: Redactor) -> dict[str, Any]:
     fields: dict[str, Any] = redactor.document(_fields(order, ORDER_FIELDS))
     if order.parcels:
         fields["parcels"] = [_without_link(dict(parcel), redactor) for parcel in order.parcels]
-    is_changed = any(value != getattr(order, name) for name, value in fields.items())
-    return fields | ({"updated_at": timezone.now()} if is_changed else {})
+    return fields
 
 
 def _correction(correction: ShippingCorrection, redactor: Redactor) -> dict[str, Any]:

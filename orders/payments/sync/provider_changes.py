@@ -138,8 +138,7 @@ def _apply(
         log.error("payment_mismatch", order=order.id, payment=payment.reference)
         return "the provider returned a different payment", []
     if payment.currency != order.currency:
-        _record_sync(order, payment, read_at=read_at)
-        write([order])
+        write([order, *_record_sync(order, payment, read_at=read_at, origin=origin)])
         return "the provider has it in another currency", []
     # A list that grows while it is read may show a reversal twice: it counts once.
     reversals = {
@@ -164,17 +163,20 @@ def _apply(
         for operation, reversal in matches
         if operation is not None and _contradicts(operation, reversal)
     ]
-    differed = order.capture_failed, bool(order.provider_differs)
-    _record_sync(order, payment, read_at=read_at)
-    if (order.capture_failed, bool(order.provider_differs)) != differed:
-        rows += events.order_updated(order, origin=origin)
+    rows += _record_sync(order, payment, read_at=read_at, origin=origin)
     write([order, *rows, *sync_merchant_order_hold(order.checkout, order)])
     return _summary(rows), contradicted
 
 
-def _record_sync(order: Order, payment: ProviderPayment, *, read_at: datetime) -> None:
+def _record_sync(
+    order: Order, payment: ProviderPayment, *, read_at: datetime, origin: Origin
+) -> Rows:
+    """Return an event if the order's shipping holds change."""
+    differed = order.capture_failed, bool(order.provider_differs)
     order.provider_seen_at = read_at
     order.provider_differs = discrepancy(order, payment, fetched_at=read_at)
+    is_same = (order.capture_failed, bool(order.provider_differs)) == differed
+    return [] if is_same else events.order_updated(order, origin=origin)
 
 
 def _apply_status(order: Order, payment: ProviderPayment, *, origin: Origin) -> Rows:

@@ -1,12 +1,15 @@
 """A merchant's own software keeps its stock, products and orders in step through the API."""
 
+from dataclasses import replace
 from datetime import timedelta
 from urllib.parse import quote
 
 import pytest
 from django.utils import timezone
 
+from orders.core.audit_entries import Origin
 from orders.models import Order, Product
+from orders.payments.sync import provider_changes
 from tests.orders.admin import test_wrong_verdicts as verdicts
 from tests.orders.api.rest.test_catalogue import send
 from tests.orders.erasure.scans import erase
@@ -147,12 +150,12 @@ class TestUpdatedOrders:
         return order["order_id"] in [each["order_id"] for each in page["data"]]
 
     @pytest.mark.slow
-    def test_include_an_erased_one(self, acme):
+    def test_omit_an_erased_one_because_its_time_dates_a_void(self, acme):
         order = acme.order(acme.bought(buyer={"email": "ada@example.com"}))
 
         erase(acme.id, "--order", order["order_id"], "--yes", "--force")
 
-        assert self.is_listed(acme, order)
+        assert not self.is_listed(acme, order)
 
     @pytest.mark.slow
     def test_include_one_that_differs_at_the_provider(self, acme, stripe):
@@ -165,6 +168,19 @@ class TestUpdatedOrders:
         order = acme.order(order_id)
 
         verdicts.anomaly_after_sync(acme, operation)
+
+        assert self.is_listed(acme, order)
+
+    @pytest.mark.slow
+    def test_include_one_that_the_provider_has_in_another_currency(self, acme):
+        order = acme.order(order_id := acme.bought())
+        row, now = Order.objects.get(id=order_id), timezone.now()
+        payment = provider_changes.read_payment(row.merchant, "stripe", row.payment_reference)
+        origin = Origin(actor="system:test", request_id="", traceparent="", now=now)
+
+        provider_changes._apply(
+            row.id, replace(payment, currency="eur"), read_at=now, origin=origin
+        )
 
         assert self.is_listed(acme, order)
 
