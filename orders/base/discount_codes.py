@@ -38,5 +38,6 @@ def store_spelling(code: str) -> str:
     Its code may be İNDİRİM or have Persian digits, so only full-width ASCII is converted.
     """
     plain, typed = plain_digits(code).strip(), without_marks(code)
-    is_ascii = plain.isascii() and plain == unicodedata.normalize("NFKC", typed.strip(_JOINERS))
+    visible = unicodedata.normalize("NFKC", "".join(filter(plain_digits, code))).strip()
+    is_ascii = plain.isascii() and plain == visible
     return plain if is_ascii else unicodedata.normalize("NFC", typed)

@@ -136,6 +136,7 @@ class EntryForm(EditActionForm):
     def body(self) -> dict[str, Any]:
         entry = self.action.entry
         values = {name: str(value) for name, value in super().body().items()}
+        values.pop("shown", None)  # a second click finds another stored sale
         return values | {"entry": str(entry.pk) if entry else ""}
 
     def raw_input(self) -> dict[str, Any]:

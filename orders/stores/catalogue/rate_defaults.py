@@ -28,10 +28,11 @@ def rate_defaults(merchant: Merchant, country: str) -> dict[str, bool]:
 def own_country(merchant: Merchant) -> str:
     """Return the country that the shop's VAT number, address or time zone suggests, or ""."""
     vat = re.match("([A-Z]{2})[0-9A-Z]{0,2}[0-9]{7}", merchant.tax_number.replace(" ", ""))
+    prefix = vat and country_code(vat[1])
     last = re.split("[,\n]", merchant.seller_address.strip())[-1].strip()
     is_state = len(last) < 4 or state_code("US", last)  # TO is also Turin, and Georgia a state
     suggested = (
-        vat and country_code(vat[1]),
+        prefix if prefix in europe.COUNTRIES else None,  # not the label in "VAT 123456789"
         None if is_state else country_code(last),
         get_global("zone_territories").get(merchant.time_zone),
     )

@@ -128,6 +128,15 @@ def test_a_price_is_shown_again_if_the_sale_has_changed(acme, manager, edit):
     assert manager.send(path, form_of(page)).redirect_chain
 
 
+def test_a_double_click_saves_a_price_after_a_sale_has_expired(acme, manager):
+    products = Product.objects.filter(id=add_product(acme).id)
+    products.update(sale_amount=900, sale_ends_at=timezone.now())
+    path = f"{BASE}/products/{products.get().id}"
+    form = form_of(manager.see(path)) | {"unit_amount": "16"}
+
+    assert [manager.send(path, form).status_code for _ in range(2)] == [200, 200]
+
+
 def test_countries_are_shown_again_if_they_have_changed(acme, manager):
     options = ShippingOption.objects.filter(merchant=acme.id)
     option = options.create(merchant_id=acme.id, name="Post", amount=5, countries=["DE", "RU"])

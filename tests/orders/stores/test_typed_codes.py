@@ -170,3 +170,7 @@ def test_an_emoji_matches_without_its_variation_selector(mugs):
     add(mugs, "discount-codes", code="LOVE\u2764\ufe0f", amount_off=500)
 
     assert discount(mugs, "love\u2764") == 500
+
+
+def test_a_store_gets_an_ascii_code_without_joiners():
+    assert store_spelling("SAVE\u200c10\ufe0f") == "SAVE10"

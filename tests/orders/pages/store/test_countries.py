@@ -63,6 +63,7 @@ def test_the_api_and_feeds_take_names_too(acme):
         ({"seller_address": "Weg 1\n53111 Bonn", "time_zone": "Europe/Berlin"}, "DE"),
         ({"tax_number": "HRB 12345", "time_zone": "Europe/Berlin"}, "DE"),
         ({"seller_address": "Via Roma 1\n10121 Torino, TO", "time_zone": "Europe/Rome"}, "IT"),
+        ({"tax_number": "NIP 1234567890", "time_zone": "Europe/Warsaw"}, "PL"),
         ({"time_zone": "Asia/Kolkata"}, "IN"),
         ({}, "FR"),
     ],
