@@ -11,11 +11,12 @@ from orders.stores.catalogue.imported_values import UNKNOWN, comparable, differi
 from orders.stores.catalogue.product_import.changes import compared
 from orders.stores.catalogue.product_import.questions import Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
+from orders.stores.catalogue.product_import.unlisted import number_in
 from orders.stores.catalogue.sales import SALE_FIELDS, has_sale, prices_of
 
 PRICES = ("unit_amount", *SALE_FIELDS)
 # Fields that are kept or replaced together.
-RELATED = dict.fromkeys(PRICES, PRICES) | {"stock": ("stock", "awaits_count")}
+RELATED = dict.fromkeys(PRICES, PRICES) | {"stock": ("stock", "awaits_count", "test_sold")}
 QUESTIONS = {
     "changed_stock": (
         "Sales or edits have changed these products' stock since their last import.",
@@ -37,6 +38,10 @@ QUESTIONS = {
         "These products were deleted here.",
         {"keep": "Leave them deleted", "file": "Create them again, with the file's stock"},
     ),
+    "takeover": (
+        "These products were deactivated here, and would get another SKU's stock and values.",
+        {"file": "Activate them, and lose their own stock and edits"},
+    ),
     "split": (
         "The file replaces these products with variants, which would not get their sales or edits.",
         {"file": "Replace them, with the file's stock and values"},
@@ -50,21 +55,36 @@ def with_related(names: Iterable[str]) -> set[str]:
     return {related for name in names for related in RELATED.get(name, (name,))}
 
 
+def _is_new(name: str, values: Values, stored: Values) -> bool:
+    """Whether the file's value differs from the last import's, or surely puts no item back."""
+    if (imported := stored["imported_values"][name]) != UNKNOWN or name != "stock":
+        return bool(comparable(values[name]) != imported)
+    return None not in (values[name], stored[name]) and values[name] < stored[name]
+
+
 class ChangedHere:
     def __init__(
         self, merchant: Merchant, questions: Questions, notes: RowNotes, now: datetime
     ) -> None:
         self._merchant, self._questions, self._notes, self._now = merchant, questions, notes, now
-        self._deleted = set(merchant.deleted_products.values_list("sku", flat=True))
+        self._deleted = {
+            number_in(sku) or sku for sku in merchant.deleted_products.values_list("sku", flat=True)
+        }
 
     def stays_deleted(self, sku: str) -> bool:
         """Whether to leave out the row of a product that is not stored."""
-        return sku in self._deleted and self._answer("deleted", sku) != "file"
+        is_deleted = bool(self._deleted) and (number_in(sku) or sku) in self._deleted
+        return is_deleted and self._answer("deleted", sku) != "file"
 
     def confirm_split(self, stored: Values) -> None:
         """Stop the import unless the merchant agrees: no share of the changes would be right."""
         if stored.get("is_active") and differing(stored, stored["imported_values"]):
             self._answer("split", stored["sku"], default="")
+
+    def confirm_takeover(self, stored: Values) -> None:
+        """Ask before a product replaces another, unless it was an import that withdrew it."""
+        if "is_active" in differing(stored, stored["imported_values"]):
+            self._answer("takeover", stored["sku"], default="")
 
     def keep(self, number: int, values: Values, stored: Values) -> set[str]:
         """Put the kept values in a row's `values`, and return their names."""
@@ -75,10 +95,7 @@ class ChangedHere:
         conflicts = (name for name in sorted(changed) if values[name] != stored[name])
         for group in dict.fromkeys(RELATED.get(name, (name,)) for name in conflicts):
             names = [name for name in group if values.get(name, stored[name]) != stored[name]]
-            is_new = any(
-                name not in changed or imported[name] not in (comparable(values[name]), UNKNOWN)
-                for name in names
-            )
+            is_new = any(name not in changed or _is_new(name, values, stored) for name in names)
             answer = self._ask(names, values, stored)
             if not (answer == "file" or (answer == "new" and is_new)):
                 kept.update(group)

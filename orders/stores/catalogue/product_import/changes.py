@@ -47,7 +47,7 @@ def describe(write: dict[str, Any], merchant: Merchant) -> Change | None:
         values = [
             "{} {} → {}".format(*compared(name, before[name], value, merchant))
             for name, value in write.items()
-            if name in before
+            if name in before and name != "test_sold"
         ]
     name = (before or write).get("name", "")
     return Change(sku=write["sku"], name=name, is_new=not before, values=values) if values else None

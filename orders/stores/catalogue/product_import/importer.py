@@ -45,7 +45,6 @@ DEFAULTS = {
 
 _BUSY = (QueryCanceled, LockNotAvailable, DeadlockDetected)
 _COLUMNS = [f'"{name}"' for name in PRODUCT_FIELDS]
-_OWN = ('"sku"', '"test_sold"')
 # One JSON parameter: building the same statement with `bulk_create` takes longer than running it.
 _INSERT = f"""
     INSERT INTO orders_product (merchant_id, {", ".join(_COLUMNS)})
@@ -55,9 +54,7 @@ _INSERT = f"""
 """  # noqa: S608 (the names are constants)
 _CREATE = f"{_INSERT} DO NOTHING RETURNING sku"
 _REPLACE = f"""{_INSERT} DO UPDATE SET
-    {", ".join(f"{column} = excluded.{column}" for column in _COLUMNS if column not in _OWN)},
-    test_sold = CASE excluded.stock WHEN orders_product.stock
-        THEN orders_product.test_sold ELSE 0 END
+    {", ".join(f"{column} = excluded.{column}" for column in _COLUMNS if column != '"sku"')}
     RETURNING sku
 """
 

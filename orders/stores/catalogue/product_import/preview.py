@@ -187,6 +187,8 @@ class _Comparison:
     ) -> dict[str, Any]:
         """`own` is the stored product, and `before` that or the one that the row replaces."""
         file, questions = self._file, self._questions
+        if own and before is not own:
+            self._changed_here.confirm_takeover(own)
         kept_tags = _kept_tags(file, before)
         given = values.keys() - kept_tags.keys()
         self._sales.complete(number, values, before)
@@ -202,8 +204,8 @@ class _Comparison:
         kept = self._changed_here.keep(number, values, before)
         if kept & {"unit_amount", "is_active"}:  # a kept value must not make the product free
             decide_zero_price(values, before, questions)
-        if values.get("stock") != before.get("stock"):
-            values.pop("test_sold", None)
+        if before and values.get("stock", before["stock"]) != before["stock"]:
+            values["test_sold"] = 0
         # A stored product that takes over from another starts afresh.
         forgotten = values.keys() & own.get("imported_values", ()) if before is not own else ()
         imported = {name: comparable(values[name]) for name in forgotten}
@@ -287,7 +289,7 @@ def _change(
 ) -> dict[str, Any]:
     """Count a stored product, and return its write. That is empty if nothing differs."""
     write = {name: value for name, value in values.items() if value != stored[name]}
-    if names := write.keys() - {"imported_values", "test_sold"}:
+    if names := write.keys() - {"imported_values"}:
         report.changed += 1
         names = with_related([*names, *relies_on, "name"])
     else:

@@ -78,7 +78,9 @@ class _Unlisted:
             ((stored_key(each), sku) for sku, each in products.items() if each["is_active"]),
             ((rows[sku][1].get("shop_variant", ""), sku) for sku in skus),
         )
-        changed = {old: sku for old, sku in pairs.items() if (_number(old) or old) != _number(sku)}
+        changed = {
+            old: sku for old, sku in pairs.items() if (number_in(old) or old) != number_in(sku)
+        }
         self._rewritten = {old: sku for old, sku in pairs.items() if old not in changed}
         subject = "Variants on sale that have another SKU in the file"
         default = "withdraw" if "sku" in self._file.labels else "merge"
@@ -88,8 +90,8 @@ class _Unlisted:
     def ask_about_other_skus(self, new: set[str]) -> None:
         rows, products = self._file.rows, self._products
         by_number = _pairs(
-            ((_number(sku), sku) for sku in products if sku not in self._rewritten),
-            ((_number(sku), sku) for sku in new),
+            ((number_in(sku), sku) for sku in products if sku not in self._rewritten),
+            ((number_in(sku), sku) for sku in new),
         )
         rewritten = {
             old: sku
@@ -200,7 +202,7 @@ def _has_moved(product: Values, row: Values) -> bool:
     return bool(is_same and product.get("shop_sku") and row.get("is_active", True))
 
 
-def _number(sku: str) -> str:
+def number_in(sku: str) -> str:
     """Return the number that a spreadsheet reads in a SKU, or ""."""
     match = _NUMBER.fullmatch(sku)
     return f"{int(match[1])}.{(match[2] or '').rstrip('0')}" if match else ""

@@ -200,6 +200,20 @@ class TestOtherChanges:
             imported(FILE.replace("10,20", f"10,{count}"), "--answer=changed_stock=new")
             assert values(merchant, "stock") == (stock,)
 
+    def test_an_upgraded_stock_follows_a_lower_count_at_once(self, acme, merchant, imported):
+        sell(acme, MUG=5)
+        record_imports(merchant)
+
+        imported(FILE.replace("10,20", "10,0"), "--answer=changed_stock=new")
+
+        assert values(merchant, "stock") == (0,)
+
+    def test_a_deleted_product_is_known_without_its_zeros(self, merchant, imported):
+        imported("sku,name,price\n00417,Jug,5\n")
+        delete_entry(merchant.products.get(sku="00417"), **AUDIT_ARGS)
+
+        assert "0 new" in imported("sku,name,price\n417,Jug,5\n")
+
     def test_a_stock_that_was_made_unlimited_needs_no_count(self, merchant, run):  # noqa: F811
         file = self.SHOPIFY.format("MUG", 10, "active", "")
         run(file)
@@ -214,10 +228,22 @@ class TestOtherChanges:
         run(self.SHOPIFY.format("MUG", 10, "active", 20))
         sell(acme, MUG=5)
 
-        for sku, status in (("CUP", "active"), ("MUG", "active"), ("MUG", "draft")):
-            run(self.SHOPIFY.format(sku, 10, status, 20))
-            assert values(merchant, "stock", "test_sold", sku=sku) == (15, 5)
+        run(self.SHOPIFY.format("CUP", 10, "active", 20))
+        sell(acme, CUP=3)
+
+        for status in ("active", "draft"):
+            run(self.SHOPIFY.format("MUG", 10, status, 20))
+            assert values(merchant, "stock", "test_sold") == (12, 8)
         assert values(merchant, "is_active") == (False,)
+
+    def test_a_sku_that_was_deactivated_takes_over_only_on_request(self, merchant, run):  # noqa: F811
+        for sku in ("CUP", "MUG"):
+            run(file := self.SHOPIFY.format(sku, 10, "active", 20))
+        edit(merchant, stock_change=-5, is_active=False)
+        edit(merchant, sku="CUP", is_active=True)
+
+        with pytest.raises(CommandError, match="add --answer for takeover"):
+            run(file)
 
     def test_a_variation_that_has_sold_is_split_only_on_request(self, merchant, run):  # noqa: F811
         file = (
