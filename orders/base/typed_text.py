@@ -30,5 +30,6 @@ def plain_contact(fields: Mapping[str, Any]) -> dict[str, Any]:
 def _plain(char: str) -> str:
     category = unicodedata.category(char)
     if category == "Zs" or unicodedata.east_asian_width(char) == "F":
-        return unicodedata.normalize("NFKC", char)
+        narrow = unicodedata.normalize("NFKC", char)
+        return narrow if len(narrow) == 1 else char  # lengths have been checked by now
     return "" if category == "Cf" or char in _INVISIBLE else str(unicodedata.decimal(char, char))

@@ -286,3 +286,9 @@ def test_products_are_found_by_numbers_in_any_script(acme):
     for query, sku in (("zinc 25 mg", "4711"), ("4711", "4711"), ("charger 20", "C")):
         page = acme.get(f"{{m}}/products?q={quote(in_script(query))}").json()
         assert ([each["sku"] for each in page["data"]], page["near"]) == ([sku], False)
+
+
+def test_a_number_never_grows_past_the_length_that_was_checked(acme):
+    parcel = {"tracking_number": "\N{FULLWIDTH MACRON}" * 200}
+
+    assert acme.order_action(acme.bought(), "ship", parcel).status == 200

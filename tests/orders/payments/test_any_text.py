@@ -13,6 +13,7 @@ import pytest
 from django.db import connection
 
 from orders import search_words
+from orders.base.typed_text import plain_contact
 from orders.handlers.stripe import StripeHandler
 from orders.models import CheckoutSession, Order
 from orders.payments import look_up
@@ -42,6 +43,11 @@ def any_fields(rng, **max_lengths):
     return {name: any_text(rng, length) for name, length in max_lengths.items()}
 
 
+def as_stored(contact):
+    """A phone number or postal code of invisible characters counts as absent."""
+    return {name: text for name, text in plain_contact(contact).items() if text}
+
+
 class TestUnicode:
     def test_a_lone_accent_in_the_buyers_name_gets_an_order(self, acme):
         response = acme.complete(acme.checkout(), new_key(), buyer={"name": "Zoe¨ Martin"})
@@ -67,7 +73,8 @@ class TestUnicode:
             "shipping_address": {**address, "country": "FR"},
             "metadata": any_fields(rng, **{"merchant_order_id": 500, any_text(rng, 40): 500}),
         }
-        checkout = acme.checkout(**basket, buyer=any_fields(rng, name=200, phone=40))
+        first_buyer = any_fields(rng, name=200, phone=40)
+        checkout = acme.checkout(**basket, buyer=first_buyer)
         domain = rng.choice(["münchen.de", "例え.jp", "example.com"])
         buyer = {**any_fields(rng, name=200, phone=40), "email": f"o'neil@{domain}"}
         key = "".join(chr(rng.randrange(0x23, 0x7F)) for _ in range(rng.choice([1, 20, 255])))
@@ -83,7 +90,11 @@ class TestUnicode:
         assert response.status == 200
         order = response.json()
         order["line_items"] = [{name: item[name] for name in TEE} for item in order["line_items"]]
-        assert {name: order[name] for name in (*basket, "buyer")} == {**basket, "buyer": buyer}
+        expected = basket | {
+            "shipping_address": as_stored(basket["shipping_address"]),
+            "buyer": as_stored(first_buyer) | as_stored(buyer),
+        }
+        assert {name: order[name] for name in expected} == expected
         assert stripe.summary(acme.account).charges == 1
         parcel = any_fields(rng, carrier=100, tracking_number=200)
         assert acme.order_action(order["order_id"], "ship", parcel).status == 200
