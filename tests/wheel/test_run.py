@@ -47,7 +47,9 @@ class TestSarvexRun:
             stack.lines.index(stack.await_line(part)) for part in ("replays", "Try first")
         )
 
-        assert last - first < 24, stack.printed
+        # A busy machine also reports its progress.
+        shown = [line for line in stack.lines[first:last] if not line.startswith("sarvex:   still")]
+        assert len(shown) < 24, stack.printed
         assert max(map(len, stack.lines[first : last + 1])) <= 100, stack.printed
 
     def test_keeps_its_data_in_the_current_folder(self, stack, installations):
