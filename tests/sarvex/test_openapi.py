@@ -198,7 +198,7 @@ class TestTheDocument:
         fields = {"decline_code", "order_id", "next_cursor", "unit_amount", "amount_refundable"}
         fields |= {"waiting_for", "next_action", "google_pay", "apple_pay", "line_items"}
         fields |= {"approval_url", "buyer_url", "onboarding_url", "beneficiary_id", "max_per_day"}
-        fields |= {"amount_total", "quantity_returned"}
+        fields |= {"amount_total", "quantity_returned", "updated_after", "updated_at"}
         fields |= {"repeat_of", "deduct_unassigned", *Code, *ConfirmationIntent.Action.values}
 
         assert codes - set(ERROR_TYPES) - fields == set()

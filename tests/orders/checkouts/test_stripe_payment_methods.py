@@ -128,9 +128,9 @@ def test_a_thin_event_asks_for_snapshot_events(acme):
     assert "snapshot events" in problem(acme.post_event(event), "invalid_request")["detail"]
 
 
-@pytest.mark.parametrize(("currency", "digits"), [("idr", 12), ("cop", 10), ("inr", 9), ("eur", 8)])
-def test_each_currency_has_its_maximum(acme, currency, digits):
-    maximum = 10**digits - 1
+@pytest.mark.parametrize("currency", ["idr", "cop", "inr", "eur"])
+def test_a_card_pays_twelve_digits_in_each_currency(acme, currency):
+    maximum = 10**12 - 1
     basket = {"currency": currency, "line_items": [{"quantity": 1, "unit_amount": maximum}]}
 
     order = acme.bought(**basket, shipping_amount=0)

@@ -52,11 +52,11 @@ def test_invalid_parameter_creates_nothing(stripe_account, changes, param):
     assert stripe_account.event_types() == []
 
 
-@pytest.mark.parametrize(("currency", "digits"), [("usd", 8), ("inr", 9), ("cop", 10), ("idr", 12)])
-def test_maximum_depends_on_the_currency(stripe_account, currency, digits):
-    assert stripe_account.pay(currency=currency, amount=10**digits - 1).status == "succeeded"
+@pytest.mark.parametrize("currency", ["usd", "inr", "cop", "idr"])
+def test_a_cards_maximum_is_twelve_digits(stripe_account, currency):
+    assert stripe_account.pay(currency=currency, amount=10**12 - 1).status == "succeeded"
     assert (
-        error_of(400, stripe_account.pay, currency=currency, amount=10**digits)["code"]
+        error_of(400, stripe_account.pay, currency=currency, amount=10**12)["code"]
         == "amount_too_large"
     )
 

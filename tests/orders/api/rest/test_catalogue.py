@@ -128,7 +128,7 @@ class TestWrites:
             ("products", "sku", "MUG"),
             ("products", "unit_amount", "15.00"),
             ("products", "name", None),
-            ("shipping-options", "countries", ["UK"]),
+            ("shipping-options", "countries", ["Europa"]),
             ("tax-rates", "percentage", 8.875),
             ("tax-rates", "percentage", "8,875"),
             ("discount-codes", "percent_off", None),
