@@ -21,3 +21,8 @@ def comparable(value: Any) -> Any:
 def differing(product: Mapping[str, Any], earlier: Mapping[str, Any]) -> set[str]:
     """Return the fields whose `earlier`, comparable value the product no longer has."""
     return {name for name, value in earlier.items() if comparable(product[name]) != value}
+
+
+def changed_since_import(product: Mapping[str, Any]) -> set[str]:
+    """Return the fields that have changed here. `product` is empty if it is not stored."""
+    return differing(product, product.get("imported_values", {}))

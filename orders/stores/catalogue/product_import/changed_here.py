@@ -7,7 +7,12 @@ from datetime import datetime
 from typing import Any
 
 from orders.models import Merchant
-from orders.stores.catalogue.imported_values import UNKNOWN, comparable, differing
+from orders.stores.catalogue.imported_values import (
+    UNKNOWN,
+    changed_since_import,
+    comparable,
+    differing,
+)
 from orders.stores.catalogue.product_import.changes import compared
 from orders.stores.catalogue.product_import.questions import Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
@@ -78,18 +83,18 @@ class ChangedHere:
 
     def confirm_split(self, stored: Values) -> None:
         """Stop the import unless the merchant agrees: no share of the changes would be right."""
-        if stored.get("is_active") and differing(stored, stored["imported_values"]):
+        if stored.get("is_active") and changed_since_import(stored):
             self._answer("split", stored["sku"], default="")
 
     def confirm_takeover(self, stored: Values) -> None:
         """Ask before a product replaces another, unless it was an import that withdrew it."""
-        if "is_active" in differing(stored, stored["imported_values"]):
+        if "is_active" in changed_since_import(stored):
             self._answer("takeover", stored["sku"], default="")
 
     def keep(self, number: int, values: Values, stored: Values) -> set[str]:
         """Put the kept values in a row's `values`, and return their names."""
-        imported, kept = stored.get("imported_values", {}), set[str]()
-        changed = differing(stored, imported) & values.keys()
+        kept: set[str] = set()
+        changed = changed_since_import(stored) & values.keys()
         if self._is_sale_obsolete(values, stored, changed):
             changed -= {*SALE_FIELDS}
         conflicts = (name for name in sorted(changed) if values[name] != stored[name])
@@ -99,7 +104,7 @@ class ChangedHere:
             answer = self._ask(names, values, stored)
             if not (answer == "file" or (answer == "new" and is_new)):
                 kept.update(group)
-        if "stock" in kept and imported["stock"] == UNKNOWN:
+        if "stock" in kept and (imported := stored["imported_values"])["stock"] == UNKNOWN:
             # The next file can then be compared with this one.
             values["imported_values"] = imported | {"stock": values["stock"]}
         if kept:

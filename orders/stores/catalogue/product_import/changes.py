@@ -18,10 +18,10 @@ from orders.stores.catalogue.stock_changes import stock_text
 
 MAX_LENGTH, CONTEXT = 120, 20  # of a value, and of its text before a difference
 _COLUMNS = {name: column for column, name in FIELDS.items()}
-# The fields that are shown for a new product, unless they have this value.
+# The fields that are shown for a new product, unless they have this value. Its stock always is.
 _USUAL = {
-    **dict.fromkeys(("unit_amount", *SALE_FIELDS)),
-    **dict.fromkeys(("stock", "is_active", "requires_shipping", "taxable"), True),
+    **dict.fromkeys(("unit_amount", *SALE_FIELDS, "stock")),
+    **dict.fromkeys(("is_active", "requires_shipping", "taxable"), True),
     "tax_class": "",
 }
 
@@ -37,7 +37,7 @@ class Change:
 def describe(write: dict[str, Any], merchant: Merchant) -> Change | None:
     """Return the effect of one of `ImportReport.writes`, unless it changes nothing to be seen."""
     if (before := write["before"]) is None:
-        shown = _USUAL | {"stock": None} | write
+        shown = _USUAL | write
         values = [
             f"{_COLUMNS.get(name, name)} {_text(name, shown[name], merchant)}"
             for name, usual in _USUAL.items()

@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from orders.models import Product
-from orders.stores.catalogue.imported_values import differing
+from orders.stores.catalogue.imported_values import changed_since_import
 from orders.stores.catalogue.price_changes import NO_SALE, new_price
 from orders.stores.catalogue.product_import.changed_here import PRICES
 from orders.stores.catalogue.product_import.product_file import ProductFile
@@ -46,7 +46,7 @@ class ImportedSales:
             return
         self._localise(values, stored)
         # If the prices were edited here, `ChangedHere` decides what becomes of them, and says so.
-        edited = differing(stored, stored.get("imported_values", {}))
+        edited = changed_since_import(stored)
         self._notes = RowNotes() if edited.intersection(PRICES) else self._shown_notes
         before = prices_of(stored)
         if "sale_amount" in values:

@@ -10,7 +10,6 @@ from typing import Any
 
 import orjson
 from django.db import OperationalError, connection, transaction
-from django.db.models import QuerySet
 from psycopg.errors import DeadlockDetected, LockNotAvailable, QueryCanceled
 
 from audit.record import record
@@ -24,6 +23,7 @@ from orders.stores.catalogue.product_import.preview import (
     BATCH_SIZE,
     PRODUCT_FIELDS,
     ImportReport,
+    by_sku,
     preview_import,
     products_with,
 )
@@ -177,7 +177,7 @@ def outdated_notes(product_import: ProductImport) -> list[str]:
 def outdated_skus(product_import: ProductImport) -> Iterator[str]:
     """Yield the products that have changed since the preview. It needs the import locked."""
     for batch in batched(stored_writes(product_import), BATCH_SIZE, strict=False):
-        stored = _by_sku(products_with(product_import.merchant_id, [each["sku"] for each in batch]))
+        stored = by_sku(products_with(product_import.merchant_id, [each["sku"] for each in batch]))
         yield from (write["sku"] for write in batch if _outdated(write, stored.get(write["sku"])))
 
 
@@ -245,7 +245,7 @@ def _apply_batch(
     """
     merchant_id = product_import.merchant_id
     products = products_with(merchant_id, [write["sku"] for write in batch])
-    stored = _by_sku(products.select_for_update(no_key=True).order_by("sku"))
+    stored = by_sku(products.select_for_update(no_key=True).order_by("sku"))
     outdated = {write["sku"]: _outdated(write, stored.get(write["sku"])) for write in batch}
     merged = [
         _merged(write, stored[sku], outdated[sku])
@@ -273,10 +273,6 @@ def _apply_batch(
     )
     written = created | updated  # another request may have just created a product
     return [sku for sku, names in outdated.items() if names or sku not in written]
-
-
-def _by_sku(products: QuerySet[Product]) -> dict[str, Any]:
-    return {row["sku"]: row for row in products.values(*PRODUCT_FIELDS)}
 
 
 def _outdated(write: dict[str, Any], stored: dict[str, Any] | None) -> set[str]:

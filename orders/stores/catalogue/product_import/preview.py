@@ -163,8 +163,7 @@ class _Comparison:
         for start in range(0, len(skus), BATCH_SIZE):
             batch = skus[start : start + BATCH_SIZE]
             predecessors = [file.predecessors[sku] for sku in batch if sku in file.predecessors]
-            rows = products_with(self._merchant.id, sorted(batch + predecessors))
-            stored: dict[str, Any] = {row["sku"]: row for row in rows.values(*PRODUCT_FIELDS)}
+            stored = by_sku(products_with(self._merchant.id, sorted(batch + predecessors)))
             for sku in batch:
                 own, before = stored.get(sku, {}), stored.get(file.predecessors.get(sku, sku), {})
                 if sku in split:
@@ -264,6 +263,10 @@ def products_with(merchant_id: str, skus: list[str]) -> QuerySet[Product]:
     # One parameter: Django takes longer to build `sku__in` than PostgreSQL to run it.
     listed = RawSQL("sku = ANY(%s)", [skus], output_field=BooleanField())
     return products.filter(listed)
+
+
+def by_sku(products: QuerySet[Product]) -> dict[str, Any]:
+    return {row["sku"]: row for row in products.values(*PRODUCT_FIELDS)}
 
 
 def _deactivate(
