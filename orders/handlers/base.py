@@ -149,7 +149,7 @@ class ChargeRequest:
     capture: bool
     metadata: dict[str, str]  # identifies the charge in the provider's lists
     begin_within: timedelta  # do not start sending later than this
-    method: str = "card"  # one of `PAYMENT_METHODS`
+    method: str = "card"  # one of `PAYMENT_METHODS`, or the type that `check_token` returned
     customer: str = ""  # the provider's customer, bound to the checkout by the merchant
     return_url: str = ""  # allows a hand-off: where the provider sends the buyer afterwards
     description: str = ""
@@ -237,6 +237,7 @@ class ProviderPayment(Storable):
     has_expired: bool = False  # of a voided payment: the provider says the authorisation expired
     # What the provider calls a refund but `reversals` omits, such as a chargeback's debit.
     omitted_refunds: tuple[str, ...] = ()
+    payment_method: dict[str, Any] = field(default_factory=dict)  # as in `Outcome`
 
     def is_made_for(self, merchant_id: str) -> bool:
         """Whether Sarvex created it for this merchant. Merchants can share a provider account."""

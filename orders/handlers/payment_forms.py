@@ -119,8 +119,11 @@ class PaymentForm(ABC):
     offers_tap: bool = True
 
     @abstractmethod
-    def check_token(self, token: str, visit: Visit) -> None:
-        """Raise `TokenRejected` for a saved, delegated or older token. It must move no money."""
+    def check_token(self, token: str, visit: Visit) -> str | None:
+        """Raise `TokenRejected` for a saved, delegated or older token. It must move no money.
+
+        For a bank payment, return its type, which becomes the charge's `method`.
+        """
 
     def saved_fields(self, visit: Visit) -> CardFields | None:
         """Return a module to run before the buyer pays with a saved method, if one is needed."""
@@ -137,6 +140,10 @@ class CardForm(PaymentForm):
     @abstractmethod
     def fields(self, visit: Visit) -> CardFields:
         """Return the scripts and settings for one page view."""
+
+    def bank_methods(self, visit: Visit) -> list[str]:
+        """Return the types of the bank payments that the fields offer too, such as `ideal`."""
+        return []
 
 
 class RedirectForm(PaymentForm):

@@ -15,6 +15,7 @@ from django_fsm import FSMField, transition
 
 from idempotency.models import IdempotencyRecord
 from idempotency.quick_init import QuickInit, QuickTransitions
+from orders.base.bank_methods import BANK_METHODS, BankMethod
 from orders.models.buyers import PayingAccount, RequestedBuyerEmail
 from orders.models.cards import Card
 from orders.models.checkouts import CheckoutSession
@@ -510,6 +511,11 @@ class Operation(QuickTransitions, QuickInit):
     def is_budget_purchase(self) -> bool:
         """Whether an assistant charges the saved method in the buyer's absence."""
         return self.uses_saved_method and "browser" not in self.handler_request
+
+    @property
+    def bank_method(self) -> BankMethod | None:
+        """The method of a charge that is a bank payment."""
+        return BANK_METHODS.get(self.payment_method.get("type"))
 
     @property
     def hand_off_url(self) -> str:

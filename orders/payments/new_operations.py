@@ -7,6 +7,7 @@ from datetime import datetime
 
 from audit.record import new_mutation_id
 from idempotency.rows import Rows
+from orders.base.bank_methods import BANK_METHODS
 from orders.core import audit_entries, events
 from orders.core.order_serials import serial_on_write
 from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode, require_offered_provider
@@ -99,6 +100,8 @@ def _build_operation(
     setattr(operation, operation.subject_field, subject)
     if plan.type == Operation.Type.CHARGE:
         operation.planned_serial = serial_on_write(merchant.id)
+    if (method := plan.handler_request.get("method")) in BANK_METHODS:
+        operation.payment_method = {"type": method}  # the provider reports it only at the end
     if plan.checkout and handler.capabilities.exclusive_tokens:
         operation.token_digest = exclusive_tokens.digest(plan)
     if earlier is not None:

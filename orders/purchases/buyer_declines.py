@@ -1,7 +1,7 @@
 """Tell a buyer, in the active language, why a charge failed.
 
 A stored error message is in English and may address the agent, so only its code is used. No
-sentence says whether money was taken: the caller knows that.
+reason says whether money was taken: the caller knows that.
 """
 
 from __future__ import annotations
@@ -14,8 +14,10 @@ from orders.base.decline_codes import (
     CONFIDENTIAL_CODES,
     GENERIC_CODE,
 )
+from orders.core.purchase_status.labels import NO_MONEY_TAKEN
 from orders.handlers import base
 from orders.models import Operation
+from orders.payments.outcomes import hand_offs
 
 # Failures that are not declines by a bank.
 _CODES_BY_REASON = CODES_BY_BUYER_MESSAGE | {
@@ -52,6 +54,17 @@ _CODES_BY_REASON = CODES_BY_BUYER_MESSAGE | {
     gettext_noop("The payment did not reach the payment provider."): (base.Result.NOT_SENT.value,),
 }
 REASONS = {code: reason for reason, codes in _CODES_BY_REASON.items() for code in codes}
+NOT_COMPLETED = gettext_noop("Your %(method)s payment was not completed.")
+_NEW_CODE = gettext_noop("Your %(method)s code is wrong or has expired. Enter a new one.")
+# For a bank payment, in place of the sentences about cards.
+BANK_REASONS = {
+    hand_offs.CANCELED: gettext_noop("Your %(method)s payment was cancelled."),
+    "code_invalid": _NEW_CODE,
+    "code_expired": _NEW_CODE,
+    "insufficient_funds": gettext_noop("Your account has insufficient funds."),
+}
+# Sarvex or the merchant cancelled the payment before the bank had answered.
+UNFINISHED = (hand_offs.CANCELED, hand_offs.EXPIRED, hand_offs.MANDATE_STOPPED, "payment_canceled")
 NO_TAP = gettext_noop("One-tap approval is unavailable, so enter your payment details instead.")
 
 
@@ -64,7 +77,8 @@ def decline_text(code: str, *, is_card: bool = True) -> str:
 
 def failure_text(charge: Operation) -> str:
     """Return the buyer's version of `public_error`."""
-    is_card = charge.handler != "paypal"  # which may pay from a balance or a bank account
+    bank = charge.bank_method
+    is_card = charge.handler != "paypal" and not bank  # PayPal may pay from a balance
     if charge.decline_code in CONFIDENTIAL_CODES:
         return decline_text(GENERIC_CODE, is_card=is_card)
     if charge.error_code == base.SETTLED_MANUALLY and charge.may_complete_late:
@@ -75,6 +89,15 @@ def failure_text(charge: Operation) -> str:
         is_tap = charge.uses_saved_method and not charge.is_budget_purchase
         return _(NO_TAP) if is_tap else _("The shop's payment setup is not working.")
     code = charge.error_code if charge.error_code in REASONS else charge.decline_code
+    if bank and code != base.AMOUNT_NOT_ALLOWED:
+        return _(BANK_REASONS.get(code, NOT_COMPLETED)) % {"method": bank.name}
     if code in REASONS or code == GENERIC_CODE or charge.error_code == "card_declined":
         return decline_text(code, is_card=is_card)
     return _("The payment could not be completed.")
+
+
+def money_text(charge: Operation | None) -> str:
+    """Say that nothing was paid. A provider's cancellation may leave the bank's own page open."""
+    if charge and charge.bank_method and charge.error_code in UNFINISHED:
+        return _("Do not finish it at your bank. If your bank has debited it, contact the shop.")
+    return _(NO_MONEY_TAKEN)

@@ -11,6 +11,7 @@ from zoneinfo import ZoneInfo
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from orders.base.bank_methods import BankMethod
 from orders.clock import database_now
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.purchase_status import labels as words
@@ -20,7 +21,7 @@ from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import CAPTURE_FAILED
 from orders.payments.end_hand_off import why_cannot_end
 from orders.payments.outcomes import hand_offs
-from orders.purchases.buyer_declines import failure_text
+from orders.purchases.buyer_declines import failure_text, money_text
 from orders.purchases.purchase_facts import facts_of_checkouts, facts_of_orders
 from orders.purchases.purchases import order_of_checkout
 
@@ -78,6 +79,7 @@ class BuyerStatus:
     authentication_url: str = ""
     challenge_id: str = ""  # the charge, while its challenge is open or being cancelled
     can_end_challenge: bool = False
+    bank_method: BankMethod | None = None  # of that charge
     order: Order | None = None
     # Deferred, because the payment page reads the status before it can choose a language.
     describe_payment: Callable[[], str] = field(default=str, compare=False)
@@ -198,12 +200,17 @@ def _in_doubt(facts: PurchaseFacts, charge: Operation | None, zone: ZoneInfo) ->
     if can_end and not hand_offs.is_open(charge, now=database_now()):
         return replace(_translated(CANCELLING), challenge_id=charge.id)
     if state.code == StatusFlag.WAITING_FOR_BUYER and charge.hand_off_url:
+        message, bank = _("Your bank needs you to confirm this payment."), charge.bank_method
+        if bank:
+            message = _("Confirm this %(method)s payment with your bank or in its app.")
+            message %= {"method": bank.name}
         return BuyerStatus(
             title=_("Confirm your payment"),
             tone="warn",
-            message=_("Your bank needs you to confirm this payment."),
+            message=message,
             advice=_("Do not pay another way while it is open. This page updates by itself."),
-            authentication_url=charge.hand_off_url,
+            authentication_url="" if bank and not bank.has_page else charge.hand_off_url,
+            bank_method=bank,
             challenge_id=charge.id,
             can_end_challenge=can_end,
         )
@@ -228,7 +235,7 @@ def _not_paid(
     return BuyerStatus(
         title=_("Payment not completed") if has_failed else _(UNPAID_TITLES[status]),
         tone="bad" if has_failed else "idle",
-        message=describe() or _(words.NO_MONEY_TAKEN),
+        message=describe() or money_text(charge),
         describe_payment=describe,
         advice=_(RETURN_TO_AGENT) if is_open else "",
         is_open=is_open,
@@ -241,7 +248,7 @@ def _last_payment(
     if charge is None:
         return ""
     if has_failed:
-        return f"{failure_text(charge)} {_(words.NO_MONEY_TAKEN)}".strip()
+        return f"{failure_text(charge)} {money_text(charge)}".strip()
     if facts.error_charge:
         return words.charged_in_error(facts, zone).headline
     if charge.released_at:

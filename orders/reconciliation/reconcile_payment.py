@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 
 from orders.anomalies.anomaly_kinds import ORDER_DIFFERED
+from orders.base.bank_methods import BANK_METHODS
 from orders.clock import database_now
 from orders.core.audit_entries import Origin
 from orders.currencies import format_amount
@@ -32,6 +34,15 @@ def reconcile_payment(
     merchant: Merchant, handler: str, payment: ProviderPayment, *, actor: str
 ) -> Discrepancy | None:
     """Sync a payment where possible. Return the discrepancy, or None if the records match."""
+    found = _reconcile(merchant, handler, payment, actor=actor)
+    if found and (bank := BANK_METHODS.get(payment.payment_method.get("type", ""))):
+        return replace(found, detail=f"{found.detail} The payment method is {bank.name}.")
+    return found
+
+
+def _reconcile(
+    merchant: Merchant, handler: str, payment: ProviderPayment, *, actor: str
+) -> Discrepancy | None:
     order = Order.objects.filter(
         merchant=merchant, payment_handler=handler, payment_reference=payment.reference
     ).first()

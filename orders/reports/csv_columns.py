@@ -58,6 +58,7 @@ ORDER_COLUMNS = {
     "item_shop_skus": "item_shop_skus",
     "amount_tax_captured": "amount_tax_captured",
     "shipping_company": "shipping_address.company",
+    "payment_method": "payment_method",
 }
 OPERATION_COLUMNS = {
     "operation_id": "id",
@@ -98,6 +99,7 @@ OPERATION_COLUMNS = {
     "payout_type": "payout_type",
     "payee": "payee",
     "invoice_reference": "invoice_reference",
+    "payment_method": "payment_method",
 }
 MUTATION_COLUMNS = {
     "mutation_id": "mutation_id",
@@ -147,7 +149,7 @@ MOVEMENT_COLUMNS = (
     "date", "type", "gross", "fee", "net", "currency", "sales_tax", "fee_tax", "payout",
     "merchant_order_id", "order_id", "merchant_id", "payment", "provider_type", "provider_id",
     "provider", "date_local", "livemode", "order_number", "sale_currency", "sale_currency_tax",
-    "payout_type", "payee", "invoice_reference",
+    "payout_type", "payee", "invoice_reference", "payment_method",
 )  # fmt: skip
 MONTH_COLUMNS = (
     "month", "type", "provider", "currency", "payments", "sales", "refunds", "disputes", "fees",

@@ -29,6 +29,7 @@ from django.db.models import Prefetch, QuerySet
 from audit.models import MutationAttempt
 from orders.accounting.line_items import line_name, shop_sku
 from orders.accounting.order_account import account_of
+from orders.core.messages.operation_messages import method_type_name
 from orders.core.paging import position_of, rows_after
 from orders.core.purchase_status.states import UTC
 from orders.currencies import decimal_text
@@ -149,6 +150,7 @@ def purchase_cells(
     checkouts = [purchase.checkout for purchase in purchases if not purchase.order]
     states = states_of_orders(orders, zone=csv_format.zone) if orders else {}
     states |= states_of_checkouts(checkouts, zone=csv_format.zone) if checkouts else {}
+    methods = method_names(order.id for order in orders)
     for purchase in purchases:
         row = purchase.order or _without_order(purchase)
         state = states[row.id or row.checkout_id]
@@ -159,6 +161,7 @@ def purchase_cells(
             "amount_tax_captured": csv_format.money(tax, row.currency),
             "state.word": state.export_label,
             "shipping_holds": holds,
+            "payment_method": _method_name(purchase.charge) or methods.get(row.id, ""),
             **_items(row.line_items),
         }
         yield _cells(row, columns, csv_format, values | shipping_cells(purchase, csv_format.zone))
@@ -228,6 +231,7 @@ def operation_rows(
     merged = heapq.merge(internal, external, key=attrgetter("created_at"), reverse=True)
     while batch := list(islice(merged, BATCH_SIZE)):
         numbers = _order_numbers(row.order_id for row in batch)
+        methods = method_names(row.order_id for row in batch if row.type != Operation.Type.CHARGE)
         payout_ids = {row.payout_id for row in batch if row.payout_id}
         payouts = Payout.objects.select_related("beneficiary").in_bulk(payout_ids)
         for row in batch:
@@ -238,10 +242,26 @@ def operation_rows(
                 "payout_type": SUPPLIER_PAYOUT if payout else "",
                 "payee": payout.beneficiary.name if payout else "",
                 "invoice_reference": payout.reference if payout else "",
+                "payment_method": _method_name(row) or methods.get(row.order_id or "", ""),
             }
             yield _cells(
                 row, OPERATION_COLUMNS, csv_format, values | (REVERSED if row.reversed_at else {})
             )
+
+
+def method_names(order_ids: Iterable[str | None]) -> dict[str, str]:
+    """Return the name of the method that paid each order, where it is known."""
+    charges = Operation.objects.filter(
+        order__in=set(filter(None, order_ids)),
+        type=Operation.Type.CHARGE,
+        status=Operation.Status.SUCCEEDED,
+    )
+    rows = charges.order_by("created_at").values_list("order", "payment_method")
+    return {order_id: method_type_name(method) for order_id, method in rows}
+
+
+def _method_name(charge: Operation | None) -> str:
+    return method_type_name(charge.payment_method) if charge else ""
 
 
 def _order_numbers(order_ids: Iterable[str | None]) -> dict[str, str]:

@@ -27,7 +27,7 @@ from orders.handlers.registry import (
 from orders.journal.booked import Booked
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, Order, Payout
 from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
-from orders.reports.exports import LIVEMODE_CELLS, CsvFormat, iter_batches
+from orders.reports.exports import LIVEMODE_CELLS, CsvFormat, iter_batches, method_names
 from orders.reports.supplier_payouts import BANK_PAYOUT, SUPPLIER_PAYOUT, payouts_by_transaction
 from orders.reports.totals import start_of_day
 from orders.reports.transaction_taxes import tax_by_transaction
@@ -187,6 +187,7 @@ def movement_rows(
         orders = _orders_of(batch)
         taxes = tax_by_transaction(batch, orders)
         payouts = payouts_by_transaction(batch)
+        methods = method_names(order.id for order in orders.values())
         for row in batch:
             order = orders.get((row.merchant_id, row.payment))
             tax, sale_tax = taxes.get(row.id, (None, None))
@@ -195,6 +196,7 @@ def movement_rows(
                     *_line(side, order, tax, csv_format),
                     *_sale_cells(order, sale_tax, csv_format),
                     *_payout_cells(row, payouts.get(row.id)),
+                    methods.get(order.id, "") if order else "",
                 ]
     for order, booked in corrections:
         yield _correction_line(order, booked, csv_format)
@@ -240,6 +242,7 @@ def _correction_line(order: Order, booked: Booked, csv_format: CsvFormat) -> lis
         *_line(row, order, booked.tax, csv_format),
         *_sale_cells(order, booked.tax, csv_format),
         *_payout_cells(row, None),
+        "",
     ]
 
 

@@ -6,6 +6,7 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
+from orders.base.bank_methods import BANK_METHODS
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.handlers.base import (
     ADDRESS_INVALID,
@@ -42,6 +43,7 @@ BRANDS = {
     "jcb": "JCB",
     "paypal": "PayPal",
     "unionpay": "UnionPay",
+    **{kind: method.name for kind, method in BANK_METHODS.items()},
 }
 
 
@@ -87,6 +89,11 @@ def payment_method_name(method: dict[str, Any]) -> str:
     name = _brand_name(method)
     card = f"{name} •••• {method['last4']}" if method.get("last4") else name
     return _with_wallet(card, method)
+
+
+def method_type_name(method: dict[str, Any]) -> str:
+    """Return a name without a card's digits, such as "Visa, Apple Pay" or "iDEAL"."""
+    return _with_wallet(_brand_name(method), method)
 
 
 def local_method_name(method: dict[str, Any]) -> str:

@@ -215,7 +215,8 @@ def check_expected_amount(checkout: CheckoutSession, expected: int | None) -> No
 def require_supported_payment(checkout: CheckoutSession, payment: Payment) -> None:
     """Raise `Invalid` if the handler cannot take this method, capture mode or amount."""
     capabilities = capabilities_of(payment.handler)
-    if payment.method not in capabilities.payment_methods:
+    # On the buyer's page, the handler has named the method itself.
+    if not payment.browser and payment.method not in capabilities.payment_methods:
         message = f"Must be one of: {', '.join(capabilities.payment_methods)}."
         raise Invalid(
             f"{label_of(payment.handler)} does not accept {payment.method}. Nothing was charged.",

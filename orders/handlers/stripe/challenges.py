@@ -1,7 +1,7 @@
 """Charges that may take money only after the buyer has completed the bank's challenge.
 
 A bank can ignore the request for one, also after `requires_action`, and only the authorised charge
-says so. Such an intent is created with manual capture. Its metadata marks it, so that webhooks,
+says so. Such an intent only authorises a card. Its metadata marks it, so that webhooks,
 lists and look-ups all read it alike.
 """
 
@@ -9,13 +9,18 @@ from __future__ import annotations
 
 from typing import Any
 
+from orders.base.bank_methods import BANK_METHODS
+
 MARKER = "sarvex_after_challenge"
 CAPTURE, KEEP = "capture", "keep"
 
 
 def was_challenged(intent: dict[str, Any]) -> bool:
-    """Whether the intent's expanded `latest_charge` shows a completed challenge."""
-    proof = _field(intent, "latest_charge", "payment_method_details", "card", "three_d_secure")
+    """Whether the intent's expanded `latest_charge` shows that the buyer's bank asked them."""
+    details = _field(intent, "latest_charge", "payment_method_details")
+    if str(_field(details, "type")) in BANK_METHODS:  # none is paid without the account's holder
+        return bool(_field(intent, "latest_charge", "paid"))
+    proof = _field(details, "card", "three_d_secure")
     is_challenge = _field(proof, "authentication_flow") == "challenge"
     return bool(is_challenge and _field(proof, "result") == "authenticated")
 

@@ -11,12 +11,14 @@ from typing import Any
 
 from django.conf import settings
 
+from orders.base.bank_methods import BANK_METHODS, eligible_bank_methods
 from orders.base.geography.countries import COUNTRIES
 from orders.base.text import single_line
 from orders.handlers.base import ChargeRequest
+from orders.handlers.payment_forms import Browser
 from orders.handlers.stripe import challenges, sealed_carts
 
-CARD_TOKEN, SHARED_TOKEN = "tok_", "spt_"
+CARD_TOKEN, SHARED_TOKEN, CONFIRMATION_TOKEN = "tok_", "spt_", "ctoken_"
 WALLETS = ("google_pay", "apple_pay")
 MAX_DESCRIPTION, MAX_NAME, MAX_PHONE = 1000, 200, 20
 # Stripe reduces it to 25 letters and digits for the card networks, so it must have one.
@@ -42,7 +44,7 @@ def token_id(token: str) -> str:
 
 
 def intent_params(request: ChargeRequest, payment_method: str) -> dict[str, Any]:
-    """Return the parameters and options that charge a payment method or a shared payment token."""
+    """Return the parameters and options that charge a payment method or a token."""
     is_shared = payment_method.startswith(SHARED_TOKEN)
     params: dict[str, Any] = {
         "idempotency_key": request.handler_key,
@@ -58,10 +60,13 @@ def intent_params(request: ChargeRequest, payment_method: str) -> dict[str, Any]
     if request.needs_challenge:
         next_action = challenges.CAPTURE if request.capture else challenges.KEEP
         params["metadata"][challenges.MARKER] = next_action
-        params["capture_method"] = "manual"
     if is_shared:
         params["payment_method_data"] = {"shared_payment_granted_token": payment_method}
         params["stripe_version"] = settings.STRIPE_PREVIEW_VERSION
+    elif request.browser and payment_method.startswith(CONFIRMATION_TOKEN):
+        params["confirmation_token"] = payment_method
+        params["use_stripe_sdk"] = False  # the token's default leaves a challenge without a URL
+        params["allowed_payment_method_types"] += _offered_bank_methods(request, request.browser)
     else:
         params["payment_method"] = payment_method
     if request.return_url:
@@ -83,12 +88,24 @@ def intent_params(request: ChargeRequest, payment_method: str) -> dict[str, Any]
     return params if is_shared or request.method == "link" else params | _card_params(request)
 
 
+def _offered_bank_methods(request: ChargeRequest, browser: Browser) -> list[str]:
+    """Return those that the page showed: Stripe rejects an intent that allows fewer."""
+    eligible = eligible_bank_methods(
+        request.currency, capture=request.capture, saves_method=request.saves_method
+    )
+    return [kind for kind in eligible if kind == request.method or browser.risk.get(kind)]
+
+
 def _card_params(request: ChargeRequest) -> dict[str, Any]:
+    """A bank payment gets the card options too, as its client secret could pay with a card."""
     params: dict[str, Any] = {}
-    if request.order and ORDER_REFERENCE.fullmatch(request.order.reference):
+    is_card = request.method not in BANK_METHODS
+    if is_card and request.order and ORDER_REFERENCE.fullmatch(request.order.reference):
         params["payment_details"] = {"order_reference": request.order.reference}
     if request.needs_challenge or (request.browser and request.browser.wants_challenge):
         params["payment_method_options"] = {"card": {"request_three_d_secure": "challenge"}}
+    if request.needs_challenge:  # the intent's own capture method must equal the page's
+        params["payment_method_options"]["card"]["capture_method"] = "manual"
     return params
 
 

@@ -145,14 +145,18 @@ def payment_method_of(details: dict[str, Any]) -> dict[str, Any]:
     }
 
 
+def charged_method_of(intent: dict[str, Any]) -> dict[str, Any]:
+    """Return the payment method of an intent's expanded `latest_charge`."""
+    return payment_method_of(nested(nested(intent, "latest_charge"), "payment_method_details"))
+
+
 def charge_outcome(intent: dict[str, Any]) -> Outcome:
     """Map a PaymentIntent to the outcome of its charge.
 
     The payment method is included only if `latest_charge` is expanded.
     """
     status = intent.get("status")
-    details = nested(nested(intent, "latest_charge"), "payment_method_details")
-    facts = {**outcome_fields(intent), "payment_method": payment_method_of(details)}
+    facts = {**outcome_fields(intent), "payment_method": charged_method_of(intent)}
     if isinstance(intent.get("livemode"), bool):
         facts["livemode"] = intent["livemode"]
     facts["was_challenged"] = was_challenged(intent)
@@ -183,7 +187,8 @@ def charge_outcome(intent: dict[str, Any]) -> Outcome:
 def hand_off_outcome(intent: dict[str, Any]) -> Outcome:
     """Return the outcome of a charge that was sent with a return URL.
 
-    A shared payment token has no URL: the agent's platform authenticates the buyer.
+    There is no URL if an app asks the buyer: the bank's for BLIK, or the agent's for a shared
+    payment token.
     """
     outcome = charge_outcome(intent)
     if intent.get("status") in UNCONFIRMED:
@@ -238,10 +243,8 @@ def _already_captured(intent: dict[str, Any], message: str) -> Outcome:
 
 def trace_reference_of(refund: dict[str, Any]) -> str:
     """Return the refund's reference at the buyer's bank. Stripe can take a week to provide it."""
-    value: Any = refund
-    for name in ("destination_details", "card", "reference"):
-        value = value.get(name) if isinstance(value, dict) else None
-    return value if isinstance(value, str) else ""
+    details = nested(refund, "destination_details")
+    return optional_text(nested(details, str(details.get("type", "card"))).get("reference")) or ""
 
 
 def refund_outcome(refund: dict[str, Any]) -> Outcome:

@@ -1,4 +1,4 @@
-"""Stripe's card fields and wallets on the buyer's page."""
+"""Stripe's card fields, wallets and bank payments on the buyer's page."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from django.utils import timezone
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from orders.base.bank_methods import BANK_METHODS, eligible_bank_methods
 from orders.base.locales import active_locale
 from orders.handlers.form_locales import form_language
 from orders.handlers.payment_forms import CardFields, CardForm, TokenRejected, Visit, origin_of
@@ -31,7 +32,7 @@ _LINK = ("https://link.com", "https://*.link.com")
 WALLET_POLICY = POLICY | {name: POLICY[name] + _LINK for name in ("frame-src", "connect-src")}
 REGIONAL_LOCALES = ("en-AU", "en-CA", "en-GB", "en-NZ", "es-419", "fr-CA")
 VISIT_KEY = "sarvex_visit"
-PAYMENT_METHOD_ID = re.compile(r"pm_\w{1,250}", re.ASCII)
+TOKEN_ID = re.compile(r"ctoken_\w{1,245}", re.ASCII)
 CLOCK_TOLERANCE = timedelta(minutes=2)
 NO_CHALLENGE = gettext_noop(
     "This purchase needs a card that supports 3-D Secure. Use another card."
@@ -41,11 +42,12 @@ NOT_SAVABLE = gettext_noop(
     "This payment method cannot be saved. Untick the budget's box, or enter a card."
 )
 NOT_ENTERED = gettext_noop("This card could not be verified. Enter it again on this page.")
+NOT_ELIGIBLE = gettext_noop("The payment method cannot be used for this purchase.")
 
 
 @dataclass
 class StripeForm(CardForm):
-    """The Payment Element, which writes the visit's id into each PaymentMethod's metadata."""
+    """The Payment Element, which writes the visit's id into each ConfirmationToken's metadata."""
 
     publishable_key: str
     simulator_url: str  # empty for Stripe itself
@@ -66,6 +68,8 @@ class StripeForm(CardForm):
                 "amount": visit.amount,
                 "currency": visit.currency,
                 "captureMethod": "automatic" if visit.capture else "manual",
+                "bankMethods": self.bank_methods(visit),
+                "name": visit.cardholder,
                 "metadata": {VISIT_KEY: visit.id},
                 "wallets": "auto" if visit.takes_wallets else "never",
                 "locale": locale if locale in REGIONAL_LOCALES else form_language(),
@@ -76,30 +80,43 @@ class StripeForm(CardForm):
             policy=policy,
         )
 
-    def check_token(self, token: str, visit: Visit) -> None:
-        """Accept only an unsaved card from this visit. Wallets return cards too."""
-        if not PAYMENT_METHOD_ID.fullmatch(token):
+    def bank_methods(self, visit: Visit) -> list[str]:
+        eligible = _eligible(visit)
+        enabled = lazy.page_reads.enabled_bank_methods(self.get_client()) if eligible else ()
+        return [kind for kind in eligible if kind in enabled]
+
+    def check_token(self, token: str, visit: Visit) -> str | None:
+        """Accept only an unsaved card or a bank payment from this visit. Wallets return cards."""
+        found = TOKEN_ID.fullmatch(token) and lazy.page_reads.read_token(self.get_client(), token)
+        if not found:
             raise TokenRejected(NOT_ENTERED)
-        found = lazy.payment_methods.read_with_age(self.get_client(), token)
-        if found is None:
-            raise TokenRejected(NOT_ENTERED)
-        method, age = found
-        wallet = nested(method, "card").get("wallet")
-        # Link may drop the metadata. A wallet is taken only if it fits any mandate that applies.
-        needs_id = visit.needs_entry_proof and not (wallet and visit.takes_wallets)
-        visit_id = nested(method, "metadata").get(VISIT_KEY, None if needs_id else visit.id)
+        confirmation, age = found
+        method = confirmation["payment_method_preview"]
+        unmarked = None if visit.needs_entry_proof else visit.id
         if (
-            method["type"] != "card"
-            or method.get("customer")
+            method.get("customer")
             or method.get("customer_account")
-            or visit_id != visit.id
+            or nested(confirmation, "metadata").get(VISIT_KEY, unmarked) != visit.id
             # Each age is measured on one clock, so Stripe's and ours may differ.
             or age > timezone.now() - visit.opened_at + CLOCK_TOLERANCE
         ):
             raise TokenRejected(NOT_ENTERED)
+        if method["type"] in _eligible(visit):
+            return str(method["type"])
+        if method["type"] != "card":
+            is_unsavable = visit.saves_method and method["type"] in BANK_METHODS
+            raise TokenRejected(NOT_SAVABLE if is_unsavable else NOT_ELIGIBLE)
+        wallet = nested(method, "card").get("wallet")
         if wallet and not visit.takes_wallets:
             raise TokenRejected(NO_WALLET)
         # An agent can turn an unused `tok_` into such a card, and then only the bank can stop it.
         usage = nested(nested(method, "card"), "three_d_secure_usage")
         if visit.wants_challenge and not usage.get("supported"):
             raise TokenRejected(NOT_SAVABLE if wallet and visit.saves_method else NO_CHALLENGE)
+        return None
+
+
+def _eligible(visit: Visit) -> list[str]:
+    return eligible_bank_methods(
+        visit.currency, capture=visit.capture, saves_method=visit.saves_method
+    )

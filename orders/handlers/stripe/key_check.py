@@ -33,7 +33,14 @@ PROBES = (
         "wallet tokens and removing saved cards",
         "/v1/payment_methods/pm_sarvexKeyCheck",
     ),
-    Probe("PaymentMethods: read", "the buyer's page", "/v1/payment_methods/pm_sarvexKeyCheck"),
+    Probe(
+        "Confirmation Tokens: read",
+        "the buyer's page",
+        "/v1/confirmation_tokens/ctoken_sarvexKeyCheck",
+    ),
+    Probe(
+        "Payment Method Configurations: read", "bank payments", "/v1/payment_method_configurations"
+    ),
     Probe("Customers: write", "saving cards", "/v1/customers/cus_sarvexKeyCheck"),
     Probe("Events: read", "reconciliation", "/v1/events"),
     Probe("Balance: read", "reports and partial captures", "/v1/balance_transactions"),

@@ -20,7 +20,7 @@ __all__ = [
     "key_check",
     "look_ups",
     "movements",
-    "payment_methods",
+    "page_reads",
     "payments",
     "vault",
 ]
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
         key_check,
         look_ups,
         movements,
-        payment_methods,
+        page_reads,
         payments,
         vault,
     )

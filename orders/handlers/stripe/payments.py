@@ -15,6 +15,7 @@ from orders.handlers.base import ProviderPayment, Reversal
 from orders.handlers.stripe import sealed_carts
 from orders.handlers.stripe.challenges import is_provisional
 from orders.handlers.stripe.documents import (
+    charged_method_of,
     id_of,
     metadata_value,
     nested,
@@ -182,6 +183,7 @@ def _payment(intent: dict[str, Any], refunds: list[Reversal]) -> ProviderPayment
         is_undecided=intent.get("status") in UNDECIDED or is_provisional(intent),
         refunded_amount=_refunded_amount(intent, refunds),
         has_expired=intent.get("cancellation_reason") in EXPIRY_REASONS,
+        payment_method=charged_method_of(intent),
     )
 
 

@@ -62,9 +62,9 @@ NOT_ACCEPTED_CODES = (
     "payment_method_currency_mismatch",
     "payment_method_unsupported_type",
 )
-METHOD_PARAM = re.compile(r"(payment_method|payment_method_data|card|token|source)(\[.*)?")
+METHOD_PARAM = re.compile(r"(payment_method(_data)?|card|(confirmation_)?token|source)(\[.*)?")
 METHOD_MESSAGE = re.compile(
-    r"\bPaymentMethod\b|shared.?payment.{0,10}token|(Stripe|such|invalid) token"
+    r"\b(PaymentMethod|ConfirmationToken)\b|shared.?payment.{0,10}token|(Stripe|such|invalid) token"
     r"|payment.method.{0,100} belongs? to",
     re.IGNORECASE,
 )

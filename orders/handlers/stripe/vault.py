@@ -11,6 +11,7 @@ from uuid import uuid4
 
 import stripe
 
+from orders.handlers.stripe.charge_params import CONFIRMATION_TOKEN
 from orders.handlers.stripe.documents import id_of, nested, payment_method_of
 from orders.handlers.stripe.errors import is_rejection, outcome_of_error
 from orders.handlers.stripe.look_ups import read_intent
@@ -34,13 +35,22 @@ class StripeVault(Vault):
     def find(self, charge: SavingCharge) -> SavedMethod | None:
         with _as_unavailable():
             intent, _ = read_intent(self.client, charge.reference, expand=["payment_method"])
-        method = nested(intent, "payment_method")
-        # During a hand-off, the client secret can pay with a card that was never checked.
-        if (id_of(method), id_of(method.get("customer"))) != (charge.token, charge.customer):
+            method = nested(intent, "payment_method")
+            # During a hand-off, the client secret can pay with a card that was never checked.
+            is_checked = self._is_card_of(charge.token, method)
+        if not is_checked or id_of(method.get("customer")) != charge.customer:
             return None
         return SavedMethod(
-            token=charge.token, customer=charge.customer, payment_method=payment_method_of(method)
+            token=id_of(method), customer=charge.customer, payment_method=payment_method_of(method)
         )
+
+    def _is_card_of(self, token: str, method: dict[str, Any]) -> bool:
+        """A ConfirmationToken does not name its PaymentMethod, but they share a fingerprint."""
+        if not token.startswith(CONFIRMATION_TOKEN):
+            return id_of(method) == token
+        confirmation = self.client.raw_request("get", f"/v1/confirmation_tokens/{token}").data
+        entered = nested(nested(confirmation, "payment_method_preview"), "card").get("fingerprint")
+        return bool(entered) and entered == nested(method, "card").get("fingerprint")
 
     def remove(self, method: SavedMethod) -> None:
         """Detach the PaymentMethod. Stripe never deletes one, so a 404 means another account."""

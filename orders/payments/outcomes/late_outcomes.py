@@ -43,6 +43,7 @@ def outcome_of(payment: ProviderPayment) -> Outcome:
         amount=payment.amount,
         captured_amount=payment.captured_amount,
         currency=payment.currency,
+        payment_method=payment.payment_method,
     )
 
 

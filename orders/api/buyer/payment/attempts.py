@@ -139,7 +139,8 @@ def complete_attempt(
             notifying_if_rejected(checkout.merchant_id, handler),
             slow_request(checkout.merchant_id),
         ):
-            form.check_token(fields["payment"]["token"], checked)
+            if method := form.check_token(fields["payment"]["token"], checked):
+                fields["payment"]["method"] = method
         risk = attempt.get("risk", {})
         page = replace(
             page,

@@ -65,6 +65,8 @@ def _hand_off(charge: Operation, *, returning: bool) -> HttpResponse:
                 url = url or decrypt(charge.action_url_sealed)
             if url:
                 return HttpResponseRedirect(url, headers=HEADERS)
+            if outcome.waiting_for == BUYER and "browser" in charge.handler_request:
+                return _redirect_to_agent(charge)  # the status page waits for the bank's app
             if outcome.waiting_for == BUYER:
                 return page("hand_off")  # a shared payment token: the platform authenticates
         look_up.look_up(charge.id, actor=ACTOR, now=database_now())

@@ -1,5 +1,5 @@
 // @ts-check
-// Stripe's Payment Element. It only creates a PaymentMethod, which the server then charges.
+// Stripe's Payment Element. It only creates a ConfirmationToken, which the server then charges.
 
 /**
  * @typedef {object} Config
@@ -7,7 +7,9 @@
  * @property {number} amount
  * @property {string} currency
  * @property {"automatic" | "manual"} captureMethod
- * @property {Record<string, string>} metadata Binds the PaymentMethod to this visit.
+ * @property {string[]} bankMethods
+ * @property {string} name The buyer's, which some bank methods require.
+ * @property {Record<string, string>} metadata Binds the token to this visit.
  * @property {"auto" | "never"} wallets
  * @property {import("@stripe/stripe-js").StripeElementLocale} locale
  * @property {string} walletNotOpened
@@ -34,19 +36,25 @@ export const mount = async (container, config) => {
 
   if (!window.Stripe) throw new Error("Stripe.js did not load.");
   const stripe = window.Stripe(config.publishableKey, { locale: config.locale });
-  const elements = stripe.elements({
-    mode: "payment",
+  let isSaving = false;
+  let isCard = true;
+  const bankMethods = () => (isSaving ? [] : config.bankMethods);
+  /** The options that must match the PaymentIntent. A wallet's sheet shows this amount. */
+  const terms = () => ({
     amount: config.amount,
-    currency: config.currency,
     captureMethod: config.captureMethod,
+    setupFutureUsage: isSaving ? /** @type {const} */ ("off_session") : null,
     // Link then returns a card too, so the charge is the same whether or not the account has Link.
-    allowedPaymentMethodTypes: ["card"],
-    paymentMethodCreation: "manual",
-    appearance: appearance(),
+    allowedPaymentMethodTypes: ["card", ...bankMethods()],
   });
+  let applied = JSON.stringify(terms()); // empty during an update, and after one has failed
+  const isCurrent = () => applied === JSON.stringify(terms());
+
+  const elements = stripe.elements({ mode: "payment", currency: config.currency, appearance: appearance(), ...terms() });
   darkMode.addEventListener("change", () => elements.update({ appearance: appearance() }));
   const element = elements.create("payment", {
     layout: "tabs",
+    defaultValues: { billingDetails: { name: config.name } },
     wallets: { applePay: config.wallets, googlePay: config.wallets, link: config.wallets },
   });
   await new Promise((resolve, reject) => {
@@ -55,42 +63,57 @@ export const mount = async (container, config) => {
     element.mount(container);
   });
 
-  /** @param {{email?: string}} billing_details */
-  const createPaymentMethod = (billing_details) =>
-    stripe.createPaymentMethod({
-      elements,
-      params: { billing_details, metadata: config.metadata },
-    });
-
-  let isSaving = false;
-  /** It must match the PaymentIntent, also after the buyer has unticked the box. */
-  function setSaving(save = false) {
-    if (save !== isSaving) elements.update({ setupFutureUsage: save ? "off_session" : null });
-    isSaving = save;
+  async function applyTerms() {
+    if (isCurrent()) return;
+    const wanted = terms();
+    applied = "";
+    if (!(await elements.update(wanted)).error) applied = JSON.stringify(wanted);
   }
 
+  let updates = Promise.resolve();
+  const sync = () => (updates = updates.then(applyTerms).catch(console.info));
+
+  /** @param {{email?: string}} billing_details */
+  const createToken = (billing_details) =>
+    stripe.createConfirmationToken({
+      elements,
+      params: { metadata: config.metadata, payment_method_data: { billing_details } },
+    });
+
   /** @param {import("../../../../static/sarvex/pay").Attempt} attempt */
-  async function tokenize({ email, save, inTime }) {
-    setSaving(save);
-    // This opens a wallet's sheet: await nothing before it, and let the buyer take their time.
-    // It throws if the page had to save an address first, because the click is over by then.
+  async function tokenize({ email, save = false, inTime }) {
+    isSaving = save;
+    if (!isCurrent()) await inTime(sync());
+    if (!isCurrent()) throw new Error(config.unavailable);
+    const risk = Object.fromEntries(bankMethods().map((type) => [type, true]));
+    // This opens a wallet's sheet, where the buyer can take their time. It throws if the page had
+    // to wait for an address or an update first, because the click is over by then.
     const submitted = (async () => elements.submit())().catch((cause) => {
       throw new Error(config.wallets === "auto" ? config.walletNotOpened : config.unavailable, { cause });
     });
     const { error } = await (config.wallets === "auto" ? submitted : inTime(submitted));
     if (error) throw buyerError(error);
-    let result = await inTime(createPaymentMethod(email ? { email } : {}));
-    // The email address only helps Radar, so it must not prevent the payment.
-    if (result.error?.code === "email_invalid") result = await inTime(createPaymentMethod({}));
+    let result = await inTime(createToken(email ? { email } : {}));
+    // A card needs the email address only for Radar, so it must not prevent the payment.
+    if (result.error?.code === "email_invalid") result = await inTime(createToken({}));
     if (result.error) throw buyerError(result.error);
-    return { token: result.paymentMethod.id };
+    isCard = result.confirmationToken.payment_method_preview.type === "card";
+    return { token: result.confirmationToken.id, risk };
   }
 
-  /** @param {Config} changed */
-  function update(changed) {
-    if (changed.amount !== config.amount) elements.update({ amount: changed.amount }); // for wallets
-    config = changed;
-  }
-
-  return { tokenize, setSaving, update, framesChallenge: true };
+  return {
+    tokenize,
+    setSaving(save) {
+      isSaving = save;
+      sync();
+    },
+    update(changed) {
+      config = changed;
+      sync();
+    },
+    // A bank's own page refuses a frame, and may open its app.
+    get framesChallenge() {
+      return isCard;
+    },
+  };
 };
