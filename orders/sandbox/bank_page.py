@@ -8,20 +8,23 @@ from .languages import gettext_in
 from .stripe.hosted_pages import LAYOUT
 
 
-def bank_page(content: str, language: str) -> str:
+def bank_page(content: str, language: str, title: str = "") -> str:
+    """Return the 3-D Secure page, or with a `title` the page of that bank method."""
     _ = gettext_in(language)
     return LAYOUT.format(
         language=language,
-        title=_("3-D Secure test page"),
+        title=title or _("3-D Secure test page"),
         notice=_("The sandbox shows this page in place of the card's bank. No money moves."),
         content=content,
     )
 
 
-def challenge_form(payment: str, language: str) -> str:
+def challenge_form(payment: str, language: str, *, is_card: bool = True) -> str:
     _ = gettext_in(language)
     summary = _("Payment: %(payment)s") % {"payment": escape(payment)}
     results = {"complete": _("Complete authentication"), "fail": _("Fail authentication")}
+    if not is_card:
+        results = {"complete": _("Authorise payment"), "fail": _("Fail payment")}
     return f"<p>{summary}</p>{button_form('result', results)}"
 
 

@@ -49,8 +49,9 @@ const sandboxCard = {
   },
 
   /** Show a dialogue with two buttons, and resolve with whether the buyer pressed the first. */
-  confirm(heading, yes, no) {
+  confirm(heading, yes, no, data = {}) {
     const dialog = document.body.appendChild(document.createElement("dialog"));
+    Object.assign(dialog.dataset, data);
     const title = dialog.appendChild(document.createElement("h2"));
     title.textContent = dialog.ariaLabel = heading;
     dialog.style.cssText = "display: grid; gap: 0.75rem; margin: auto; padding: 1.5rem";

@@ -156,9 +156,10 @@ class SandboxControl:
         """Change default_delay_ms, idempotency_keep_s or refund_settles_after_ms (None: never)."""
         return dict(self._call("POST", "settings", values))
 
-    def configure_account(self, account: str, **options: bool) -> dict[str, bool]:
+    def configure_account(self, account: str, **options: bool | list[str]) -> dict[str, Any]:
         """Set `charges_enabled`, `insufficient_balance` or `legacy_partial_capture`.
 
+        `payment_methods` lists the enabled bank methods.
         Turning `insufficient_balance` off completes the refunds that were waiting for funds.
         """
         return dict(self._call("POST", "account", {"account": account, **options}))
@@ -174,7 +175,7 @@ class SandboxControl:
         return saved["customer"], saved["token"]
 
     def payment_method(self, account: str, card: str = "pm_card_visa", type: str = "card") -> str:  # noqa: A002
-        """Return a single-use `pm_…`. Only the types `card` and `link` can pay."""
+        """Return a single-use `pm_…`. Only cards, Link and bank methods can pay."""
         body = {"account": account, "card": card, "type": type}
         return str(self._call("POST", "payment_methods", body)["token"])
 
@@ -202,9 +203,15 @@ class SandboxControl:
     def revoke_shared_token(self, token: str) -> dict[str, Any]:
         return dict(self._call("POST", f"shared_tokens/{token}/revoke"))
 
-    def authenticate(self, payment_intent: str, *, succeed: bool = True) -> dict[str, Any]:
-        """Complete or fail a 3-D Secure challenge, also after a failed one; return the intent."""
-        return dict(self._call("POST", f"authenticate/{payment_intent}", {"succeed": succeed}))
+    def authenticate(
+        self, payment_intent: str, *, succeed: bool = True, **options: bool
+    ) -> dict[str, Any]:
+        """Complete or fail a 3-D Secure challenge, also after a failed one; return the intent.
+
+        It also ends a payment at a bank, which takes the options `late` and `processing`.
+        """
+        body = {"succeed": succeed, **options}
+        return dict(self._call("POST", f"authenticate/{payment_intent}", body))
 
     def complete_deferred(self, account: str) -> list[dict[str, Any]]:
         """Execute the requests that `error_then_complete` deferred; return their results."""

@@ -37,6 +37,8 @@ def _labels(language: str) -> dict[str, str]:
         "complete": _("Complete authentication"),
         "fail": _("Fail authentication"),
         "card": _("Card"),
+        "blikCode": _("BLIK code"),
+        "blikIncomplete": _("Enter the six digits of your BLIK code."),
         "wallet": _("Simulated wallet"),
         "approve": _("Approve payment"),
         "cancel": _("Cancel and return"),

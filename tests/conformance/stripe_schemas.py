@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from annotationlib import get_annotations
 
 import stripe
 from jsonschema import Draft202012Validator
@@ -12,7 +13,7 @@ from stripe import params as sdk
 from orders.sandbox.stripe.accounts import API_VERSION
 from orders.sandbox.stripe.forms import parse
 from orders.sandbox.stripe.routes import find
-from tests.orders.sandbox.server import PREVIEW
+from tests.orders.sandbox.server import BANK_CURRENCIES, PREVIEW
 
 FILES = (
     f"api_{API_VERSION}.json",
@@ -22,6 +23,7 @@ FILES = (
 )
 # The schema files omit these resources. Their field names are checked against the SDK's types.
 SDK_ROUTES = {
+    "confirmation_tokens/*": (sdk.ConfirmationTokenRetrieveParams, "ConfirmationToken"),
     "accounts": (sdk.AccountListParams, "list of Account"),
     "accounts/*": (sdk.AccountRetrieveParams, "Account"),
     "issuing/cardholders": (sdk.issuing.CardholderListParams, "list of Issuing.Cardholder"),
@@ -54,10 +56,18 @@ SDK_OBJECTS = (
     stripe.Account,
     stripe.AccountLink,
     stripe.Balance,
+    stripe.ConfirmationToken,
     stripe.Payout,
     stripe.Review,
     stripe.radar.EarlyFraudWarning,
 )
+# The schema files also omit the hashes of bank methods in these objects.
+SDK_BANK_HASHES = {
+    "Charge.PaymentMethodDetails": stripe.Charge.PaymentMethodDetails,
+    "ConfirmationToken.PaymentMethodPreview": stripe.ConfirmationToken.PaymentMethodPreview,
+    "PaymentMethod": stripe.PaymentMethod,
+    "Refund.DestinationDetails": stripe.Refund.DestinationDetails,
+}
 
 
 def definition_name(object_name):
@@ -80,7 +90,7 @@ def closed_object(properties, required=None):
 
 
 def from_sdk(sdk_type):
-    hints = {name: str(hint) for name, hint in sdk_type.__annotations__.items() if name.islower()}
+    hints = {name: str(hint) for name, hint in get_annotations(sdk_type).items() if name.islower()}
     required = [
         name for name, hint in hints.items() if not re.search("Optional|NotRequired|None", hint)
     ]
@@ -102,6 +112,14 @@ class StripeSchemas:
         self.definitions = {**stable["$defs"], **spending["$defs"], **preview["$defs"]}
         for sdk_type in SDK_OBJECTS:
             self.definitions[definition_name(sdk_type.OBJECT_NAME)] = from_sdk(sdk_type)
+        preview_name = "ConfirmationToken.PaymentMethodPreview"
+        self.definitions[preview_name] = from_sdk(SDK_BANK_HASHES[preview_name])
+        token = self.definitions["ConfirmationToken"]
+        token["properties"]["payment_method_preview"] = ref(preview_name)
+        for name, sdk_type in SDK_BANK_HASHES.items():
+            for method in BANK_CURRENCIES:
+                if hash_type := getattr(sdk_type, method.title(), None):
+                    self.definitions[name]["properties"][method] = from_sdk(hash_type)
         self.definitions["BalanceTransaction"]["properties"]["source"]["anyOf"].extend(
             [ref("Payout"), ref("Transfer")]
         )

@@ -12,7 +12,13 @@ from orders.sandbox.stripe import disputes, intent_params
 from orders.sandbox.stripe.issuing.actions import ADDRESS
 from orders.sandbox.stripe.routes import API
 from tests.orders.sandbox.receiver import receiver
-from tests.orders.sandbox.server import PREVIEW, RETURN_URL, StripeAccount, error_of
+from tests.orders.sandbox.server import (
+    BANK_CURRENCIES,
+    PREVIEW,
+    RETURN_URL,
+    StripeAccount,
+    error_of,
+)
 
 
 @pytest.fixture
@@ -63,6 +69,26 @@ def make_payments(stripe_account, control):
         stripe_account.post(f"payment_intents/{stripe_account.hold().id}/cancel")
         control.expire(stripe_account.hold().id)
     control.pay_out(stripe_account.key)
+
+
+def pay_with_confirmation_tokens(stripe_account, control):
+    browser = StripeAccount(control.base_url, stripe_account.key)  # its requests are not the API's
+    for behaviour, currency in {"challenge": "usd", **BANK_CURRENCIES}.items():
+        for succeed in (False, True):
+            token = browser.enter(behaviour, email="ada@example.com")["id"]
+            stripe_account.get(f"confirmation_tokens/{token}")
+            intent = stripe_account.confirm(
+                token,
+                currency=currency,
+                allowed_payment_method_types=["card", *BANK_CURRENCIES],
+                return_url=RETURN_URL,
+                use_stripe_sdk=False,
+                expand=["payment_method"],
+            )
+            if behaviour in BANK_CURRENCIES:
+                control.authenticate(intent.id, processing=True)
+            control.authenticate(intent.id, succeed=succeed)
+        control.end_refund(stripe_account.refund(intent).id, "succeeded")
 
 
 def reverse_payments(stripe_account, control):
@@ -127,6 +153,7 @@ def test_every_route_and_event_type(stripe_account, stripe, traffic):
     for scenario in (
         use_payment_methods,
         make_payments,
+        pay_with_confirmation_tokens,
         reverse_payments,
         pay_connected_account,
         use_issued_card,

@@ -21,6 +21,7 @@ from .records import (
     AccountOptions,
     BalanceTransaction,
     Charge,
+    ConfirmationToken,
     Customer,
     DeferredRequest,
     Dispute,
@@ -37,7 +38,7 @@ from .records import (
     StoredResponse,
     Token,
 )
-from .rendering import Document, render
+from .rendering import Document, render, render_preview
 
 if TYPE_CHECKING:
     from ..world import World
@@ -135,6 +136,7 @@ class Account:
         self.payment_methods: Table[PaymentMethod] = self.tables[PaymentMethod]
         self.tokens: Table[Token] = self.tables[Token]
         self.shared_tokens: Table[SharedToken] = self.tables[SharedToken]
+        self.confirmation_tokens: Table[ConfirmationToken] = self.tables[ConfirmationToken]
         self.reviews: Table[Review] = self.tables[Review]
         self.fraud_warnings: Table[FraudWarning] = self.tables[FraudWarning]
         self.restricted_keys: Table[RestrictedKey] = self.tables[RestrictedKey]
@@ -173,6 +175,8 @@ class Account:
             document["transactions"] = [
                 render(self.card_transactions[object_id]) for object_id in record.transactions
             ]
+        elif isinstance(record, ConfirmationToken):
+            document["payment_method_preview"] = render_preview(self.payment_methods[record.method])
         elif isinstance(record, Transfer):
             reversals, newest = self.tables[TransferReversal], record.reversal_ids[:-11:-1]
             document["reversals"] = {

@@ -10,6 +10,7 @@ from ..identifiers import new_id
 from ..simulator import TokenRequest
 from . import disputes, refunds, settling
 from .accounts import Account
+from .bank_methods import BANK_METHODS
 from .calls import Call
 from .records import PaymentMethod, Token
 
@@ -72,14 +73,17 @@ def settle(account: Account, payment: str | None = None) -> None:
             refunds.end(account, refund, refund.ends)
 
 
-def configure(account: Account, **options: Any) -> dict[str, bool]:
+def configure(account: Account, **options: Any) -> dict[str, Any]:
     for name, value in options.items():
-        if name not in OPTIONS or not isinstance(value, bool):
+        if name == "payment_methods":
+            if not isinstance(value, list) or any(str(each) not in BANK_METHODS for each in value):
+                raise ValueError(f"payment_methods is a list of {', '.join(BANK_METHODS)}")
+        elif name not in OPTIONS or not isinstance(value, bool):
             raise ValueError(f"the options are {', '.join(OPTIONS)}, each true or false")
     account.save(replace(account.options, **options))
     if not account.options.insufficient_balance:
         refunds.top_up(account)
-    return {name: getattr(account.options, name) for name in OPTIONS}
+    return {name: getattr(account.options, name) for name in (*OPTIONS, "payment_methods")}
 
 
 ACTIONS: tuple[Callable[..., Any], ...] = (

@@ -109,6 +109,8 @@ def _card_name(account: Account, logged: LoggedRequest, object_id: str) -> str:
     """Return the name of the test card behind a request or its payment intent."""
     intent = account.intents.get(object_id or str(logged.params.get("payment_intent")))
     token = logged.token or (intent.payment_method if intent else None) or ""
+    if confirmation_token := account.confirmation_tokens.get(token):
+        token = confirmation_token.method
     stored = account.payment_methods.get(token) or account.shared_tokens.get(token)
     return stored.card if stored else token
 
@@ -144,8 +146,8 @@ def _response(request: web.BaseRequest, request_id: str, reply: Reply, now: int)
 
 
 def payment_token(logged: LoggedRequest) -> str | None:
-    """Return the payment method or shared payment token that a request names."""
-    token = logged.params.get("payment_method")
+    """Return the payment method or token that a request names."""
+    token = logged.params.get("payment_method") or logged.params.get("confirmation_token")
     if isinstance(fields := logged.params.get("payment_method_data"), dict):
         token = fields.get("shared_payment_granted_token")
     return token if isinstance(token, str) else None

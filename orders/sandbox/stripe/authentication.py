@@ -29,6 +29,7 @@ PERMISSIONS = {
     "balance_transaction": ("balance", "balance"),
     "source": ("balance", "balance_transaction_source"),
     "charge": ("charges", "charge"),
+    "confirmation_token": ("confirmation_tokens", "confirmation_token"),
     "customer": ("customers", "customer"),
     "dispute": ("disputes", "dispute"),
     "early_fraud_warning": ("reviews", "review"),

@@ -10,6 +10,7 @@ from collections import defaultdict
 from ..identifiers import new_id
 from . import lists
 from .accounts import Account
+from .bank_methods import BANK_METHODS
 from .calls import Call
 from .connect.records import Transfer
 from .forms import only
@@ -27,14 +28,16 @@ def charged(account: Account, charge: Charge, *, released: int = 0) -> None:
     """
     amount = charge.amount_captured
     fee = min(amount, amount * 29 // 1000 + 30)
-    transaction = _add(account, charge, amount + released, "charge", "charge", fee=fee)
+    kind = "payment" if charge.method_type in BANK_METHODS else "charge"
+    transaction = _add(account, charge, amount + released, kind, "charge", fee=fee)
     charge.balance_transaction = transaction.id
 
 
 def refunded(account: Account, refund: Refund) -> None:
     """Debit a refund. The charge's fee is not returned."""
     category = "partial_capture_reversal" if refund.is_release else "refund"
-    refund.balance_transaction = _add(account, refund, -refund.amount, "refund", category).id
+    kind = "payment_refund" if refund.method_type in BANK_METHODS else "refund"
+    refund.balance_transaction = _add(account, refund, -refund.amount, kind, category).id
 
 
 def refund_failed(account: Account, refund: Refund) -> None:

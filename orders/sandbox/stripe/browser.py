@@ -1,7 +1,10 @@
-"""The replacement for Stripe.js, and the one request that it sends with a publishable key."""
+"""The replacement for Stripe.js, and the requests that it sends with a publishable key."""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Callable, Iterable
+from dataclasses import asdict
 from pathlib import Path
 
 from aiohttp import web
@@ -11,12 +14,15 @@ from ..scripts import provider_script
 from ..world import World
 from .accounts import Account, accounts_in
 from .authentication import secret_key
-from .errors import ApiError
-from .forms import Form, metadata, missing, one_of, parse, required, string
-from .records import PaymentMethod
-from .rendering import Document, render
+from .bank_methods import BANK_METHODS
+from .confirmation_tokens import LIFETIME
+from .errors import ApiError, invalid
+from .forms import Form, metadata, missing, nested, one_of, parse, required, string
+from .records import ConfirmationToken, PaymentMethod
+from .rendering import Document
 
 SCRIPT_PATH, PAYMENT_METHODS_PATH = "/endive/stripe.js", "/endive/payment_methods"
+CONFIRMATION_TOKENS_PATH = "/endive/confirmation_tokens"
 DEMO_KEY = "pk_test_demo"
 CARDS = {
     "succeed": "pm_card_visa",
@@ -48,22 +54,65 @@ def script() -> web.Response:
     return web.Response(body=body, content_type="text/javascript", charset="utf-8", headers=CORS)
 
 
-async def create_payment_method(world: World, request: web.BaseRequest) -> web.Response:
+async def serve(world: World, request: web.BaseRequest) -> web.Response:
     try:
-        form, _ = parse((await request.read()).decode(errors="replace"))
-        return web.json_response(_create(world, form), headers=CORS)
+        body = (await request.read()).decode(errors="replace")
+        form, _ = parse(body or request.rel_url.raw_query_string)
+        account = account_of(world, required(form, "key"))
+        document = ROUTES[request.method, request.path](account, form)
     except ApiError as api_error:
         return web.json_response({"error": api_error.error}, status=api_error.status, headers=CORS)
-
-
-def _create(world: World, form: Form) -> Document:
-    account, behaviour = account_of(world, required(form, "key")), one_of(form, "behaviour", CARDS)
-    if behaviour is None:
-        raise missing("behaviour")
-    now = account.clock.now()
-    method = PaymentMethod(new_id("pm"), now, CARDS[behaviour], metadata=metadata(form))
-    method.locale = string(form, "locale")
-    account.save(method)
     world.commit(account)
     # Stripe stores the metadata, but returns it only to a secret key.
-    return {name: value for name, value in render(method).items() if name != "metadata"}
+    document.pop("metadata", None)
+    return web.json_response(document, headers=CORS)
+
+
+def _bank_methods(account: Account, _form: Form) -> Document:
+    return {name: asdict(BANK_METHODS[name]) for name in account.options.payment_methods}
+
+
+def _entered_method(account: Account, form: Form, behaviours: Iterable[str]) -> PaymentMethod:
+    behaviour = one_of(form, "behaviour", behaviours)
+    if behaviour is None:
+        raise missing("behaviour")
+    method = PaymentMethod(new_id("pm"), account.clock.now())
+    if behaviour in CARDS:
+        method.card = CARDS[behaviour]
+    else:
+        method.type = behaviour
+    method.locale, method.email = string(form, "locale"), string(form, "email")
+    return method
+
+
+def _create_payment_method(account: Account, form: Form) -> Document:
+    method = _entered_method(account, form, CARDS)
+    method.metadata = metadata(form)
+    account.save(method)
+    return account.render(method)
+
+
+def _create_confirmation_token(account: Account, form: Form) -> Document:
+    method = _entered_method(account, form, [*CARDS, *BANK_METHODS])
+    method.metadata = metadata(nested(form, "payment_method_data", ("metadata",)) or {})
+    if (code := string(form, "blik_code")) and not re.fullmatch("[0-9]{6}", code):
+        raise invalid("A BLIK code has six digits.", param="blik_code")
+    token = ConfirmationToken(
+        id=new_id("ctoken"),
+        created=method.created,
+        expires_at=method.created + LIFETIME,
+        method=method.id,
+        metadata=metadata(form),
+        return_url=string(form, "return_url"),
+        setup_future_usage=one_of(form, "setup_future_usage", ("off_session", "on_session")),
+    )
+    account.save(method)
+    account.save(token)
+    return account.render(token)
+
+
+ROUTES: dict[tuple[str, str], Callable[[Account, Form], Document]] = {
+    ("GET", "/endive/bank_methods"): _bank_methods,
+    ("POST", PAYMENT_METHODS_PATH): _create_payment_method,
+    ("POST", CONFIRMATION_TOKENS_PATH): _create_confirmation_token,
+}

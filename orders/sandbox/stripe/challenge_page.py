@@ -1,4 +1,4 @@
-"""A simulated issuer's 3-D Secure page."""
+"""A simulated issuer's 3-D Secure page, and a simulated bank's payment page."""
 
 from __future__ import annotations
 
@@ -9,8 +9,9 @@ from aiohttp import web
 from ..bank_page import bank_page, challenge_form, ended_notice, invalid_link
 from ..languages import gettext_in, language_of
 from ..world import World
-from . import charging, payment_methods
+from . import bank_payments, charging, payment_methods
 from .accounts import accounts_in
+from .bank_methods import BANK_METHODS
 from .calls import Call
 from .cards import stored_card
 from .records import PaymentIntent
@@ -28,24 +29,35 @@ async def serve(world: World, request: web.BaseRequest) -> web.Response:
             break
     else:
         return _page(invalid_link(language), language, status=404)
+    call = Call(account)
+    bank_payments.time_out_if_due(call, intent)
+    world.commit(account)
     is_pending = intent.status == "requires_action"
     method = payment_methods.find(account, intent.challenged_method or "") if is_pending else None
     language = language_of(method and method.locale, language)
+    entered = account.payment_methods.get(intent.challenged_method or "")
+    bank = BANK_METHODS[entered.type].label if entered and entered.type in BANK_METHODS else ""
     if method and stored_card(method.card).authentication_flow == "frictionless":
         result = "complete"
     elif request.method != "POST":
         if is_pending:
             description = intent.description if language == "en" else ""  # Sarvex's are English
-            return _page(challenge_form(description or intent.id, language), language)
+            form = challenge_form(description or intent.id, language, is_card=not bank)
+            return _page(form, language, title=bank)
         _ = gettext_in(language)
         message = _("This authentication has ended. The payment's status is %(status)s.")
         message %= {"status": f"<code>{intent.status}</code>"}
-        return _page(ended_notice(message, _return_url(intent), language), language)
+        return _page(ended_notice(message, _return_url(intent), language), language, title=bank)
     if result not in ("complete", "fail"):
         return _page("<p>Send result=complete or result=fail.</p>", status=400)
-    if is_pending:
-        charging.authenticate(Call(account), intent, succeed=result == "complete")
-        world.commit(account)
+    succeed = result == "complete"
+    # Only a page that was loaded before the cancellation has the buttons.
+    late = succeed and intent.status == "canceled" and bank_payments.is_open_at_bank(call, intent)
+    if bank and (is_pending or late):
+        bank_payments.decide(call, intent, succeed=succeed, late=late)
+    elif is_pending:
+        charging.authenticate(call, intent, succeed=succeed)
+    world.commit(account)
     return web.Response(status=303, headers={"Location": _return_url(intent)})
 
 
@@ -55,6 +67,6 @@ def _return_url(intent: PaymentIntent) -> str:
     return f"{url}{'&' if '?' in url else '?'}{urlencode(query)}{hash_mark}{fragment}"
 
 
-def _page(content: str, language: str = "en", status: int = 200) -> web.Response:
-    html, headers = bank_page(content, language), {"Cache-Control": "no-store"}
+def _page(content: str, language: str = "en", status: int = 200, title: str = "") -> web.Response:
+    html, headers = bank_page(content, language, title), {"Cache-Control": "no-store"}
     return web.Response(status=status, text=html, content_type="text/html", headers=headers)

@@ -1,4 +1,4 @@
-"""Charge a payment intent's card: capture, authorise, challenge or decline."""
+"""Charge a payment intent's method: capture, authorise, challenge or decline."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from ..identifiers import new_id
 from . import balance, disputes, payment_methods, radar
+from .bank_methods import BANK_METHODS
 from .calls import Call
 from .cards import AUTHENTICATION_REQUIRED, OFF_SESSION_DECLINE, Card, Decline, stored_card
 from .errors import ApiError, state_error
@@ -17,17 +18,25 @@ from .rendering import render
 # An authorisation's validity period (https://docs.stripe.com/payments/place-a-hold-on-a-payment-method).
 AUTHORIZATION_LIFETIME = 7 * 86400
 CHALLENGE_PATH = "/test/3d_secure/"
+# As at Stripe, these names in the billing email make the bank reject a BLIK code at once.
+BLIK_CODE_ERRORS = {"invalid_code@": "code_invalid", "expired_code@": "code_expired"}
 
 
 def attempt(
     call: Call, intent: PaymentIntent, method: PaymentMethod, confirmation: Confirmation
 ) -> None:
-    """Charge the method, or start a 3-D Secure challenge. The intent is saved in every case.
+    """Charge the method, or send the buyer to their bank. The intent is saved in every case.
 
     Raises: ApiError 402 for a decline.
     """
     card = _card_of(method, confirmation)
-    if not (_uses_three_d_secure(intent, card) and card.authentication_flow):
+    intent.pay_before = None
+    for name, code in BLIK_CODE_ERRORS.items():
+        if method.type == "blik" and name in (method.email or ""):
+            decline = Decline("payment_method_invalid_parameter", code, "The code is not valid.")
+            raise _declined(call, intent, _new_charge(call, intent, method), method, decline)
+    is_challenged = _uses_three_d_secure(intent, card) and card.authentication_flow
+    if not (is_challenged or method.type in BANK_METHODS):
         charge_card(call, intent, card, method)
     elif confirmation.off_session:
         raise _declined(
@@ -36,7 +45,7 @@ def attempt(
     elif confirmation.error_on_requires_action:
         raise _declined(call, intent, None, method, AUTHENTICATION_REQUIRED)
     else:
-        _challenge(call, intent, method, confirmation.return_url)
+        _challenge(call, intent, method, confirmation)
 
 
 def _card_of(method: PaymentMethod, confirmation: Confirmation) -> Card:
@@ -53,12 +62,16 @@ def _card_of(method: PaymentMethod, confirmation: Confirmation) -> Card:
 
 
 def _challenge(
-    call: Call, intent: PaymentIntent, method: PaymentMethod, return_url: str | None
+    call: Call, intent: PaymentIntent, method: PaymentMethod, confirmation: Confirmation
 ) -> None:
     intent.status, intent.last_payment_error = "requires_action", None
     intent.payment_method = intent.challenged_method = method.id
-    intent.return_url = return_url
-    if return_url is None:
+    intent.return_url = return_url = confirmation.return_url
+    if bank := BANK_METHODS.get(method.type):
+        intent.pay_before = call.now + bank.seconds_to_pay
+    if method.type == "blik":
+        intent.next_action = {"type": "blik_authorize", "blik_authorize": {}}
+    elif return_url is None or (confirmation.use_stripe_sdk and not bank):
         intent.next_action = {"type": "use_stripe_sdk", "use_stripe_sdk": {}}
     else:
         page = f"{call.origin}{CHALLENGE_PATH}{intent.id}"
@@ -81,8 +94,7 @@ def authenticate(call: Call, intent: PaymentIntent, *, succeed: bool) -> None:
         )
     method = payment_methods.find(call.account, intent.challenged_method)
     if succeed:
-        with suppress(ApiError):  # the decline is recorded in `last_payment_error`
-            charge_card(call, intent, stored_card(method.card), method)
+        authenticated(call, intent, method)
     else:
         failure = ApiError(
             400,
@@ -93,9 +105,19 @@ def authenticate(call: Call, intent: PaymentIntent, *, succeed: bool) -> None:
         _fail(call, intent, failure)
 
 
+def authenticated(call: Call, intent: PaymentIntent, method: PaymentMethod) -> None:
+    with suppress(ApiError):  # the decline is recorded in `last_payment_error`
+        charge_card(call, intent, stored_card(method.card), method)
+
+
+def refuse(call: Call, intent: PaymentIntent, method: PaymentMethod, decline: Decline) -> None:
+    """Record a failed charge outside the request that confirmed the intent."""
+    _declined(call, intent, _new_charge(call, intent, method), method, decline)
+
+
 def _new_charge(call: Call, intent: PaymentIntent, method: PaymentMethod) -> Charge:
     return Charge(
-        id=new_id("ch"),
+        id=new_id("py" if method.type in BANK_METHODS else "ch"),
         created=call.now,
         amount=intent.amount,
         currency=intent.currency,
@@ -118,7 +140,7 @@ def charge_card(call: Call, intent: PaymentIntent, card: Card, method: PaymentMe
     charge.authenticated = _uses_three_d_secure(intent, card)
     if card.decline is not None:
         raise _declined(call, intent, charge, method, card.decline)
-    if intent.setup_future_usage and intent.customer:
+    if intent.setup_future_usage and intent.customer and method.type not in BANK_METHODS:
         method.is_set_up = intent.setup_future_usage == "off_session"
         payment_methods.attach_to(call, method, intent.customer)
     intent.payment_method = charge.payment_method = method.id

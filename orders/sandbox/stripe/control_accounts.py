@@ -20,10 +20,12 @@ WALLETS = ("google_pay", "apple_pay")
 
 async def configure(command: Command) -> Any:
     """Change the options that the body names, and return all of them."""
-    account = command.account(*OPTIONS)
+    account = command.account(*OPTIONS, "payment_methods")
     changes: dict[str, Any] = {
         name: value for name in OPTIONS if (value := command.flag(name)) is not None
     }
+    if "payment_methods" in command.body:
+        changes["payment_methods"] = command.body["payment_methods"]
     options = actions.configure(account, **changes)
     command.world.commit(account)
     return options

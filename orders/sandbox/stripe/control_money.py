@@ -6,7 +6,7 @@ from typing import Any
 
 from ..state import DEMO
 from ..world import World
-from . import balance, charging, disputes, radar, refunds, settling
+from . import balance, bank_payments, charging, disputes, radar, refunds, settling
 from .accounts import Account, accounts_in
 from .calls import Call
 from .commands import Command
@@ -21,11 +21,20 @@ REFUND_STATUSES = ("pending", "requires_action", "succeeded", "failed", "cancele
 
 
 async def authenticate(command: Command) -> Any:
-    """Complete a payment intent's 3-D Secure challenge, or fail it with `succeed: false`."""
-    only(command.body, ("account", "succeed"))
+    """Complete a 3-D Secure challenge or a payment at a bank, or fail it with `succeed: false`."""
+    only(command.body, ("account", "succeed", "late", "processing"))
     account, intent = command.find("intents", command.id)
-    charging.authenticate(Call(account), intent, succeed=command.flag("succeed") is not False)
-    command.world.commit(account)
+    call, succeed = Call(account), command.flag("succeed") is not False
+    late, processing = bool(command.flag("late")), bool(command.flag("processing"))
+    try:
+        if bank_payments.is_bank_payment(call, intent):
+            bank_payments.decide(call, intent, succeed=succeed, late=late, processing=processing)
+        elif late or processing:
+            raise invalid("late and processing apply to bank methods only")
+        else:
+            charging.authenticate(call, intent, succeed=succeed)
+    finally:
+        command.world.commit(account)
     return render(intent)
 
 
@@ -191,7 +200,7 @@ async def expire(command: Command) -> Any:
 
 
 def expire_all_due(world: World) -> None:
-    """Expire every authorisation that is past its `capture_before`."""
+    """Expire every authorisation and unfinished bank payment whose time has passed."""
     for account in accounts_in(world).by_key.values():
         for intent in account.intents:
             settling.expire_if_due(Call(account), intent)

@@ -84,6 +84,7 @@ def _object(account: Account, object_id: str) -> Document:
         return render(payment_methods.find(account, object_id))
     if prefix == "acct":
         return render(account.connected[object_id])
+    prefix = {"py": "ch", "pyr": "re"}.get(prefix, prefix)  # of bank methods
     return account.render(account.tables[TYPES_BY_PREFIX[prefix]][object_id])
 
 

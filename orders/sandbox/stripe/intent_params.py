@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from . import payment_methods
+from .bank_methods import BANK_METHODS
 from .calls import Call
 from .currencies import check_amount, check_currency
 from .errors import invalid
@@ -28,7 +29,7 @@ from .forms import (
     string,
 )
 from .method_details import ADDRESS_FIELDS
-from .records import PaymentIntent
+from .records import ConfirmationToken, PaymentIntent
 
 ALLOWED, EXCLUDED = "allowed_payment_method_types", "excluded_payment_method_types"
 AUTOMATIC, LEGACY_TYPES = "automatic_payment_methods", "payment_method_types"
@@ -47,7 +48,10 @@ IGNORED_HASHES = {
     "hooks": ("inputs",),
     "payment_details": ("customer_reference", "order_reference"),
 }
-CONFIRM_ONLY = ("error_on_requires_action", "off_session", "return_url", "payment_method_data")
+CONFIRM_ONLY = names(
+    "confirmation_token error_on_requires_action off_session payment_method_data return_url",
+    "use_stripe_sdk",
+)
 _COMMON = names(
     "capture_method payment_method payment_method_options",
     "receipt_email setup_future_usage shipping",
@@ -71,6 +75,7 @@ class Confirmation:
     return_url: str | None
     off_session: bool
     error_on_requires_action: bool
+    use_stripe_sdk: bool
 
 
 def check_names(call: Call, known: frozenset[str]) -> None:
@@ -84,6 +89,7 @@ def check_names(call: Call, known: frozenset[str]) -> None:
         )
     exclusive(form, ALLOWED, LEGACY_TYPES, EXCLUDED, AUTOMATIC, "payment_method_configuration")
     exclusive(form, "payment_method", "payment_method_data")
+    exclusive(form, "confirmation_token", "payment_method", "payment_method_data")
     for name, fields in IGNORED_HASHES.items():
         nested(form, name, fields)
 
@@ -107,6 +113,7 @@ def apply(call: Call, intent: PaymentIntent) -> None:
     if preference := _three_d_secure(form):
         intent.requests_three_d_secure = preference != "automatic"
     _apply_types(form, intent)
+    intent.payment_method_types = _compatible_types(call, intent)
     intent.payment_method = non_empty(form, "payment_method") or intent.payment_method
     if customer := non_empty(form, "customer"):
         intent.customer = payment_methods.find_customer(call.account, customer).id
@@ -152,11 +159,19 @@ def _apply_types(form: Form, intent: PaymentIntent) -> None:
             "allow_redirects": redirects or "always",
             "enabled": boolean(automatic, f"{AUTOMATIC}[enabled]"),
         }
-    intent.payment_method_types = [
+
+
+def _compatible_types(call: Call, intent: PaymentIntent) -> list[str]:
+    """Return the allowed types that can pay. Stripe drops the others without an error."""
+    active = payment_methods.active_types(call.account)
+    is_manual, is_saved = intent.capture_method == "manual", bool(intent.setup_future_usage)
+    unusable = [
         name
-        for name in intent.allowed_payment_method_types or payment_methods.ACTIVE_TYPES
-        if name not in (intent.excluded_payment_method_types or ())
-    ]
+        for name, bank in BANK_METHODS.items()
+        if not bank.fits(intent.amount, intent.currency, is_manual=is_manual, is_saved=is_saved)
+    ] + (intent.excluded_payment_method_types or [])
+    allowed = intent.allowed_payment_method_types or active
+    return [name for name in allowed if name in active and name not in unusable]
 
 
 def _types(form: Form, name: str) -> list[str]:
@@ -166,8 +181,11 @@ def _types(form: Form, name: str) -> list[str]:
     ]
 
 
-def confirmation(form: Form, intent: PaymentIntent) -> Confirmation:
-    return_url = non_empty(form, "return_url")
+def confirmation(
+    form: Form, intent: PaymentIntent, token: ConfirmationToken | None
+) -> Confirmation:
+    """Return the request's parameters, which take precedence over the token's."""
+    return_url = non_empty(form, "return_url") or (token.return_url if token else None)
     if return_url is not None and not _URL.fullmatch(return_url):
         raise invalid(
             "return_url must be an absolute URL in ASCII.", param="return_url", code="url_invalid"
@@ -188,4 +206,5 @@ def confirmation(form: Form, intent: PaymentIntent) -> Confirmation:
             "This PaymentIntent takes automatic payment methods, some of which redirect: give a "
             f"return_url, {ALLOWED} or error_on_requires_action."
         )
-    return Confirmation(return_url, off_session, error_on_action)
+    use_sdk = boolean(form, "use_stripe_sdk") if "use_stripe_sdk" in form else token is not None
+    return Confirmation(return_url, off_session, error_on_action, use_sdk)

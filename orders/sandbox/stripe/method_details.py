@@ -1,4 +1,4 @@
-"""How a card or a Link account appears in payment methods, charges and shared tokens."""
+"""How a card, a Link account or a bank appears in payment methods, charges and shared tokens."""
 
 from __future__ import annotations
 
@@ -6,7 +6,9 @@ from functools import lru_cache
 from hashlib import sha256
 from typing import Any
 
+from .bank_methods import BANK_METHODS
 from .cards import stored_card
+from .fields import nulls
 from .records import Charge
 
 ADDRESS_FIELDS = ("city", "country", "line1", "line2", "postal_code", "state")
@@ -47,6 +49,8 @@ def of_method(method_type: str, card_name: str, wallet: str | None) -> dict[str,
     details: dict[str, Any] = {}
     if method_type == "link":
         details = {"email": "buyer@example.com"}
+    elif bank := BANK_METHODS.get(method_type):
+        details = nulls(bank.method_fields)
     elif method_type == "card":
         card = _common_fields(card_name, wallet)
         networks = {"available": [card["brand"]], "preferred": None}
@@ -57,6 +61,8 @@ def of_method(method_type: str, card_name: str, wallet: str | None) -> dict[str,
 def of_charge(charge: Charge) -> dict[str, Any]:
     if charge.method_type == "link":
         return {"type": "link", "link": {"country": "US"}}
+    if bank := BANK_METHODS.get(charge.method_type):
+        return {"type": charge.method_type, charge.method_type: nulls(bank.charge_fields)}
     common = _common_fields(charge.card, charge.wallet)
     card = {
         **common,

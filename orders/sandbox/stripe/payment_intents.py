@@ -5,7 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ..identifiers import new_id
-from . import charging, intent_params, lists, payment_methods, shared_tokens
+from . import (
+    bank_payments,
+    charging,
+    confirmation_tokens,
+    intent_params,
+    lists,
+    payment_methods,
+    shared_tokens,
+)
+from .bank_methods import BANK_METHODS
 from .calls import Call
 from .cards import stored_card
 from .currencies import check_amount
@@ -36,7 +45,7 @@ def create(call: Call) -> Document:
     intent_params.apply(call, intent)
     if boolean(form, "confirm"):
         return _confirm(call, intent, is_new=True)
-    for name in intent_params.CONFIRM_ONLY:
+    for name in sorted(intent_params.CONFIRM_ONLY):
         if name in form:
             raise invalid(f"{name} goes with confirm=true only.", param=name)
     _check_charges_enabled(call)
@@ -72,16 +81,24 @@ def confirm(call: Call) -> Document:
 
 def _confirm(call: Call, intent: PaymentIntent, *, is_new: bool) -> Document:
     """Check the payment method and try to charge it. A 400 leaves nothing saved."""
-    confirmation = intent_params.confirmation(call.form, intent)
+    entered = confirmation_tokens.requested(call, intent)
+    confirmation = intent_params.confirmation(call.form, intent, entered)
     _check_charges_enabled(call)
     token = shared_tokens.requested(call, intent)
     if token is not None:
         method = shared_tokens.clone_method(call, token)
+    elif entered is not None:
+        method = call.account.payment_methods[entered.method]
     elif intent.payment_method is not None:
         method = payment_methods.find(call.account, intent.payment_method)
     else:
         raise missing("payment_method")
-    _check_method(intent, method)
+    _check_method(call, intent, method)
+    if method.type in BANK_METHODS and method.type != "blik" and not confirmation.return_url:
+        raise missing("return_url")
+    if entered is not None:
+        entered.payment_intent = intent.id
+        call.save(entered)
     if call.wrong_amount:
         intent.amount += 100
     if is_new:
@@ -95,7 +112,7 @@ def _confirm(call: Call, intent: PaymentIntent, *, is_new: bool) -> Document:
 
 def _await_confirmation(call: Call, intent: PaymentIntent) -> None:
     if intent.payment_method is not None:
-        _check_method(intent, payment_methods.find(call.account, intent.payment_method))
+        _check_method(call, intent, payment_methods.find(call.account, intent.payment_method))
         intent.status, intent.next_action = "requires_confirmation", None
 
 
@@ -106,20 +123,21 @@ def _check_charges_enabled(call: Call) -> None:
         )
 
 
-def _check_method(intent: PaymentIntent, method: PaymentMethod) -> None:
+def _check_method(call: Call, intent: PaymentIntent, method: PaymentMethod) -> None:
     if method.id != intent.challenged_method:
         payment_methods.check_usable(method, intent.customer)
+    is_allowed = method.type in (intent.allowed_payment_method_types or ())
+    if is_allowed and method.type not in payment_methods.active_types(call.account):
+        raise state_error(
+            f"{method.type} is not activated for this account.",
+            code="payment_method_unactivated",
+            param="payment_method",
+        )
     if method.type not in intent.payment_method_types:
         raise state_error(
             f"The PaymentMethod provided ({method.type}) is not allowed for this PaymentIntent. "
             f"Allowed types: {', '.join(intent.payment_method_types)}.",
             code="payment_intent_incompatible_payment_method",
-            param="payment_method",
-        )
-    if method.type not in payment_methods.ACTIVE_TYPES:
-        raise state_error(
-            f"{method.type} is not activated for this account.",
-            code="payment_method_unactivated",
             param="payment_method",
         )
     brand = stored_card(method.card).brand
@@ -128,7 +146,9 @@ def _check_method(intent: PaymentIntent, method: PaymentMethod) -> None:
 
 def retrieve(call: Call) -> Document:
     only(call.form, ())
-    return render(call.account.intent(call.id))
+    intent = call.account.intent(call.id)
+    bank_payments.time_out_if_due(call, intent)
+    return render(intent)
 
 
 def list_all(call: Call) -> Document:

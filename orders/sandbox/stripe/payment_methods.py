@@ -12,7 +12,6 @@ from .forms import merged_metadata, metadata, names, only, qualified, required, 
 from .records import Customer, PaymentMethod, Token
 from .rendering import Document, render
 
-ACTIVE_TYPES = ("card", "link")
 KNOWN_TYPES = names(
     "acss_debit affirm afterpay_clearpay alipay alma amazon_pay au_becs_debit bacs_debit "
     "bancontact billie bizum blik boku_promptpay boleto capchase_pay card card_present cashapp "
@@ -35,6 +34,10 @@ def find(account: Account, method_id: str, *, status: int = 400) -> PaymentMetho
     return account.payment_methods.require(
         "PaymentMethod", method_id, param="payment_method", status=status
     )
+
+
+def active_types(account: Account) -> list[str]:
+    return ["card", "link", *account.options.payment_methods]
 
 
 def check_type(method_type: str, *, param: str) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
+from .bank_methods import BANK_METHODS
 from .connect import records as connect
 from .fields import StripeObject, internal
 from .issuing import records as issuing
@@ -45,6 +46,7 @@ class PaymentIntent(StripeObject):
     shipping: dict[str, Any] | None = None
     challenged_method: str | None = internal()  # outlives a failed 3-D Secure challenge
     return_url: str | None = internal()
+    pay_before: int | None = internal()  # when an open payment at a bank expires
     requests_three_d_secure: bool = internal(False)
     # Only journals of version 0.1.0 set these.
     confirmation_method: str = "automatic"
@@ -112,6 +114,7 @@ class Refund(StripeObject):
     payment_method: str | None = None
     pending_reason: str | None = None
     is_release: bool = internal(False)  # of uncaptured money, before API version 2025-03-31
+    method_type: str = internal("card")
 
 
 @dataclass(slots=True)
@@ -196,6 +199,20 @@ class PaymentMethod(StripeObject):
     used: bool = internal(False)
     is_set_up: bool = internal(False)  # saved by a payment with `setup_future_usage=off_session`
     locale: str | None = internal()  # of the fields in which it was entered, for the bank's page
+    email: str | None = internal()
+
+
+@dataclass(slots=True)
+class ConfirmationToken(StripeObject):
+    """https://docs.stripe.com/api/confirmation_tokens/object"""
+
+    object: ClassVar[str] = "confirmation_token"
+    expires_at: int
+    method: str = internal()  # the API reveals this id only once the token is used
+    metadata: dict[str, str] = field(default_factory=dict)
+    payment_intent: str | None = None
+    return_url: str | None = None
+    setup_future_usage: str | None = None
 
 
 @dataclass(slots=True)
@@ -255,6 +272,7 @@ class AccountOptions:
     charges_enabled: bool = True
     insufficient_balance: bool = False
     legacy_partial_capture: bool = False
+    payment_methods: list[str] = field(default_factory=lambda: list(BANK_METHODS))
 
 
 @dataclass(slots=True)
@@ -303,7 +321,7 @@ class StoredResponse:
 Record = (
     PaymentIntent | Charge | Refund | Dispute | BalanceTransaction | Payout | Customer
     | PaymentMethod | Token | SharedToken | Review | FraudWarning | AccountOptions | RestrictedKey
-    | DeferredRequest | connect.ConnectRecord | issuing.IssuingRecord
+    | DeferredRequest | ConfirmationToken | connect.ConnectRecord | issuing.IssuingRecord
 )  # fmt: skip
 # The keys of journal entries. Each is the prefix of its ids, except `connected` (`acct_…`).
 TYPES_BY_PREFIX: dict[str, type[Record]] = {
@@ -313,6 +331,6 @@ TYPES_BY_PREFIX: dict[str, type[Record]] = {
     "req": DeferredRequest, "connected": connect.ConnectedAccount, "acctlink": connect.AccountLink,
     "tr": connect.Transfer, "trr": connect.TransferReversal, "ich": issuing.Cardholder,
     "ic": issuing.IssuedCard, "iauth": issuing.Authorization, "ipi": issuing.CardTransaction,
-    "issuing": issuing.IssuingSettings,
+    "issuing": issuing.IssuingSettings, "ctoken": ConfirmationToken,
 }  # fmt: skip
 PREFIXES_BY_TYPE = {record_type: prefix for prefix, record_type in TYPES_BY_PREFIX.items()}

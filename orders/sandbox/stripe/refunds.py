@@ -7,6 +7,7 @@ from hashlib import sha256
 from ..identifiers import new_id
 from . import balance, lists, radar
 from .accounts import Account
+from .bank_methods import BANK_METHODS
 from .calls import Call
 from .cards import stored_card
 from .currencies import check_divisible
@@ -36,7 +37,8 @@ def create(call: Call) -> Document:
     """Create a refund.
 
     Raises: ApiError 400 if the charge is uncaptured, fully refunded (`charge_already_refunded`) or
-    disputed (`charge_disputed`), or if `amount` exceeds the refundable amount.
+    disputed (`charge_disputed`), if its method's time limit has passed, or if `amount` exceeds
+    the refundable amount.
     """
     only(call.form, CREATE)
     amount = integer(call.form, "amount", minimum=1)
@@ -76,7 +78,8 @@ def refund_payment(
         refund.status = refund.ends = "pending"
         refund.pending_reason = INSUFFICIENT_FUNDS
     else:
-        refund.status, refund.ends = card.refund, card.refund_ends
+        refund.status = "pending" if charge.method_type in BANK_METHODS else card.refund
+        refund.ends = card.refund_ends
         refund.pending_reason = "processing" if refund.status == "pending" else None
         balance.refunded(account, refund)
     refund.trace_reference = _trace_reference(refund)
@@ -105,7 +108,7 @@ def record_release(call: Call, charge: Charge, reason: str | None = None) -> Non
 
 def _new_refund(call: Call, charge: Charge, amount: int, reason: str | None) -> Refund:
     return Refund(
-        id=new_id("re"),
+        id=new_id("pyr" if charge.method_type in BANK_METHODS else "re"),
         created=call.now,
         amount=amount,
         currency=charge.currency,
@@ -114,6 +117,7 @@ def _new_refund(call: Call, charge: Charge, amount: int, reason: str | None) -> 
         reason=reason,
         customer=charge.customer,
         payment_method=charge.payment_method,
+        method_type=charge.method_type,
     )
 
 
@@ -134,6 +138,12 @@ def _refundable(account: Account, charge: Charge, amount: int | None) -> int:
     if refundable <= 0:
         raise state_error(
             f"Charge {charge.id} has already been refunded.", code="charge_already_refunded"
+        )
+    bank = BANK_METHODS.get(charge.method_type)
+    if bank and account.clock.now() > charge.created + bank.days_to_refund * 86400:
+        raise state_error(
+            f"{bank.label} payments cannot be refunded after {bank.days_to_refund} days.",
+            code="charge_not_refundable",
         )
     if amount is None:
         return refundable

@@ -9,6 +9,7 @@ from typing import Any
 import orjson
 
 from . import method_details
+from .bank_methods import BANK_METHODS
 from .cards import stored_card
 from .connect import records as connect
 from .fields import nulls
@@ -17,6 +18,7 @@ from .records import (
     TYPES_BY_PREFIX,
     BalanceTransaction,
     Charge,
+    ConfirmationToken,
     Customer,
     Dispute,
     Event,
@@ -88,6 +90,9 @@ _CONSTANT: dict[type[Record], Document] = {
         livemode=False,
     ),
     PaymentMethod: nulls("customer_account", livemode=False),
+    ConfirmationToken: nulls(
+        "payment_method_options setup_intent shipping", livemode=False, use_stripe_sdk=True
+    ),
     SharedToken: nulls("agent_details usage_details", livemode=False),
     Review: nulls("billing_zip ip_address ip_address_location session", livemode=False),
     FraudWarning: {"livemode": False},
@@ -128,13 +133,24 @@ def _charge(charge: Charge, document: Document) -> None:
     }
 
 
-def _refund(refund: Refund, document: Document) -> None:
+def _destination(refund: Refund) -> Document:
+    if bank := BANK_METHODS.get(refund.method_type):
+        details = nulls(bank.refund_fields or "")
+        if "reference" in details:
+            status = "available" if refund.trace_reference else "pending"
+            details.update(reference=refund.trace_reference, reference_status=status)
+        own_hash = {} if bank.refund_fields is None else {refund.method_type: details}
+        return {"type": refund.method_type, **own_hash}
     card = {"type": "refund", "reference_type": ARN, "reference_status": "pending"}
     if refund.is_release:
         card = {"type": "reversal"}
     elif refund.trace_reference is not None:
         card.update(reference_status="available", reference=refund.trace_reference)
-    document["destination_details"] = {"type": "card", "card": card}
+    return {"type": "card", "card": card}
+
+
+def _refund(refund: Refund, document: Document) -> None:
+    document["destination_details"] = _destination(refund)
     # Stripe omits these instead of sending null.
     for name in ("failure_balance_transaction", "failure_reason", "pending_reason"):
         if document[name] is None:
@@ -164,6 +180,7 @@ def _payout(payout: Payout, document: Document) -> None:
 
 def _payment_method(method: PaymentMethod, document: Document) -> None:
     document.update(method_details.of_method(method.type, method.card, method.wallet))
+    document["billing_details"] = {**document["billing_details"], "email": method.email}
     if method.type == "card":
         document["card"].update(
             generated_from=None,
@@ -186,6 +203,13 @@ _COMPUTED: dict[type[Record], Callable[[Any, Document], None]] = {
     PaymentMethod: _payment_method,
     SharedToken: _shared_token,
 }
+
+
+def render_preview(method: PaymentMethod) -> Document:
+    """Return a payment method as a confirmation token shows it."""
+    document = render(method)
+    names = ("billing_details", "customer", "customer_account", "type", method.type)
+    return {name: document[name] for name in names}
 
 
 def render_event(event: Event) -> Document:

@@ -21,7 +21,7 @@ from .endpoints import Endpoint
 from .errors import ApiError
 from .issuing import routes as issuing
 from .readings import retriever
-from .records import Charge, Customer, Dispute, FraudWarning, Review
+from .records import Charge, ConfirmationToken, Customer, Dispute, FraudWarning, Review
 
 API: dict[tuple[str, str], Endpoint] = {
     ("GET", "account"): Endpoint(readings.retrieve_account, "account"),
@@ -29,6 +29,7 @@ API: dict[tuple[str, str], Endpoint] = {
     ("GET", "balance_transactions"): Endpoint(balance.list_all, "balance_transaction[]"),
     ("GET", "charges"): Endpoint(readings.list_charges, "charge[]"),
     ("GET", "charges/*"): Endpoint(retriever(Charge), "charge"),
+    ("GET", "confirmation_tokens/*"): Endpoint(retriever(ConfirmationToken), "confirmation_token"),
     ("POST", "customers"): Endpoint(payment_methods.create_customer, "customer"),
     ("GET", "customers/*"): Endpoint(retriever(Customer), "customer"),
     ("POST", "customers/*"): Endpoint(payment_methods.update_customer, "customer"),

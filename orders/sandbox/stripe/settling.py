@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from . import balance, disputes, radar, refunds
+from . import balance, bank_payments, disputes, radar, refunds
 from .calls import Call
 from .cards import card_named
 from .currencies import check_divisible
@@ -118,7 +118,11 @@ def release(call: Call, intent: PaymentIntent, *, reason: str | None = None) -> 
 
 
 def expire_if_due(call: Call, intent: PaymentIntent) -> None:
-    """Cancel an intent whose authorisation has expired, as Stripe does after seven days."""
+    """Cancel an intent whose authorisation has expired, as Stripe does after seven days.
+
+    A payment that the buyer has not finished at their bank fails instead.
+    """
+    bank_payments.time_out_if_due(call, intent)
     if intent.status != "requires_capture":
         return
     charge = call.account.charge_of(intent)

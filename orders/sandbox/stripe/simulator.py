@@ -63,8 +63,8 @@ class StripeSimulator(Provider[Account]):
             return await onboarding_page.serve(self.world, request)
         if path == browser.SCRIPT_PATH:
             return browser.script()
-        if (request.method, path) == ("POST", browser.PAYMENT_METHODS_PATH):
-            return await browser.create_payment_method(self.world, request)
+        if (request.method, path) in browser.ROUTES:
+            return await browser.serve(self.world, request)
         return web.Response(status=404, body=NOT_FOUND, content_type="application/json")
 
     def account(self, name: str) -> Account:

@@ -12,14 +12,24 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import requests
 import stripe
 
 from orders.sandbox.spending_client import IssuingControl
+from orders.sandbox.stripe.browser import CONFIRMATION_TOKENS_PATH
 from tests.support.database import threads
 from tests.support.deployment.processes import free_port, running
 
 PREVIEW = "2026-08-26.preview"
 RETURN_URL = "https://shop.example/return"
+BANK_CURRENCIES = {
+    "ideal": "eur",
+    "bancontact": "eur",
+    "eps": "eur",
+    "p24": "pln",
+    "twint": "chf",
+    "blik": "pln",
+}
 Params = Any  # tests also send parameters that the SDK's types forbid
 
 
@@ -92,6 +102,25 @@ class StripeAccount:
         """Start a payment that waits for 3-D Secure."""
         params = {"payment_method": "pm_card_threeDSecure2Required", "return_url": RETURN_URL}
         return self.post("payment_intents", **self.params(**{**params, **changes}))
+
+    def enter(self, behaviour: str = "succeed", **fields: str) -> Any:
+        """Create a confirmation token, as Stripe.js does."""
+        form = {"key": "pk" + self.key.removeprefix("sk"), "behaviour": behaviour, **fields}
+        response = requests.post(self.url + CONFIRMATION_TOKENS_PATH, form, timeout=self.timeout)
+        response.raise_for_status()
+        return response.json()
+
+    def confirm(self, token: str, **changes: Any) -> stripe.PaymentIntent:
+        return self.pay(**{"confirmation_token": token, "payment_method": None, **changes})
+
+    def start_at_bank(self, method: str, **changes: Any) -> stripe.PaymentIntent:
+        """Start a payment that waits for the buyer at their bank."""
+        params = {
+            "currency": BANK_CURRENCIES[method],
+            "allowed_payment_method_types": ["card", *BANK_CURRENCIES],
+            "return_url": RETURN_URL,
+        }
+        return self.confirm(self.enter(method)["id"], **{**params, **changes})
 
     def pay_with_shared_token(self, token: str, **changes: Any) -> Any:
         params = self.params(
