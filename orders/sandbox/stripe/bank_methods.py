@@ -20,10 +20,6 @@ class BankMethod:
     seconds_to_pay: int = 3600
     days_to_refund: int = 180
 
-    def fits(self, amount: int, currency: str, *, is_manual: bool, is_saved: bool) -> bool:
-        is_supported = not is_manual and (self.takes_future_usage or not is_saved)
-        return is_supported and currency in self.currencies and amount <= self.maximum
-
 
 _IBAN = "bic generated_sepa_debit generated_sepa_debit_mandate iban_last4 verified_name"
 _REFERENCE = "reference reference_status"

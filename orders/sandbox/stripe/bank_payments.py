@@ -16,9 +16,10 @@ BLIK_REFUSAL = Decline("payment_method_provider_decline", "customer_declined", _
 BLIK_TIMEOUT = Decline("payment_method_provider_timeout", "generic_decline", _TIMED_OUT)
 
 
-def is_bank_payment(call: Call, intent: PaymentIntent) -> bool:
+def bank_of(call: Call, intent: PaymentIntent) -> str:
+    """Return the label of the intent's bank method, or an empty string."""
     method = call.account.payment_methods.get(intent.challenged_method or "")
-    return method is not None and method.type in BANK_METHODS
+    return BANK_METHODS[method.type].label if method and method.type in BANK_METHODS else ""
 
 
 def decide(
@@ -43,11 +44,6 @@ def decide(
         call.emit("payment_intent.processing", intent)
     else:
         charging.authenticated(call, intent, method)
-
-
-def is_open_at_bank(call: Call, intent: PaymentIntent) -> bool:
-    """Return whether the buyer still has time to pay. A cancellation does not reach the bank."""
-    return intent.pay_before is not None and call.now < intent.pay_before
 
 
 def time_out_if_due(call: Call, intent: PaymentIntent) -> None:

@@ -11,7 +11,6 @@ from ..languages import gettext_in, language_of
 from ..world import World
 from . import bank_payments, charging, payment_methods
 from .accounts import accounts_in
-from .bank_methods import BANK_METHODS
 from .calls import Call
 from .cards import stored_card
 from .records import PaymentIntent
@@ -35,8 +34,7 @@ async def serve(world: World, request: web.BaseRequest) -> web.Response:
     is_pending = intent.status == "requires_action"
     method = payment_methods.find(account, intent.challenged_method or "") if is_pending else None
     language = language_of(method and method.locale, language)
-    entered = account.payment_methods.get(intent.challenged_method or "")
-    bank = BANK_METHODS[entered.type].label if entered and entered.type in BANK_METHODS else ""
+    bank = bank_payments.bank_of(call, intent)
     if method and stored_card(method.card).authentication_flow == "frictionless":
         result = "complete"
     elif request.method != "POST":
@@ -50,13 +48,12 @@ async def serve(world: World, request: web.BaseRequest) -> web.Response:
         return _page(ended_notice(message, _return_url(intent), language), language, title=bank)
     if result not in ("complete", "fail"):
         return _page("<p>Send result=complete or result=fail.</p>", status=400)
-    succeed = result == "complete"
-    # Only a page that was loaded before the cancellation has the buttons.
-    late = succeed and intent.status == "canceled" and bank_payments.is_open_at_bank(call, intent)
-    if bank and (is_pending or late):
-        bank_payments.decide(call, intent, succeed=succeed, late=late)
+    # A cancellation does not reach the bank, so a page that was loaded before it still pays.
+    late = intent.status == "canceled" and call.now < (intent.pay_before or 0)
+    if bank and (is_pending or (late and result == "complete")):
+        bank_payments.decide(call, intent, succeed=result == "complete", late=late)
     elif is_pending:
-        charging.authenticate(call, intent, succeed=succeed)
+        charging.authenticate(call, intent, succeed=result == "complete")
     world.commit(account)
     return web.Response(status=303, headers={"Location": _return_url(intent)})
 

@@ -18,8 +18,7 @@ from .rendering import render
 # An authorisation's validity period (https://docs.stripe.com/payments/place-a-hold-on-a-payment-method).
 AUTHORIZATION_LIFETIME = 7 * 86400
 CHALLENGE_PATH = "/test/3d_secure/"
-# As at Stripe, these names in the billing email make the bank reject a BLIK code at once.
-BLIK_CODE_ERRORS = {"invalid_code@": "code_invalid", "expired_code@": "code_expired"}
+WRONG_CODE = Decline("payment_method_invalid_parameter", "code_invalid", "The BLIK code is wrong.")
 
 
 def attempt(
@@ -30,18 +29,13 @@ def attempt(
     Raises: ApiError 402 for a decline.
     """
     card = _card_of(method, confirmation)
-    intent.pay_before = None
-    for name, code in BLIK_CODE_ERRORS.items():
-        if method.type == "blik" and name in (method.email or ""):
-            decline = Decline("payment_method_invalid_parameter", code, "The code is not valid.")
-            raise _declined(call, intent, _new_charge(call, intent, method), method, decline)
+    if method.type == "blik" and "invalid_code@" in (method.email or ""):  # Stripe's test pattern
+        raise refuse(call, intent, method, WRONG_CODE)
     is_challenged = _uses_three_d_secure(intent, card) and card.authentication_flow
     if not (is_challenged or method.type in BANK_METHODS):
         charge_card(call, intent, card, method)
     elif confirmation.off_session:
-        raise _declined(
-            call, intent, _new_charge(call, intent, method), method, OFF_SESSION_DECLINE
-        )
+        raise refuse(call, intent, method, OFF_SESSION_DECLINE)
     elif confirmation.error_on_requires_action:
         raise _declined(call, intent, None, method, AUTHENTICATION_REQUIRED)
     else:
@@ -67,8 +61,8 @@ def _challenge(
     intent.status, intent.last_payment_error = "requires_action", None
     intent.payment_method = intent.challenged_method = method.id
     intent.return_url = return_url = confirmation.return_url
-    if bank := BANK_METHODS.get(method.type):
-        intent.pay_before = call.now + bank.seconds_to_pay
+    bank = BANK_METHODS.get(method.type)
+    intent.pay_before = call.now + bank.seconds_to_pay if bank else None
     if method.type == "blik":
         intent.next_action = {"type": "blik_authorize", "blik_authorize": {}}
     elif return_url is None or (confirmation.use_stripe_sdk and not bank):
@@ -110,9 +104,9 @@ def authenticated(call: Call, intent: PaymentIntent, method: PaymentMethod) -> N
         charge_card(call, intent, stored_card(method.card), method)
 
 
-def refuse(call: Call, intent: PaymentIntent, method: PaymentMethod, decline: Decline) -> None:
-    """Record a failed charge outside the request that confirmed the intent."""
-    _declined(call, intent, _new_charge(call, intent, method), method, decline)
+def refuse(call: Call, intent: PaymentIntent, method: PaymentMethod, decline: Decline) -> ApiError:
+    """Record a failed charge, and return its error."""
+    return _declined(call, intent, _new_charge(call, intent, method), method, decline)
 
 
 def _new_charge(call: Call, intent: PaymentIntent, method: PaymentMethod) -> Charge:

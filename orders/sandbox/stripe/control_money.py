@@ -27,7 +27,7 @@ async def authenticate(command: Command) -> Any:
     call, succeed = Call(account), command.flag("succeed") is not False
     late, processing = bool(command.flag("late")), bool(command.flag("processing"))
     try:
-        if bank_payments.is_bank_payment(call, intent):
+        if bank_payments.bank_of(call, intent):
             bank_payments.decide(call, intent, succeed=succeed, late=late, processing=processing)
         elif late or processing:
             raise invalid("late and processing apply to bank methods only")

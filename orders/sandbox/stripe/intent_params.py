@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from . import payment_methods
-from .bank_methods import BANK_METHODS
+from .bank_methods import BANK_METHODS, BankMethod
 from .calls import Call
 from .currencies import check_amount, check_currency
 from .errors import invalid
@@ -164,14 +164,18 @@ def _apply_types(form: Form, intent: PaymentIntent) -> None:
 def _compatible_types(call: Call, intent: PaymentIntent) -> list[str]:
     """Return the allowed types that can pay. Stripe drops the others without an error."""
     active = payment_methods.active_types(call.account)
-    is_manual, is_saved = intent.capture_method == "manual", bool(intent.setup_future_usage)
-    unusable = [
-        name
-        for name, bank in BANK_METHODS.items()
-        if not bank.fits(intent.amount, intent.currency, is_manual=is_manual, is_saved=is_saved)
-    ] + (intent.excluded_payment_method_types or [])
+    usable = set(active) - set(intent.excluded_payment_method_types or ())
     allowed = intent.allowed_payment_method_types or active
-    return [name for name in allowed if name in active and name not in unusable]
+    return [name for name in allowed if name in usable and _fits(BANK_METHODS.get(name), intent)]
+
+
+def _fits(bank: BankMethod | None, intent: PaymentIntent) -> bool:
+    return bank is None or (
+        intent.currency in bank.currencies
+        and intent.amount <= bank.maximum
+        and intent.capture_method != "manual"
+        and (bank.takes_future_usage or not intent.setup_future_usage)
+    )
 
 
 def _types(form: Form, name: str) -> list[str]:

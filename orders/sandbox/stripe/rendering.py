@@ -207,9 +207,8 @@ _COMPUTED: dict[type[Record], Callable[[Any, Document], None]] = {
 
 def render_preview(method: PaymentMethod) -> Document:
     """Return a payment method as a confirmation token shows it."""
-    document = render(method)
     names = ("billing_details", "customer", "customer_account", "type", method.type)
-    return {name: document[name] for name in names}
+    return {name: value for name, value in render(method).items() if name in names}
 
 
 def render_event(event: Event) -> Document:
