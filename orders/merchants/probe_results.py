@@ -23,6 +23,7 @@ class Feature(StrEnum):
     BUYER_PAGE = "Buyer's page"
     WALLETS = "Wallets and agents' tokens"
     LINK = "Link"
+    BANK_PAYMENTS = "Bank payments"
     THREE_D_SECURE = "3-D Secure"
     SAVED_METHODS = "Saved methods and budgets"
     ONE_TAP = "One-tap approval"

@@ -20,9 +20,9 @@ def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler)
             buyer.go(ProbeRun.objects.get(merchant=shop.id).path)
             enter_card(buyer, GOOD)
             buyer.examine()
-            buyer.press("Pay with the test card")
+            buyer.press("Pay in test mode")
         else:
-            buyer.see("Pass the test bank's challenge")
+            buyer.see("Confirm the payment at the test bank")
             buyer.follow(f"Continue to {handler.title()}")
             buyer.press("Complete authentication")
         buyer.see("Keep the command running")
@@ -39,7 +39,7 @@ def test_the_printed_link_approves_a_saved_card_at_braintree(buyer, settings):
 
     def approve(_):
         buyer.go(ProbeRun.objects.get(merchant=shop.id).path)
-        buyer.press("Pay with the test card")
+        buyer.press("Pay in test mode")
         buyer.see("Keep the command running")
 
     report = probe(shop, "--only=one_tap", person=approve)

@@ -12,7 +12,7 @@ from django.utils import timezone
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from orders.base.bank_methods import BANK_METHODS, eligible_bank_methods
+from orders.base.bank_methods import eligible_bank_methods
 from orders.base.locales import active_locale
 from orders.handlers.form_locales import form_language
 from orders.handlers.payment_forms import CardFields, CardForm, TokenRejected, Visit, origin_of
@@ -42,6 +42,7 @@ NOT_SAVABLE = gettext_noop(
     "This payment method cannot be saved. Untick the budget's box, or enter a card."
 )
 NOT_ENTERED = gettext_noop("This card could not be verified. Enter it again on this page.")
+OUTDATED = gettext_noop("Your payment was not sent. Reload the page and enter your card again.")
 NOT_ELIGIBLE = gettext_noop("The payment method cannot be used for this purchase.")
 
 
@@ -101,11 +102,12 @@ class StripeForm(CardForm):
             or age > timezone.now() - visit.opened_at + CLOCK_TOLERANCE
         ):
             raise TokenRejected(NOT_ENTERED)
+        if bool(confirmation.get("setup_future_usage")) != visit.saves_method:
+            raise TokenRejected(OUTDATED)  # Stripe would reject it, as if the setup were wrong
         if method["type"] in _eligible(visit):
             return str(method["type"])
         if method["type"] != "card":
-            is_unsavable = visit.saves_method and method["type"] in BANK_METHODS
-            raise TokenRejected(NOT_SAVABLE if is_unsavable else NOT_ELIGIBLE)
+            raise TokenRejected(NOT_SAVABLE if visit.saves_method else NOT_ELIGIBLE)
         wallet = nested(method, "card").get("wallet")
         if wallet and not visit.takes_wallets:
             raise TokenRejected(NO_WALLET)

@@ -28,18 +28,22 @@ def pay_on_page(run: Run, name: str, instruction: str, **options: bool) -> Attem
 
     `options` are those of `Run.visit`.
     """
-
-    if name in run.attempts:
-        charge = run.charge(name)
-    else:
-        visit = run.visit(**options)
-        if visit.saves_method:
-            visit = replace(visit, customer=run.new_customer())
-        token, browser = enter(run, visit, instruction)
-        run.form.check_token(token, visit)
-        charge = run.charge(name, token, browser=browser, customer=visit.customer, **options)
+    charge = charge_on_page(run, name, instruction, **options)
     authenticate(run, name)
     return charge
+
+
+def charge_on_page(run: Run, name: str, instruction: str, **options: bool) -> Attempt:
+    """Like `pay_on_page`, but leave any challenge open."""
+    if name in run.attempts:
+        return run.charge(name)
+    visit = run.visit(**options)
+    if visit.saves_method:
+        visit = replace(visit, customer=run.new_customer())
+    token, browser = enter(run, visit, instruction)
+    method = run.form.check_token(token, visit)
+    fields: dict[str, Any] = {"overrides": {"method": method} if method else {}, **options}
+    return run.charge(name, token, browser=browser, customer=visit.customer, **fields)
 
 
 def enter(run: Run, visit: Visit, instruction: str) -> tuple[str, Browser]:
@@ -85,11 +89,16 @@ def visit_bank(run: Run, name: str) -> dict[str, str]:
     run.save()
     if not (url := charge.outcome.action_url):  # it is not stored
         raise Pending(NEEDS_BROWSER)
-    instruction = "Pass the test bank's challenge. If it asks for a password, enter: password"
+    instruction = "Confirm the payment at the test bank. If it asks for a password, enter: password"
     reply = _prompt(run, instruction, charge.return_url, url=url)
     run.attempts[name] = run.attempts.pop(charge.id)
     run.save()
     return dict(reply["query"])
+
+
+def in_other_tab(run: Run, charge: Attempt, url: str, instruction: str) -> None:
+    """Wait until the user has acted on a page that must stay open."""
+    _prompt(run, instruction, charge.return_url, url=url, done_url=charge.return_url)
 
 
 def deliver_return(run: Run, charge: Attempt, query: dict[str, str]) -> None:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlencode, urlsplit
 
-from orders.sandbox.stripe.browser import PAYMENT_METHODS_PATH
+from orders.sandbox.stripe.browser import CONFIRMATION_TOKENS_PATH
 from sarvex.dev.cart_burst import asks_for_retry, result_of
 from sarvex.dev.client import Api, ApiResponse, DemoError
 from sarvex.dev.demos.demo_buyers import BUDGET_BUYER, contact_of
@@ -67,9 +67,8 @@ class Assistant:
         if result["error"]:
             raise DemoError(f"the buyer's payment failed: {result['error']}")
         # Saving a card always asks the bank for a challenge.
-        for intent in sandbox.read("GET", "/v1/payment_intents?limit=100")["data"]:
-            if intent["payment_method"] == attempt["token"]:
-                sandbox.create(f"/_sandbox/authenticate/{intent['id']}", {})
+        token = sandbox.read("GET", f"/v1/confirmation_tokens/{attempt['token']}")
+        sandbox.create(f"/_sandbox/authenticate/{token['payment_intent']}", {})
         browser.send("GET", f"{urlsplit(result['url']).path}/return")
         # A webhook may still be settling the payment. Until then, a new cart gets no address.
         read = tool_call("get_checkout", checkout_id=result_of(cart)["checkout_id"])
@@ -83,9 +82,10 @@ class Assistant:
 def _enter_card(sandbox: Api, page: str) -> str:
     config = json.loads(_find(r'id="config"[^>]*>(.*?)</script>', page))
     fields = {"key": config["publishableKey"], "behaviour": "succeed"}
+    fields["setup_future_usage"] = "off_session"
     fields |= {f"metadata[{name}]": value for name, value in config["metadata"].items()}
     body = urlencode(fields).encode()
-    return str(sandbox.read("POST", PAYMENT_METHODS_PATH, body=body, headers=FORM)["id"])
+    return str(sandbox.read("POST", CONFIRMATION_TOKENS_PATH, body=body, headers=FORM)["id"])
 
 
 def _find(pattern: str, page: str) -> str:

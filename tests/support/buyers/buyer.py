@@ -3,6 +3,7 @@
 import html
 import json
 import re
+from functools import cache, partial
 from urllib.parse import urlencode, urlsplit
 
 from django.test import Client
@@ -26,6 +27,9 @@ ADDRESS = {
     "state": "Massachusetts",
     "postal_code": "02134",
 }
+# The script makes a token when the button is pressed. These map one from `Tab.card` to what the
+# script would send with it, and to the token that it would make if the budget's box were ticked.
+RISK, SAVING = {}, {}
 
 
 def add_public_keys(shop):
@@ -85,10 +89,14 @@ class Tab:
             self.go(self.url.partition("?")[0] + other)
 
     def card(self, behaviour="succeed"):
-        """Enter a card in Stripe's fields, and return its token."""
+        """Enter a card, or choose a bank method, in Stripe's fields, and return its token."""
         self.enter_method()
         config = json.loads(re.search(r'id="config"[^>]*>(.*?)</script>', self.text)[1])
-        return enter_card(self.shop.provider("stripe").sandbox.base_url, config, behaviour)
+        enter = partial(enter_card, self.shop.provider("stripe").sandbox.base_url, config, behaviour)
+        token = enter()
+        RISK[token] = dict.fromkeys(config.get("bankMethods", ()), True)
+        SAVING[token] = cache(partial(enter, saves=True))
+        return token
 
     def pay(self, token=None, **fields):
         """Return the response's `url` and `error`."""
@@ -105,6 +113,10 @@ class Tab:
             body["consent"] = consent[1]
         if repeat := re.search(r'name="repeat_of" value="(.*?)"', self.text):
             body["repeat_of"] = repeat[1]
+        if token in SAVING and "budget" in fields:
+            token = SAVING[token]()
+        elif RISK.get(token):
+            body["risk"] = RISK[token]
         body |= {"key": new_key(), "email": EMAIL} | ({"token": token} if token else {}) | fields
         response = self.send("POST", url, json.dumps(body), "application/json")
         assert response.status == 200, response.content

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 import urllib3
 
 from orders.handlers.payment_forms import OrderDetails, Visit
-from orders.sandbox.stripe.browser import PAYMENT_METHODS_PATH
+from orders.sandbox.stripe.browser import CONFIRMATION_TOKENS_PATH, PAYMENT_METHODS_PATH
 
 
 def new_visit():
@@ -23,16 +23,21 @@ def new_visit():
     )
 
 
-def enter_card(sandbox_base_url, config, behaviour="succeed"):
-    """Return the token of a card that will `succeed`, `decline` or `challenge`."""
+def enter_card(sandbox_base_url, config, behaviour="succeed", *, saves=False):
+    """Return the token of a card that will `succeed`, `decline` or `challenge`, or of a bank type."""
     fields = {
         "key": config["publishableKey"],
         "behaviour": behaviour,
         "locale": config.get("locale", ""),
     }
     fields |= {f"metadata[{name}]": value for name, value in config["metadata"].items()}
+    offered = ["card", *(() if saves else config.get("bankMethods", ()))]
+    fields |= {f"allowed[{index}]": kind for index, kind in enumerate(offered)}
+    fields |= {"setup_future_usage": "off_session"} if saves else {}
+    # The upgrade tests also pay on the pages of earlier releases.
+    path = CONFIRMATION_TOKENS_PATH if "bankMethods" in config else PAYMENT_METHODS_PATH
     with urllib3.PoolManager(retries=False, timeout=30) as pool:
-        url = sandbox_base_url + PAYMENT_METHODS_PATH
+        url = sandbox_base_url + path
         response = pool.request("POST", url, fields=fields, encode_multipart=False)
     assert response.status == 200, response.data
     return response.json()["id"]

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from orders.management.provider_check.probes import Suite
-from orders.management.provider_check.suites.stripe import cards, page, payments, payouts
+from orders.management.provider_check.suites.stripe import banks, cards, page, payments, payouts
 
 suite = Suite(
-    probes=[probe for part in (payments, page, cards, payouts) for probe in part.suite.probes]
+    probes=[probe for part in (payments, page, banks, cards, payouts) for probe in part.suite.probes]
 )

@@ -19,9 +19,9 @@ from orders.management.provider_check.probes import (
 from orders.management.provider_check.run import Run, describe
 
 
-def call(run: Run, method: str, path: str, *, key: str = "", **params: Any) -> Any:
-    """Return the response's body, or end the probe. `key` defaults to the secret key."""
-    client = lazy.client.client_for(key or run.credentials["secret_key"])
+def call(run: Run, method: str, path: str, **params: Any) -> Any:
+    """Return the response's body, or end the probe."""
+    client = lazy.client.client_for(run.credentials["secret_key"])
     try:
         return client.raw_request(method, f"/v1/{path}", **params).data
     except Exception as error:  # only the handler may import the SDK's errors

@@ -37,23 +37,9 @@ LINK = {"link": "Link"}
 suite = Suite()
 
 
-def _enter(run: Run, visit: Visit, token: str = "tok_visa") -> str:  # noqa: S107
-    """Create a PaymentMethod as the page's script does."""
-    config = cast("CardForm", run.form).fields(visit).config
-    card = {"type": "card", "card": {"token": token}, "metadata": config["metadata"]}
-    return str(call(run, "post", "payment_methods", key=config["publishableKey"], **card)["id"])
-
-
-@suite.probe(Feature.BUYER_PAGE, "A PaymentMethod keeps metadata that the publishable key sets.")
-def page_token(run: Run) -> str:
-    visit = run.visit(challenge=True)
-    run.form.check_token(_enter(run, visit), visit)
-    return "The secret key reads the visit's id."
-
-
 @suite.probe(
     Feature.BUYER_PAGE,
-    "The Payment Element works under the page's content security policy.",
+    "Under the page's content security policy, the Payment Element makes a token with metadata.",
     Stage.BROWSER,
 )
 def card_fields(run: Run) -> str:
@@ -92,11 +78,12 @@ def _pay_with_wallet(
     return charge
 
 
-@suite.probe(Feature.THREE_D_SECURE, "A PaymentMethod says if its card lacks 3-D Secure.")
+@suite.probe(Feature.THREE_D_SECURE, "A token says if its card lacks 3-D Secure.", Stage.BROWSER)
 def no_three_d_secure(run: Run) -> str:
     visit = run.visit(challenge=True)
+    instruction = "Enter the card 3782 822463 10005, with any future date and security code."
     try:
-        run.form.check_token(_enter(run, visit, "tok_amex_threeDSecureNotSupported"), visit)
+        run.form.check_token(browser.enter(run, visit, instruction)[0], visit)
     except TokenRejected as error:
         if str(error) != NO_CHALLENGE:
             raise
@@ -185,7 +172,7 @@ def off_session_refusal(run: Run) -> str:
 
 
 @suite.probe(
-    Feature.SAVED_METHODS, "A card that is saved with a challenge needs none later.", Stage.BROWSER
+    Feature.SAVED_METHODS, "A card that is saved with a challenge has its token's fingerprint, and needs none later.", Stage.BROWSER
 )
 def saved_on_page(run: Run) -> str:
     return card_checks.challenged_save(run, "4000 0025 0000 3155, with any future date and code")
@@ -212,4 +199,5 @@ def saved_link(run: Run) -> str:
 
 
 def _save(run: Run, name: str) -> SavedMethod:
-    return card_checks.save(run, name, lambda: _enter(run, run.visit()))
+    card = {"type": "card", "card": {"token": "tok_visa"}}
+    return card_checks.save(run, name, lambda: call(run, "post", "payment_methods", **card)["id"])
