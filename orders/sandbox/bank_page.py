@@ -14,7 +14,7 @@ def bank_page(content: str, language: str, title: str = "") -> str:
     return LAYOUT.format(
         language=language,
         title=title or _("3-D Secure test page"),
-        notice=_("The sandbox shows this page in place of the card's bank. No money moves."),
+        notice=_("The sandbox shows this page in place of the bank. No money moves."),
         content=content,
     )
 
