@@ -12,6 +12,7 @@ class BankMethod(NamedTuple):
     name: str
     currencies: tuple[str, ...]
     has_page: bool = True  # if not, the bank's app asks the buyer
+    refund_days: int = 180  # only for a warning: the provider decides
 
 
 # By the `type` of a charge's payment method.
@@ -21,7 +22,7 @@ BANK_METHODS = {
     "eps": BankMethod("EPS", ("eur",)),
     "p24": BankMethod("Przelewy24", ("eur", "pln")),
     "twint": BankMethod("TWINT", ("chf",)),
-    "blik": BankMethod("BLIK", ("pln",), has_page=False),
+    "blik": BankMethod("BLIK", ("pln",), has_page=False, refund_days=395),
 }
 
 

@@ -31,6 +31,11 @@ def why_cannot_end(operation: Operation) -> str:
         return ""
     if operation.continued_at or operation.waiting_for == PROVIDER:
         return "The buyer has finished authenticating, so the payment may have gone through."
+    if bank := operation.bank_method:
+        return (
+            f"The buyer's bank may still take this {bank.name} payment. It ends when they cancel it"
+            " there, or when it expires."
+        )
     if not hand_offs.can_cancel(operation):
         return (
             f"Sarvex cannot cancel a payment that is in progress at {label_of(operation.handler)}."

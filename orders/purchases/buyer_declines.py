@@ -17,7 +17,6 @@ from orders.base.decline_codes import (
 from orders.core.purchase_status.labels import NO_MONEY_TAKEN
 from orders.handlers import base
 from orders.models import Operation
-from orders.payments.outcomes import hand_offs
 
 # Failures that are not declines by a bank.
 _CODES_BY_REASON = CODES_BY_BUYER_MESSAGE | {
@@ -58,13 +57,12 @@ NOT_COMPLETED = gettext_noop("Your %(method)s payment was not completed.")
 _NEW_CODE = gettext_noop("Your %(method)s code is wrong or has expired. Enter a new one.")
 # For a bank payment, in place of the sentences about cards.
 BANK_REASONS = {
-    hand_offs.CANCELED: gettext_noop("Your %(method)s payment was cancelled."),
     "code_invalid": _NEW_CODE,
     "code_expired": _NEW_CODE,
     "insufficient_funds": gettext_noop("Your account has insufficient funds."),
 }
-# Sarvex or the merchant cancelled the payment before the bank had answered.
-UNFINISHED = (hand_offs.CANCELED, hand_offs.EXPIRED, hand_offs.MANDATE_STOPPED, "payment_canceled")
+# The payment was cancelled before the bank had answered.
+UNFINISHED = ("authentication_expired", "payment_canceled")
 NO_TAP = gettext_noop("One-tap approval is unavailable, so enter your payment details instead.")
 
 

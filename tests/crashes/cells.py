@@ -80,6 +80,8 @@ SECOND_REQUEST = "hand-off continued"
 PROTOCOLS = {f"protocol: {name}": name for name in ("mcp", "ucp", "ucp over mcp", "acp", "page")}
 CART = "protocol: cart under a mandate"
 PROTOCOLS[CART] = "cart"
+BANK = "protocol: page, at a bank"
+PROTOCOLS[BANK] = "bank"
 UNQUEUED = tuple(point for point in POINTS if point not in WORKER)
 
 

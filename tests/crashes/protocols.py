@@ -3,26 +3,32 @@
 from __future__ import annotations
 
 import re
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
+from threading import Event
 from typing import Any
 
 import requests
 
 from orders.models import Order
 from tests.crashes.carts import CartBuyer
-from tests.crashes.cells import CART, PROTOCOLS, Cell
+from tests.crashes.cells import BANK, CART, PROTOCOLS, Cell
 from tests.crashes.checks import check
 from tests.crashes.intentions import AMOUNT, SPECS, ClientRequest
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import crash, let_time_pass, wait_for, wait_until_idle
 from tests.protocols.buyers import BUYERS, PAID, PENDING, TOO_LATE, Outcome
+from tests.support.buyers.bank_payments import open_at_bank, sell_in
 from tests.support.buyers.buyer import Tab, add_public_keys
+from tests.support.database.threads import Threads
 from tests.support.shops.shop import Shop, new_key
 from tests.support.shops.stores import add_product, open_cart
 
 
 class PageBuyer:
     """Pays on the buyer's page. Each key is one press of the button, with its own card."""
+
+    behaviour = "succeed"
 
     def __init__(self, shop):
         self.shop, self.cards = shop, {}
@@ -35,11 +41,40 @@ class PageBuyer:
 
     def complete(self, checkout_id, key, _token):
         if key not in self.cards:
-            self.cards[key] = self.tab.card()
+            self.cards[key] = self.tab.card(self.behaviour)
         result = self.tab.pay(self.cards[key], key=key)
         assert not result["error"], result
         order = re.search(r'data-order-id="(\w+)', Tab(self.shop, checkout_id).text)
         return Outcome(PAID, result, order[1]) if order else Outcome(PENDING, result)
+
+
+class BankBuyer(PageBuyer):
+    """Pays with iDEAL, and never returns from the bank."""
+
+    behaviour = "ideal"
+
+    def open(self):
+        sell_in(self.shop, "eur")
+        return super().open()
+
+
+@contextmanager
+def approving_at_the_bank(shop: Shop):
+    """Approve every payment that reaches the bank, whether or not Sarvex knows about it."""
+    done, provider = Event(), shop.provider()
+
+    def approve():
+        while not done.wait(0.05):
+            for payment in open_at_bank(shop):
+                provider.sandbox.authenticate(payment)
+
+    with Threads(1) as pool:
+        approver = pool.submit(approve)
+        try:
+            yield
+        finally:
+            done.set()
+        approver.result()
 
 
 @dataclass
@@ -64,9 +99,16 @@ class ProtocolPurchase(ClientRequest):
 
 
 def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
+    with approving_at_the_bank(shop) if cell.scenario == BANK else nullcontext():
+        return _run_protocol_cell(stack, shop, cell)
+
+
+def _run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
     if cell.scenario != CART:
         add_product(shop, price=AMOUNT // 2)
-    buyer = (BUYERS | {"page": PageBuyer, "cart": CartBuyer})[PROTOCOLS[cell.scenario]](shop)
+    buyer = (BUYERS | {"page": PageBuyer, "bank": BankBuyer, "cart": CartBuyer})[
+        PROTOCOLS[cell.scenario]
+    ](shop)
     purchase = ProtocolPurchase(shop, SPECS["complete"], buyer.open(), buyer=buyer)
     crash(stack, purchase, cell)
     let_time_pass(stack, shop)

@@ -12,7 +12,7 @@ from functools import cache
 from itertools import cycle
 
 from sarvex.dev.servers import CHECKOUT
-from tests.crashes.cells import CART, CELLS, FOLLOW_UPS, PROTOCOLS, SECOND_REQUEST, Cell
+from tests.crashes.cells import BANK, CART, CELLS, FOLLOW_UPS, PROTOCOLS, SECOND_REQUEST, Cell
 from tests.crashes.point_names import POINTS
 from tests.crashes.spending.table import SPENDING
 
@@ -51,6 +51,7 @@ PROTOCOL_CELLS = (
     Cell("protocol: ucp over mcp", "web: settled, response not sent", "same key"),
     Cell("protocol: page", "web: provider acted", "new key"),
     Cell("protocol: page", "web: accepted, not sent", "new key"),
+    Cell(BANK, "web: provider acted", "new key"),
     Cell("protocol: acp", "web: accepted, not sent", "same key"),
 )
 SAMPLE_SIZE = 2

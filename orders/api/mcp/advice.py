@@ -117,7 +117,7 @@ NEEDS_REVIEW = (
 NEEDS_REVIEW_ON_PAGE = f"{_MAY_BE_PAID} Tell the buyer {_REVIEW}"
 END_CHALLENGE = (
     "To change card or give up, the buyer opens the checkout's `buyer_url` and chooses"
-    ' "Cancel this payment".'
+    ' "Cancel this payment", or cancels a bank payment at their bank.'
 )
 _APPROVE = (
     "Do not create another checkout. The buyer must approve this payment: give them `action_url` to"

@@ -28,6 +28,9 @@ EXPIRED = "authentication_expired"
 CANCELED = "authentication_canceled"
 MANDATE_STOPPED = "mandate_stopped"
 END = "end_authentication"  # the audit entry of a deadline that was moved forward on request
+# A cancellation may not close the page of a bank payment, where the buyer could then be debited.
+# So the bank or the provider must end it, and Sarvex cancels only long after such a page expires.
+BANK_TIMEOUT = timedelta(hours=2)
 
 
 def new_link(claim: Claim, *, base_url: str) -> str:
@@ -65,6 +68,8 @@ def deadline(operation: Operation) -> datetime:
     """Return when the buyer's time to authenticate ends, by the database's clock."""
     assert operation.submitted_at is not None, "only a submitted charge is handed off"
     timeout: timedelta = settings.SARVEX_BUYER_ACTION_TIMEOUT
+    if operation.bank_method:
+        timeout = max(timeout, BANK_TIMEOUT)
     expires_at = operation.action_expires_at or operation.submitted_at + timeout
     stopped_at = _stopped_at(operation)
     return min(expires_at, stopped_at) if stopped_at else expires_at
@@ -72,7 +77,7 @@ def deadline(operation: Operation) -> datetime:
 
 def _stopped_at(operation: Operation) -> datetime | None:
     """Return when the operation's mandate was suspended or revoked; None if it is active."""
-    mandate = operation.mandate
+    mandate = None if operation.bank_method else operation.mandate  # its approval waives it
     return mandate.updated_at if mandate and mandate.status != Mandate.Status.ACTIVE else None
 
 

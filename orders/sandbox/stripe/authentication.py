@@ -29,6 +29,7 @@ PERMISSIONS = {
     "balance_transaction": ("balance", "balance"),
     "source": ("balance", "balance_transaction_source"),
     "charge": ("charges", "charge"),
+    "configuration": ("payment_method_configurations", "payment_method_configurations"),
     "confirmation_token": ("confirmation_tokens", "confirmation_token"),
     "customer": ("customers", "customer"),
     "dispute": ("disputes", "dispute"),

@@ -17,7 +17,7 @@ from .authentication import secret_key
 from .bank_methods import BANK_METHODS
 from .confirmation_tokens import LIFETIME
 from .errors import ApiError, invalid
-from .forms import Form, metadata, missing, nested, one_of, parse, required, string
+from .forms import Form, many, metadata, missing, nested, one_of, parse, required, string
 from .records import ConfirmationToken, PaymentMethod
 from .rendering import Document
 
@@ -102,6 +102,7 @@ def _create_confirmation_token(account: Account, form: Form) -> Document:
         created=method.created,
         expires_at=method.created + LIFETIME,
         method=method.id,
+        allowed_types=" ".join(many(form, "allowed")),
         metadata=metadata(form),
         return_url=string(form, "return_url"),
         setup_future_usage=one_of(form, "setup_future_usage", ("off_session", "on_session")),

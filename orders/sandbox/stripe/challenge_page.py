@@ -48,10 +48,8 @@ async def serve(world: World, request: web.BaseRequest) -> web.Response:
         return _page(ended_notice(message, _return_url(intent), language), language, title=bank)
     if result not in ("complete", "fail"):
         return _page("<p>Send result=complete or result=fail.</p>", status=400)
-    # A cancellation does not reach the bank, so a page that was loaded before it still pays.
-    late = intent.status == "canceled" and call.now < (intent.pay_before or 0)
-    if bank and (is_pending or (late and result == "complete")):
-        bank_payments.decide(call, intent, succeed=result == "complete", late=late)
+    if bank and is_pending:
+        bank_payments.decide(call, intent, succeed=result == "complete", late=False)
     elif is_pending:
         charging.authenticate(call, intent, succeed=result == "complete")
     world.commit(account)

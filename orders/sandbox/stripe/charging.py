@@ -140,7 +140,9 @@ def charge_card(call: Call, intent: PaymentIntent, card: Card, method: PaymentMe
     intent.payment_method = charge.payment_method = method.id
     intent.next_action = intent.last_payment_error = None
     intent.latest_charge = charge.id
-    if intent.capture_method == "manual":
+    if intent.capture_method == "manual" or (
+        intent.only_authorizes_cards and method.type == "card"
+    ):
         intent.status = "requires_capture"
         intent.amount_capturable = intent.amount
         charge.capture_before = call.now + AUTHORIZATION_LIFETIME

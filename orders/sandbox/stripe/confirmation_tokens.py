@@ -27,4 +27,6 @@ def requested(call: Call, intent: PaymentIntent) -> ConfirmationToken | None:
             f"The provided setup_future_usage ({intent.setup_future_usage or 'null'}) does not "
             f"match the expected setup_future_usage ({token.setup_future_usage or 'null'})."
         )
+    if not set(token.allowed_types.split()) <= set(intent.allowed_payment_method_types or ()):
+        raise state_error("The provided payment method types do not match the expected ones.")
     return token

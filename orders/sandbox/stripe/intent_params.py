@@ -110,8 +110,7 @@ def apply(call: Call, intent: PaymentIntent) -> None:
         intent.setup_future_usage = usage
     if "shipping" in form:
         intent.shipping = _shipping(form)
-    if preference := _three_d_secure(form):
-        intent.requests_three_d_secure = preference != "automatic"
+    _apply_card_options(form, intent)
     _apply_types(form, intent)
     intent.payment_method_types = _compatible_types(call, intent)
     intent.payment_method = non_empty(form, "payment_method") or intent.payment_method
@@ -119,11 +118,14 @@ def apply(call: Call, intent: PaymentIntent) -> None:
         intent.customer = payment_methods.find_customer(call.account, customer).id
 
 
-def _three_d_secure(form: Form) -> str | None:
+def _apply_card_options(form: Form, intent: PaymentIntent) -> None:
     options = qualified(form, "payment_method_options", ("card",))
-    card = qualified(options, "payment_method_options[card]", ("request_three_d_secure",))
-    name = "payment_method_options[card][request_three_d_secure]"
-    return one_of(card, name, ("any", "automatic", "challenge"))
+    name = "payment_method_options[card]"
+    card = qualified(options, name, ("capture_method", "request_three_d_secure"))
+    if asks := one_of(card, f"{name}[request_three_d_secure]", ("any", "automatic", "challenge")):
+        intent.requests_three_d_secure = asks != "automatic"
+    if one_of(card, f"{name}[capture_method]", ("manual",)):
+        intent.only_authorizes_cards = True
 
 
 def _shipping(form: Form) -> dict[str, Any] | None:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from fnmatch import fnmatchcase
 
 from . import lists
+from .bank_methods import BANK_METHODS
 from .calls import Call
 from .errors import invalid
 from .forms import exclusive, many, only, string
@@ -37,6 +38,19 @@ def retrieve_account(call: Call) -> Document:
         "details_submitted": True,
         "payouts_enabled": True,
         "type": "standard",
+    }
+
+
+def list_configurations(call: Call) -> Document:
+    """Return the account's only payment method configuration, with its bank methods."""
+    only(call.form, lists.COMMON)
+    enabled = call.account.options.payment_methods
+    default = {"id": "pmc_default", "object": "payment_method_configuration", "is_default": True}
+    methods = {name: {"available": name in enabled} for name in BANK_METHODS}
+    return {
+        "object": "list",
+        "data": [default | {"application": None} | methods],
+        "has_more": False,
     }
 
 

@@ -48,6 +48,7 @@ class PaymentIntent(StripeObject):
     return_url: str | None = internal()
     pay_before: int | None = internal()  # when an open payment at a bank expires
     requests_three_d_secure: bool = internal(False)
+    only_authorizes_cards: bool = internal(False)
     # Only journals of version 0.1.0 set these.
     confirmation_method: str = "automatic"
     statement_descriptor: str | None = None
@@ -209,6 +210,7 @@ class ConfirmationToken(StripeObject):
     object: ClassVar[str] = "confirmation_token"
     expires_at: int
     method: str = internal()  # the API reveals this id only once the token is used
+    allowed_types: str = internal("")  # by the Payment Element, separated by spaces
     metadata: dict[str, str] = field(default_factory=dict)
     payment_intent: str | None = None
     return_url: str | None = None

@@ -44,6 +44,9 @@ API: dict[tuple[str, str], Endpoint] = {
     ("POST", "payment_intents/*/confirm"): Endpoint(payment_intents.confirm, "payment_intent"),
     ("POST", "payment_intents/*/capture"): Endpoint(settling.capture, "payment_intent"),
     ("POST", "payment_intents/*/cancel"): Endpoint(settling.cancel, "payment_intent"),
+    ("GET", "payment_method_configurations"): Endpoint(
+        readings.list_configurations, "configuration[]"
+    ),
     ("GET", "payment_methods"): Endpoint(payment_methods.list_all, "payment_method[]"),
     ("GET", "payment_methods/*"): Endpoint(payment_methods.retrieve, "payment_method"),
     ("POST", "payment_methods"): Endpoint(payment_methods.create, "payment_method"),

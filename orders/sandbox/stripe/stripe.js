@@ -8,6 +8,7 @@ const WALLETS = {
 };
 
 sandboxCard.behaviours[4000000032200000] = "frictionless";
+sandboxCard.behaviours[378282246310005] = "no_3ds";
 
 /** Resolve with `{result}` or `{error}`. */
 async function request(path, init) {
@@ -157,7 +158,7 @@ window.Stripe = (key, { locale = navigator.language } = {}) => ({
       return_url: params.return_url,
     };
     for (const [name, value] of Object.entries(optional)) if (value) body.set(name, value);
-    const hashes = { metadata: params.metadata, "payment_method_data[metadata]": params.payment_method_data?.metadata };
+    const hashes = { allowed: elements.options.allowedPaymentMethodTypes, metadata: params.metadata, "payment_method_data[metadata]": params.payment_method_data?.metadata };
     for (const [hash, entries] of Object.entries(hashes)) {
       for (const [name, value] of Object.entries(entries ?? {})) body.set(`${hash}[${name}]`, value);
     }

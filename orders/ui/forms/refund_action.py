@@ -13,6 +13,7 @@ from orders.accounting.order_account import account_of
 from orders.accounting.order_units import parcels_of, units_of
 from orders.accounting.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
 from orders.accounting.store_changes import amount_unpaid
+from orders.base.bank_methods import BANK_METHODS
 from orders.base.order_items import money_off, price_of
 from orders.core.messages.wording import provider_name
 from orders.core.pending import amounts_unfunded
@@ -118,7 +119,7 @@ class Refund(OrderAction):
 
     def notice(self) -> str:
         """Warn against repeating a refund that was paid another way, or whose items shipped."""
-        notice = super().notice()
+        notice = f"{_time_limit_notice(self.row)} {super().notice()}".strip()
         if has_shipped_despite_refund(self.row) and self.owed:
             notice = f"{CHECK_PARCELS} {notice}".strip()
         if unpaid := amount_unpaid(self.row):
@@ -233,6 +234,19 @@ class Refund(OrderAction):
             f"{self.money(form_data)} may have been refunded; it is being checked. Do not refund it"
             " again."
         )
+
+
+def _time_limit_notice(order: Order) -> str:
+    days = (timezone.now() - order.created_at).days
+    if all(days < method.refund_days for method in BANK_METHODS.values()):
+        return ""
+    charge = order.operations.filter(reference=order.payment_reference, type="charge").first()
+    if not (charge and (bank := charge.bank_method) and days >= bank.refund_days):
+        return ""
+    return (
+        f"{bank.name} payments can usually be refunded for only {bank.refund_days} days. If this"
+        " refund is refused, pay the buyer another way and record that."
+    )
 
 
 class RefundEverything(Refund):

@@ -171,19 +171,15 @@ class TestPage:
         assert response.headers["Location"].startswith(RETURN_URL)
         assert read(stripe_account, intent)["status"] == status
 
-    @pytest.mark.parametrize(("seconds", "status"), [(1800, "succeeded"), (3600, "canceled")])
-    def test_outlives_a_cancellation_until_it_expires(
-        self, stripe_account, control, seconds, status
-    ):
+    def test_cannot_pay_a_cancelled_intent(self, stripe_account):
         intent = stripe_account.start_at_bank("ideal")
         cancel(stripe_account, intent)
-        control.shift_clock(seconds)
 
         reloaded = requests.get(page_url(intent), timeout=30).text
         submit(page_url(intent), "complete")
 
         assert "Authorise payment" not in reloaded
-        assert read(stripe_account, intent)["status"] == status
+        assert read(stripe_account, intent)["status"] == "canceled"
 
 
 class TestRefund:

@@ -88,12 +88,14 @@ class Tab:
             other = re.search(r'href="(\?method=(?!saved)\w+)"', self.text)[1]
             self.go(self.url.partition("?")[0] + other)
 
-    def card(self, behaviour="succeed"):
+    def card(self, behaviour="succeed", **fields):
         """Enter a card, or choose a bank method, in Stripe's fields, and return its token."""
         self.enter_method()
         config = json.loads(re.search(r'id="config"[^>]*>(.*?)</script>', self.text)[1])
-        enter = partial(enter_card, self.shop.provider("stripe").sandbox.base_url, config, behaviour)
-        token = enter()
+        enter = partial(
+            enter_card, self.shop.provider("stripe").sandbox.base_url, config, behaviour
+        )
+        token = enter(**fields)
         RISK[token] = dict.fromkeys(config.get("bankMethods", ()), True)
         SAVING[token] = cache(partial(enter, saves=True))
         return token

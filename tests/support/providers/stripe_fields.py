@@ -23,12 +23,13 @@ def new_visit():
     )
 
 
-def enter_card(sandbox_base_url, config, behaviour="succeed", *, saves=False):
-    """Return the token of a card that will `succeed`, `decline` or `challenge`, or of a bank type."""
+def enter_card(sandbox_base_url, config, behaviour="succeed", *, saves=False, **more):
+    """Return the token of a card that will `succeed`, `decline` or `challenge`, or of a bank."""
     fields = {
         "key": config["publishableKey"],
         "behaviour": behaviour,
         "locale": config.get("locale", ""),
+        **more,
     }
     fields |= {f"metadata[{name}]": value for name, value in config["metadata"].items()}
     offered = ["card", *(() if saves else config.get("bankMethods", ()))]

@@ -6,5 +6,7 @@ from orders.management.provider_check.probes import Suite
 from orders.management.provider_check.suites.stripe import banks, cards, page, payments, payouts
 
 suite = Suite(
-    probes=[probe for part in (payments, page, banks, cards, payouts) for probe in part.suite.probes]
+    probes=[
+        probe for part in (payments, page, banks, cards, payouts) for probe in part.suite.probes
+    ]
 )

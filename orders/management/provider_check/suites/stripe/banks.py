@@ -66,3 +66,11 @@ def cancelled_bank_payment(run: Run) -> str:
     browser.in_other_tab(run, charge, url, "Now authorise the payment on the bank's open page.")
     run.record(charge, charge.look_up(charge.outcome.reference))
     return describe(run.declined(charge))
+
+
+suite.not_checkable(
+    "bank_page_expiry",
+    Feature.BANK_PAYMENTS,
+    "A bank's page ends within two hours, and takes no money once Stripe reports a failure.",
+    "A test account has no real bank.",
+)

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from typing import cast
-
 from orders.handlers.base import (
     CHALLENGE_MISSING,
     PAYMENT_METHOD_UNKNOWN,
     PAYMENT_METHOD_UNUSABLE,
     Result,
 )
-from orders.handlers.payment_forms import CardForm, TokenRejected, Visit
+from orders.handlers.payment_forms import TokenRejected
 from orders.handlers.stripe.form import NO_CHALLENGE
 from orders.handlers.vaults import SavedMethod
 from orders.management.provider_check import browser
@@ -172,7 +170,9 @@ def off_session_refusal(run: Run) -> str:
 
 
 @suite.probe(
-    Feature.SAVED_METHODS, "A card that is saved with a challenge has its token's fingerprint, and needs none later.", Stage.BROWSER
+    Feature.SAVED_METHODS,
+    "A card saved with a challenge has its token's fingerprint, and needs no other.",
+    Stage.BROWSER,
 )
 def saved_on_page(run: Run) -> str:
     return card_checks.challenged_save(run, "4000 0025 0000 3155, with any future date and code")
