@@ -23,7 +23,7 @@ MIN_CARD_DIGITS = 13  # digits
 _TOKEN = re.compile(
     r"(svx_[a-z]+_[0-9a-f]{8})_[A-Za-z0-9_-]+"
     r"|(svx_(?:access|refresh)_)[A-Za-z0-9_-]+"
-    r"|\b((?:sk|rk|pk|ek)_(?:test_|live_)?|whsec_|pm_|tok_|spt_)[A-Za-z0-9_+/=*-]{6,}"
+    r"|\b((?:sk|rk|pk|ek)_(?:test_|live_)?|whsec_|pm_|tok_|ctoken_|spt_)[A-Za-z0-9_+/=*-]{6,}"
     r"|(_secret_)[A-Za-z0-9]+(?:/return\?[^\s\"']*)?"  # with a challenge's result
     r"|\b(shp(?:at|ca|pa|ss|ua)_|token(?:cc|usbankacct)_)[A-Za-z0-9_]{6,}"  # Shopify, Braintree
 )

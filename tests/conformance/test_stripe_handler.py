@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -12,6 +13,7 @@ from orders.handlers.look_up_request import LookUpRequest, Span
 from orders.handlers.payment_forms import Browser
 from orders.handlers.vaults import SavingCharge
 from tests.orders.sandbox.server import RETURN_URL
+from tests.support.buyers.bank_payments import CURRENCIES
 from tests.support.providers.stripe_fields import enter_card, new_visit
 
 CHALLENGED = "pm_card_threeDSecure2Required"
@@ -107,7 +109,25 @@ def test_card_from_the_buyers_page(traffic, stripe):
     request = charge(token, return_url=RETURN_URL, order=visit.order, browser=browser)
 
     assert handler.charge(request).action_url
-    assert {"GET payment_methods/*", "POST payment_intents"} <= set(traffic.validate())
+    assert {"GET confirmation_tokens/*", "POST payment_intents"} <= set(traffic.validate())
+
+
+@pytest.mark.parametrize(("method", "currency"), CURRENCIES.items())
+def test_bank_payment_from_the_buyers_page(traffic, stripe, method, currency):
+    handler, visit = traffic.handler(), replace(new_visit(), currency=currency)
+    form = handler.payment_form(stripe.provider("stripe", traffic.key).act("public_keys"))
+    config = form.fields(visit).config
+    token = enter_card(stripe.base_url, config, method)
+    browser = Browser(origin="https://pay.example", risk=dict.fromkeys(config["bankMethods"], True))
+    request = charge(token, return_url=RETURN_URL, browser=browser, needs_challenge=True)
+
+    assert form.check_token(token, visit) == method
+    payment = handler.charge(replace(request, currency=currency, method=method)).reference
+    stripe.authenticate(payment)
+
+    assert handler.read_payment(payment).payment_method["type"] == method
+    assert handler.refund(replace(modification(payment), currency=currency)).waiting_for
+    assert {"GET payment_method_configurations", "POST refunds"} <= set(traffic.validate())
 
 
 @pytest.mark.parametrize(

@@ -136,6 +136,7 @@ class Attempt:
         )
 
     def _charge_request(self) -> ChargeRequest:
+        method: dict[str, Any] = {"method": default_method_of(self.handler.name)}
         return ChargeRequest(
             handler_key=self.key,
             amount=self.amount,
@@ -144,14 +145,13 @@ class Attempt:
             capture=self.capture,
             metadata=self.metadata,
             begin_within=settings.SARVEX_PROVIDER_TIMEOUT,
-            method=default_method_of(self.handler.name),
             prepared=self.prepared,
             browser=self.browser,
             return_url=self.return_url,
             customer=self.customer,
             saves_method=self.saves_method,
             is_saved_method=self.is_saved_method,
-            **self.purchase.charge_fields() | self.overrides,
+            **method | self.purchase.charge_fields() | self.overrides,
         )
 
 

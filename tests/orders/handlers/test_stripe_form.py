@@ -71,7 +71,8 @@ def test_entered_card_pays_even_if_stripes_clock_is_behind(stripe_provider, stri
     finally:
         stripe.reset_clock()
 
-    assert HandlerCall(stripe_provider, "charge", token=token).send().result is Result.SUCCEEDED
+    call = HandlerCall(stripe_provider, "charge", token=token)
+    assert call.send(browser=Browser(origin="https://pay.example")).result is Result.SUCCEEDED
 
 
 @pytest.mark.parametrize("wants_challenge", [True, False])
@@ -91,7 +92,7 @@ def test_rejects_every_other_token(stripe_provider, stripe, form, visit, token):
         stripe_provider.shop.account,
         stripe_provider.handler.client.v1.payment_methods,
     )
-    customer, saved = stripe.saved_card(account)
+    _, saved = stripe.saved_card(account)
     bound = {"metadata": form.fields(visit).config["metadata"]}
     wallet = {"type": "card", "card": {"token": stripe.wallet_token(account)}}
     for other in (
@@ -105,16 +106,19 @@ def test_rejects_every_other_token(stripe_provider, stripe, form, visit, token):
         enter_card(stripe.base_url, form.fields(new_visit()).config),
         methods.create(wallet | bound).id,
         methods.create({"type": "link"} | bound).id,
-        methods.attach(token, {"customer": customer}).id,
+        methods.create({"type": "card", "card": {"token": "tok_visa"}} | bound).id,
+        "ctoken_unknown",
+        enter_card(stripe.base_url, form.fields(visit).config | {"metadata": {}}),
+        enter_card(stripe.base_url, form.fields(visit).config, "apple_pay"),
+        enter_card(stripe.base_url, form.fields(visit).config, "ideal"),  # not in dollars
+        enter_card(stripe.base_url, form.fields(visit).config, saves=True),
     ):
         with pytest.raises(TokenRejected):
             form.check_token(other, visit)
 
 
-def test_a_card_without_3ds_cannot_waive_a_mandate(stripe_provider, form, visit):
-    card = {"type": "card", "card": {"token": "tok_amex_threeDSecureNotSupported"}}
-    bound = {"metadata": form.fields(visit).config["metadata"]}
-    token = stripe_provider.handler.client.v1.payment_methods.create(card | bound).id
+def test_a_card_without_3ds_cannot_waive_a_mandate(stripe, form, visit):
+    token = enter_card(stripe.base_url, form.fields(visit).config, "no_3ds")
 
     form.check_token(token, visit)
     with pytest.raises(TokenRejected, match="3-D Secure"):
@@ -129,7 +133,10 @@ def test_rejects_a_card_that_is_older_than_the_visit(form, visit, token):
 def test_is_unavailable_if_stripe_cannot_be_read(stripe_provider, stripe, form, visit, token):
     for action in ("drop_before", "error_before", "empty", "rate_limited"):
         stripe.fault(
-            action, account=stripe_provider.shop.account, method="GET", path="/v1/payment_methods/*"
+            action,
+            account=stripe_provider.shop.account,
+            method="GET",
+            path="/v1/confirmation_tokens/*",
         )
         with pytest.raises(FormUnavailable):
             form.check_token(token, visit)
@@ -137,9 +144,9 @@ def test_is_unavailable_if_stripe_cannot_be_read(stripe_provider, stripe, form, 
 
 @pytest.mark.fast
 def test_names_a_missing_permission(stripe_provider, stripe, form, visit, token):
-    key = stripe.restricted_key(stripe_provider.shop.account, without=["payment_methods:read"])
+    key = stripe.restricted_key(stripe_provider.shop.account, without=["confirmation_tokens:read"])
     client = client_for(key, stripe.base_url)
 
-    with pytest.raises(FormUnavailable, match="rak_payment_method_read"):
+    with pytest.raises(FormUnavailable, match="rak_confirmation_token_read"):
         replace(form, get_client=lambda: client).check_token(token, visit)
-    assert "PaymentMethods: read (for the buyer's page)" in check_key(client, key).problems[0]
+    assert "Confirmation Tokens: read (for the buyer's page)" in check_key(client, key).problems[0]

@@ -10,14 +10,15 @@ from django.db.models import F
 
 from orders.clock import database_now
 from orders.handlers.stripe.client import client_for
-from orders.models import BalanceTransaction, Consent, Mail, Merchant, Operation, Order
+from orders.models import BalanceTransaction, Consent, Merchant, Operation, Order
 from orders.payments.look_up import look_up, look_up_due
 from orders.reconciliation.discrepancies import ReconciliationCounts
 from orders.reconciliation.read_balances import read_balance
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.reports.exports import PLAIN, operation_rows, order_rows
 from orders.reports.money_movements import movement_rows
-from tests.orders.mails.test_mailer import run_outbox
+from tests.orders.mails.conftest import mails as mails
+from tests.orders.mails.test_notices import received
 from tests.support.buyers.bank_payments import CURRENCIES, NAMES, open_at_bank, sell_in
 from tests.support.buyers.budgets import Assistant, stocked, sync_consents
 from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
@@ -135,17 +136,16 @@ class TestOffer:
 
 class TestAtTheBank:
     @pytest.mark.fast
-    def test_the_order_and_receipt_come_without_a_return_or_a_webhook(self, shop, stripe):
+    def test_the_order_and_receipt_come_without_a_return_or_a_webhook(self, shop, stripe, mails):
         _, payment = start(shop)
 
         stripe.authenticate(payment)
         shop.let_time_pass(60)
         list(look_up_due(actor="system:tests", time_limit=timedelta(minutes=1)))
-        run_outbox()
 
         assert (len(shop.orders()), charges(shop)) == (1, [3000])
-        receipt = Mail.objects.get(merchant=shop.id, kind=Mail.Kind.RECEIPT)
-        assert (receipt.recipient, "Paid with iDEAL" in receipt.text) == (EMAIL, True)
+        (receipt,) = received(mails, EMAIL)
+        assert "Paid with iDEAL" in receipt
 
     def test_fifty_retries_start_one_payment(self, shop, stripe):
         tab = new_tab(shop)
@@ -287,13 +287,13 @@ class TestAfterwards:
     def test_pages_and_exports_name_the_method(self, shop, stripe, method):
         tab, order = paid(shop, stripe, method)
         shop.order_action(order.id, "refund")
-        read_balance(Merchant.objects.get(id=shop.id), "stripe", now=database_now())
+        read_balance(Merchant.objects.get(id=shop.id), time_limit=timedelta(minutes=1))
         movements = BalanceTransaction.objects.filter(merchant=shop.id)
         name = NAMES[method]
 
         assert f"Paid with {name}" in tab.go(tab.link)
         assert name in tab.go(f"{tab.link}/receipt")
-        assert name in member_of(shop, "manager").get(f"/orders/{order.id}").content.decode()
+        assert name in member_of(shop, "manager").see(f"/orders/{order.id}")
         assert column(order_rows(Order.objects.filter(id=order.id))) == [name]
         assert column(operation_rows(Operation.objects.filter(merchant=shop.id))) == [name] * 2
         rows = movement_rows(movements, csv_format=PLAIN, complete_until=None)
@@ -339,8 +339,8 @@ class TestAfterwards:
 
     def test_a_refund_past_the_time_limit_is_warned_about_and_declined(self, shop, stripe):
         _, order = paid(shop, stripe)
-        form = partial(member_of(shop, "manager").get, f"/orders/{order.id}/refund")
-        assert b"180 days" not in form().content
+        form = partial(member_of(shop, "manager").see, f"/orders/{order.id}/refund")
+        assert "180 days" not in form()
 
         Order.objects.filter(id=order.id).update(created_at=F("created_at") - timedelta(181))
         stripe.shift_clock(181 * 86400)
@@ -349,6 +349,6 @@ class TestAfterwards:
         finally:
             stripe.reset_clock()
 
-        assert b"iDEAL payments can usually be refunded for only 180 days" in warned.content
+        assert "iDEAL payments can usually be refunded for only 180 days" in warned
         assert (declined.status, "180 days" in declined.json()["detail"]) == (402, True)
         assert shop.order(order.id)["amount_refund_pending"] == 0

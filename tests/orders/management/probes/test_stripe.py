@@ -18,6 +18,7 @@ from tests.orders.management.probes.probing import (
     pass_challenge,
     probe,
 )
+from tests.support.buyers.bank_payments import sell_in
 from tests.support.buyers.buyer import add_public_keys
 from tests.support.providers.stripe_fields import enter_card
 
@@ -32,6 +33,13 @@ CHALLENGED = (
     '"three_d_secure": {"authentication_flow": "challenge", "result": "authenticated"}',
 )
 BANK_WANTS_BUYER = (r"payment_method=\w+", "payment_method=pm_card_authenticationRequired")
+BANK_PROBES = ("bank_payment", "cancelled_bank_payment")
+
+
+def in_euros(shop):
+    sell_in(shop, "eur")
+
+
 REVERSALS = [
     Reversal("decline", CHARGE, response=("insufficient_funds", "other")),
     Reversal("card_token", "POST /v1/payment_methods", request=("tok_visa", "tok_unknown")),
@@ -50,17 +58,25 @@ REVERSALS = [
     Reversal("failed_refund", CHARGE, request=ORDINARY_CARD, verdict="pending"),
     Reversal("dispute", "GET /v1/disputes", response=('"usd"', '"eur"')),
     Reversal("balance", "GET /v1/balance_tr", response=(r'"fee": ?', '"fee": -')),
-    Reversal("page_token", "POST /v1/payment_methods", request=NO_VISIT),
-    Reversal("card_fields", "GET /v1/payment_methods/", response=NO_VISIT),
     Reversal(
-        "page_wallet", "GET /v1/payment_methods/", response=('"type": ?"card"', '"type": "x"')
+        "bank_payment", INTENTS, response=('"type": ?"ideal"', '"type": "card"'), prepare=in_euros
     ),
     Reversal(
-        "page_link", "GET /v1/payment_methods/", response=('"type": ?"card"', '"type": "link"')
+        "cancelled_bank_payment",
+        "GET /v1/payment_intents/",
+        response=('"status": ?"canceled"', '"status": "succeeded"'),
+        prepare=in_euros,
+    ),
+    Reversal("card_fields", "GET /v1/confirmation_tokens/", response=NO_VISIT),
+    Reversal(
+        "page_wallet", "GET /v1/confirmation_tokens/", response=('"type": ?"card"', '"type": "x"')
+    ),
+    Reversal(
+        "page_link", "GET /v1/confirmation_tokens/", response=('"type": ?"card"', '"type": "link"')
     ),
     Reversal(
         "no_three_d_secure",
-        "GET /v1/payment_methods/",
+        "GET /v1/confirmation_tokens/",
         response=('"supported": ?false', '"supported": true'),
     ),
     Reversal("skipped_challenge", INTENTS, response=CHALLENGED),
@@ -112,24 +128,35 @@ def shop(acme):
     return acme
 
 
+def entered(stripe, prompt, behaviour="succeed"):
+    config = prompt["fields"]["config"]
+    token = enter_card(stripe.base_url, config, behaviour, saves=prompt["saves"])
+    return {"token": token, "risk": dict.fromkeys(config["bankMethods"], True)}
+
+
 @pytest.fixture
 def person(stripe):
     def act(prompt):
+        if "Do not pay" in prompt["instruction"]:
+            return prompt["done_url"]
         if "url" in prompt:
             return pass_challenge(prompt["url"])
-        wallet = re.search("Apple Pay|Link", prompt["instruction"])
-        behaviour = wallet[0].lower().replace(" ", "_") if wallet else "succeed"
-        return {"token": enter_card(stripe.base_url, prompt["fields"]["config"], behaviour)}
+        named = re.search("Apple Pay|Link|iDEAL|3782", prompt["instruction"])
+        behaviour = named[0].lower().replace(" ", "_") if named else "succeed"
+        return entered(stripe, prompt, "no_3ds" if behaviour == "3782" else behaviour)
 
     return act
 
 
 def test_agrees_with_the_simulator_in_three_stages(shop, person):
     in_browser = {"card_fields", "page_wallet", "page_link", "passed_challenge", "saved_on_page"}
-    in_browser |= {"saved_wallet", "saved_link"}
+    in_browser |= {"saved_wallet", "saved_link", "no_three_d_secure"}
+    in_dollars = dict.fromkeys(BANK_PROBES, "not enabled")
 
     first = probe(shop, "--wait=0")
-    assert set(first.unconfirmed.values()) == {"pending"}, first.output
+    assert {first.unconfirmed[name] for name in first.unconfirmed.keys() - BANK_PROBES} == {
+        "pending"
+    }
     assert first.unconfirmed.keys() >= in_browser | {"webhook"}
     second = probe(shop, "--resume", "--wait=0", person=person)
     assert not second.unconfirmed.keys() & in_browser, second.output
@@ -140,23 +167,36 @@ def test_agrees_with_the_simulator_in_three_stages(shop, person):
     shop.catch_up()
     last = probe(shop, "--resume")
 
-    assert (last.unconfirmed, last.error) == ({}, ""), last.output
+    assert (last.unconfirmed, last.error) == (in_dollars, ""), last.output
     assert writes == tuple(
         len(shop.provider().requests(kind=kind)) for kind in ("charge", "refund")
     )
-    assert all(result["request_id"] for result in last.row.results if result["has_check"])
+    checked = [each for each in last.row.results if each["has_check"]]
+    assert all(each["request_id"] for each in checked if each["name"] not in BANK_PROBES)
     assert "proves nothing about Stripe" in last.output
     assert "safe to use" not in last.output
     assert api(shop, "get", "payment_methods")["data"] == []
     assert {card["status"] for card in api(shop, "get", "issuing/cards")["data"]} == {"canceled"}
     private = [*BUYER.values(), ADDRESS["line1"], "Grace", last.row.secret, "Mozilla"]
     assert [text for text in private if text in last.transcript] == []
-    assert not re.findall(r"\b(?:sk|pk|whsec|pm|tok|cus)_\w+|_secret_|http:", last.transcript)
+    assert not re.findall(
+        r"\b(?:sk|pk|whsec|pm|tok|ctoken|cus)_\w+|_secret_|http:", last.transcript
+    )
     assert '"decline_code": "insufficient_funds"' in last.transcript
     assert_left_no_trace(shop)
     now, merchant = datetime.now(UTC), Merchant.objects.get(id=shop.id)
     period = now - timedelta(hours=1), now + timedelta(hours=1)
     assert list(reconcile_cards(merchant, *period, "system:test")) == []
+
+
+def test_bank_payments_agree_with_the_simulator(shop, person):
+    options = [f"--only={name}" for name in BANK_PROBES]
+
+    report = probe(shop, "--currency=eur", *options, person=person)
+
+    assert {report.verdicts[name] for name in BANK_PROBES} == {"agrees"}, report.output
+    shop.catch_up()
+    assert_left_no_trace(shop)
 
 
 def test_a_failed_tap_does_not_condemn_saved_methods(shop):
@@ -177,7 +217,7 @@ def test_a_typed_card_does_not_prove_a_budget_on_a_wallet(shop, stripe, name, fe
         if "url" in prompt:
             return pass_challenge(prompt["url"])
         assert (prompt["fields"]["config"]["wallets"], prompt["saves"]) == ("auto", True)
-        return {"token": enter_card(stripe.base_url, prompt["fields"]["config"])}
+        return entered(stripe, prompt)
 
     report = probe(shop, f"--only={name}", person=type_a_card)
 
@@ -186,7 +226,7 @@ def test_a_typed_card_does_not_prove_a_budget_on_a_wallet(shop, stripe, name, fe
 
 
 def test_passes_without_optional_features(acme):
-    names = ("page_token", "card_listed", "transfer")
+    names = ("bank_payment", "card_listed", "transfer")
 
     report = probe(acme, *(f"--only={name}" for name in names))
 
