@@ -22,7 +22,7 @@ from orders.base.actor_names import CONNECTIONS, GUESTS, USER_SUFFIX, connection
 from orders.base.geography.places import Street
 from orders.checkouts.repeat_search import Candidate, Search
 from orders.checkouts.saved_payment import REPEAT_LIMIT, BuyerRequired
-from orders.core import access
+from orders.core import access, locks
 from orders.core.buyers.compared_purchases import read_compared
 from orders.core.buyers.connection_buyers import buyer_id_of
 from orders.core.rules.repeat_rules import (
@@ -48,11 +48,11 @@ class Purchaser:
     """Who is paying, besides the request's actor, and the purchase that they mean to repeat."""
 
     repeat_of: str = ""
-    is_on_page: bool = False
+    is_on_page: bool = False  # any shared item is then a repeat
     account_id: str = ""  # of the signed-in buyer, if the order will be theirs
     signed_in_id: str = ""  # the same, whoever the order is for
     checkout_ids: Sequence[str] = ()  # the page's browser has opened these, or its buyer can
-    has_budget: bool = False  # any shared item is then a repeat
+    has_budget: bool = False  # any shared item is a repeat here too
 
 
 AGENT = Purchaser()
@@ -150,6 +150,8 @@ def check_repeat(
     search = _search(checkout, purchaser, actor=actor, buyer=buyer or {}, now=now)
     if search is None:
         return ""
+    if len(set(purchaser.checkout_ids)) > 1:  # the search locks only an equal basket
+        locks.named(f"browser:{min(purchaser.checkout_ids)}")  # its tabs know the same carts
     must_confirm = search.rejects_repeats or search.account_id or purchaser.is_on_page
     if not (must_confirm or purchaser.repeat_of) or search.require_none():
         return ""
@@ -227,7 +229,7 @@ def _search(
         email=email,
         is_anonymous=is_anonymous,
         buyer_at_street=checkout.buyer | (buyer or {}) if is_by_street else None,
-        any_item=purchaser.has_budget,
+        any_item=purchaser.has_budget or purchaser.is_on_page,
         rejects_repeats=may_reject and not is_new_intention and checkout.merchant.refuses_repeats,
     )
 

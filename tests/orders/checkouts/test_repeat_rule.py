@@ -26,6 +26,7 @@ from tests.orders.platforms.commands import run
 from tests.orders.purchases.test_likely_duplicates import double_charge_check
 from tests.protocols import ucp
 from tests.protocols.entry_points import ENTRY_POINTS
+from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.support.buyers.budgets import PAY_ON_PAGE, _come_back, stocked
 from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
 from tests.support.buyers.buyer_accounts import a_buyer
@@ -74,6 +75,19 @@ def second_link(tab):
     other.client.cookies = tab.client.cookies
     other.go(other.url)
     return other
+
+
+def shared_item_links(shop, count):
+    """Open guests' carts in one browser. Each has a mug, and a product of its own."""
+    open_to_guests(stocked(shop))
+    tabs = []
+    for index in range(count):
+        lines = items(MUG=1, **{add_product(shop, f"TEA-{index}", stock=None).sku: 1})
+        cart = Chat(shop).call("create_checkout", line_items=lines, shipping_address=ADDRESS)
+        tabs.append(tab := tab_of(shop, cart))
+        tab.client.cookies = tabs[0].client.cookies
+        tab.go(tab.url)
+    return tabs
 
 
 class TestABudget:
@@ -240,6 +254,24 @@ class TestAGuest:
         at_once(*(partial(tab.pay, tab.card()) for tab in tabs))
 
         assert charges(acme) == 1
+
+    def test_is_asked_about_one_shared_item(self, acme):
+        first, second = shared_item_links(acme, 2)
+        first.pay(first.card())
+
+        second.go(second.pay(second.card())["url"])
+
+        assert (asks(second), len(acme.orders())) == (True, 1)
+        assert re.search(r"Already ordered on .*: The mug\.", second.text)
+        second.pay(second.card())
+        assert (len(acme.orders()), held(acme)) == (2, 0)
+
+    def test_pays_for_a_shared_item_once_from_several_tabs_at_once(self, acme):
+        tabs = shared_item_links(acme, 6)
+
+        at_once(*(partial(tab.pay, tab.card()) for tab in tabs))
+
+        assert len(acme.orders()) == 1
 
     def test_is_asked_after_signing_in_anywhere(self, acme):
         first = guest_tab(stocked(acme))

@@ -54,7 +54,6 @@ def purchaser_of(purchase: OpenPurchase, repeat_of: str = "") -> Purchaser:
         is_on_page=True,
         signed_in_id=buyer.id if buyer else "",
         checkout_ids=ids,
-        has_budget=purchase.saved_method is not None,
     )
 
 
