@@ -1,19 +1,22 @@
-"""Give a guest's unpaid cart to the assistant that its buyer has connected."""
+"""Move an unpaid cart between a guest and an assistant."""
 
 from __future__ import annotations
 
 from datetime import datetime
+from hashlib import sha256
 
 from django.db import transaction
 
 from idempotency.responses import Claim
 from idempotency.rows import write
-from orders.base.actor_names import is_guest
+from orders.base.actor_names import GUESTS, is_guest
 from orders.base.emails import is_same_email
 from orders.checkouts.seen_totals import mark_seen, seen_by
 from orders.core import audit_entries, locks
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.models import CheckoutSession
+
+OWN_CART = "agent:own-"  # begins the actor of a guest cart that no assistant has made
 
 
 @transaction.atomic(durable=True)
@@ -51,3 +54,20 @@ def current_link(link: BuyerLink) -> BuyerLink | None:
     if link.version < version:
         return None
     return BuyerLink.of(link.checkout_id, owner, version) if guest and link.is_for(guest) else link
+
+
+def own_cart_actor(first_id: str, token: str) -> str:
+    """Return the guest who takes over a cart's items. Only their page has the random `token`."""
+    return f"{OWN_CART}{sha256(f'{first_id} {token}'.encode()).hexdigest()[:24]}{GUESTS}"
+
+
+def is_own_cart(actor: str) -> bool:
+    return is_guest(actor) and actor.startswith(OWN_CART)
+
+
+def forget_typed_details(checkout: CheckoutSession) -> None:
+    """Clear a cart that was changed on the page. The agent's email stays, for an erasure."""
+    pricing, email = checkout.pricing or {}, checkout.buyer.get("email")
+    if "buyer_version" in pricing:
+        checkout.buyer = {"email": email} if email and "typed_email" not in pricing else {}
+        checkout.shipping_address = None

@@ -13,6 +13,7 @@ from orders.api.buyer.order_requests.request_view import send_request
 from orders.api.buyer.order_requests.withdrawal_view import withdrawal
 from orders.api.buyer.payment import payment_views
 from orders.api.buyer.payment.challenges import end_challenge
+from orders.api.buyer.payment.own_carts import own_cart
 
 VISIT = r"^buyer/pay/(?P<checkout_id>\w+)/visit_secret_(?P<secret>[0-9a-f]+)"
 CHECK = r"^buyer/check/run_secret_(?P<secret>[0-9a-f]+)"
@@ -23,6 +24,7 @@ urlpatterns = [
     re_path(f"{VISIT}/attempts$", translated(payment_views.submit)),
     re_path(f"{VISIT}/return$", translated(payment_views.returned)),
     re_path(f"{VISIT}/cancel$", translated(payment_views.cancel)),
+    re_path(f"{VISIT}/own-cart$", translated(own_cart)),
     re_path(f"{CHECK}$", provider_check.show_step),
     re_path(f"{CHECK_STEP}/card$", provider_check.submit_card),
     re_path(f"{CHECK_STEP}/return$", provider_check.returned),

@@ -16,7 +16,7 @@ from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop, ngettext
 
 from orders.api.buyer.account import browsers, sessions
-from orders.api.buyer.account.languages import remember_language
+from orders.api.buyer.account.languages import choose_account_language, remember_language
 from orders.api.buyer.account.pages import account_page, merchant_view
 from orders.api.buyer.buyer_responses import redirect
 from orders.base.client_address import rate_limit_ip
@@ -94,6 +94,7 @@ def _enter_code(request: HttpRequest, merchant: Merchant) -> HttpResponse:
         return _page(request, merchant, "code", email=email, error=_(NO_LIVE_CODE), status=400)
     except sign_in.NoNewAccounts:
         return _page(request, merchant, "email", status=403)
+    choose_account_language(request, merchant, buyer)
     remember_language(buyer)
     sessions.start_session(response, buyer)
     browsers.mark_known(response, buyer)

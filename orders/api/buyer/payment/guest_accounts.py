@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from secrets import token_hex
 from typing import Any
 
 from django.http import HttpRequest
@@ -17,7 +18,7 @@ from orders.api.buyer.payment.open_purchases import OpenPurchase, read_open_purc
 from orders.api.buyer.payment.tickets import Ticket
 from orders.api.protocols.sign_ins import is_sign_in_enabled
 from orders.base.actor_names import connection_id_of, is_guest
-from orders.checkouts.guest_carts import join_account
+from orders.checkouts.guest_carts import is_own_cart, join_account
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.charge_details import SAVED
 from orders.models import Connection
@@ -30,12 +31,12 @@ NOT_OWN_EMAIL = gettext_noop(
 
 def with_session(request: HttpRequest, purchase: OpenPurchase) -> OpenPurchase:
     """Add the signed-in buyer and, on a guest's cart, their only assistant or the chosen one."""
+    if is_own_cart(purchase.principal.actor):  # the browser may still be the first person's
+        return purchase
     buyer = sessions.signed_in_buyer(request, purchase.checkout.merchant_id)
     purchase = replace(purchase, signed_in=buyer, buyer=buyer)
     if not connection_id_of(purchase.principal.actor):  # there, the page may offer a tap first
         purchase = paid_by(purchase)
-    if purchase.buyer and request.method == "POST":
-        remember_language(purchase.buyer)
     assistants = _assistants(purchase)
     if len(assistants) > 1:
         assistants = [each for each in assistants if each.id == request.GET.get("assistant")]
@@ -59,7 +60,8 @@ def account_context(purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
     context: dict[str, Any] = {"other_account": purchase.other_account}
     if len(assistants) > 1:
         context = {"assistants": assistants, "chosen": purchase.offered}
-    if purchase.connection:
+    context |= _readers(purchase)
+    if purchase.connection or is_own_cart(purchase.principal.actor):
         return context
     if purchase.buyer:
         return context | {"account_email": purchase.buyer.email}
@@ -79,6 +81,8 @@ def identify_payer(
     purchase = paid_by(purchase, attempt["email"], handler=attempt.get("handler", ""))
     if "budget" in attempt and purchase.other_account:
         raise BudgetInvalid(_(NOT_OWN_EMAIL) % {"email": purchase.other_account.email})
+    if purchase.buyer and purchase.account_id:
+        remember_language(purchase.buyer)
     assistant = purchase.offered
     if not ("budget" in attempt and assistant and is_signed_in(purchase, attempt)):
         return purchase, ticket
@@ -89,6 +93,19 @@ def identify_payer(
         raise BudgetInvalid(_(SIGN_IN_AGAIN))
     joined = replace(joined, opened_carts=purchase.opened_carts)
     return with_session(request, joined), replace(ticket, link=link)
+
+
+def _readers(purchase: OpenPurchase) -> dict[str, Any]:
+    """Say who else will see the order, if the payer may not be the assistant's buyer."""
+    connection = None if purchase.offered else purchase.connection
+    is_stranger = connection is not None and connection.buyer != purchase.signed_in
+    if not (is_stranger or (purchase.other_account and purchase.principal.is_agent)):
+        return {}
+    return {
+        "readers_place": "top" if is_stranger else "payer",
+        "reader": connection.label if connection else "",
+        "own_cart_token": token_hex(16) if purchase.offers_own_cart else "",
+    }
 
 
 def _assistants(purchase: OpenPurchase) -> list[Connection]:

@@ -63,6 +63,12 @@ class OpenPurchase:
         return checkout.pricing is not None and not is_locked and not checkout.orders.exists()
 
     @property
+    def offers_own_cart(self) -> bool:
+        """Whether a person other than the assistant's can move the items to a guest cart."""
+        is_movable = self.is_changeable and self.principal.is_agent
+        return is_movable and shop_of(self.checkout.merchant_id).accepts_guests
+
+    @property
     def needs_recipient(self) -> bool:
         return lacks_recipient(self.checkout)
 
@@ -134,17 +140,23 @@ class OpenPurchase:
         )
 
     def claim(self, request: HttpRequest, route: str, key: str = "") -> Claim:
-        """Return a claim in the name of the link's actor, with a key that no API client can use."""
-        call = Call(
-            request=request,
-            principal=self.principal,
-            protocol="buyer",
-            platform=PLATFORM,
-            render=lambda _: {},
-            sent_key=key,
-            key_scope=self.checkout.id,
-        )
-        return call.claim(route, self.checkout.id)
+        return page_claim(request, self.principal, route, key=key, checkout_id=self.checkout.id)
+
+
+def page_claim(
+    request: HttpRequest, principal: Principal, route: str, *, key: str, checkout_id: str = ""
+) -> Claim:
+    """Return a claim in the principal's name, with a key that no API client can use."""
+    call = Call(
+        request=request,
+        principal=principal,
+        protocol="buyer",
+        platform=PLATFORM,
+        render=lambda _: {},
+        sent_key=key,
+        key_scope=checkout_id,
+    )
+    return call.claim(route, checkout_id)
 
 
 def read_open_purchase(link: BuyerLink, *, now: datetime) -> OpenPurchase | None:

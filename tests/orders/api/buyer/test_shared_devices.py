@@ -4,14 +4,16 @@ import re
 
 import pytest
 
+from orders.api.buyer.account.sessions import sign_in_url
 from orders.core.buyers.address_books import read_book
-from orders.models import Consent
+from orders.models import Buyer, CheckoutSession, Consent
 from tests.orders.api.mcp.test_guest_carts import CART, signed_in_tab
 from tests.orders.api.mcp.test_guest_carts import guest as guest
 from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.support.buyers.budgets import PAY_ON_PAGE, Assistant, pay_at_stripe, stocked
 from tests.support.buyers.buyer import ADDRESS, EMAIL
 from tests.support.buyers.buyer_accounts import sign_in
+from tests.support.buyers.sign_in import BuyerBrowser, mailed_codes
 from tests.support.shops.shop import open_shop
 
 pytestmark = pytest.mark.slow
@@ -94,3 +96,44 @@ def test_a_tap_under_another_email_approves_no_address(acme, guest):
 
     assert "Hill" not in str(read_book(assistant.connection.buyer_id).entries)
     assert "checkbox" not in tab.text
+
+
+@pytest.mark.parametrize(
+    ("owner", "email", "locale"),
+    [
+        ("guest", BOB, "fr"),
+        ("guest", EMAIL, "de"),
+        (EMAIL, BOB, "fr"),
+        (EMAIL, EMAIL, "de"),
+        (BOB, EMAIL, "fr"),
+    ],
+)
+def test_only_the_accounts_own_purchase_sets_its_language(acme, guest, owner, email, locale):
+    ada, cart = Assistant.of(acme).connection.buyer, CART | {"locale": "de", "buyer": {}}
+    account = Buyer.objects.filter(id=ada.id)
+    account.update(locale="fr")
+    chat = guest if owner == "guest" else Assistant.of(acme, owner)
+    tab = tab_of(acme, chat.call("create_checkout", **cart))
+    sign_in(tab.client, ada)
+
+    tab.submit(email=email, **ADDRESS)
+    assert account.get().locale == "fr"
+    assert not tab.pay(tab.card(), email=email)["error"]
+
+    assert account.get().locale == locale
+
+
+@pytest.mark.parametrize("owner", ["guest", "assistant"])
+def test_a_sign_in_from_another_persons_cart_keeps_the_language(acme, guest, owner):
+    account = Buyer.objects.filter(id=Assistant.of(acme).connection.buyer_id)
+    account.update(locale="fr")
+    chat = guest if owner == "guest" else Assistant.of(acme, BOB)
+    path = tab_of(acme, chat.call("create_checkout", **CART, buyer={"email": BOB})).url
+    CheckoutSession.objects.filter(merchant=acme.id).update(locale="de")
+    ada = BuyerBrowser(acme)
+
+    ada.go(sign_in_url(acme.id, next_path=path))
+    ada.submit("Code per E-Mail senden", email=EMAIL)
+    ada.submit("Anmelden", code=mailed_codes(acme)[-1])
+
+    assert account.get().locale == "fr"
