@@ -23,6 +23,10 @@ FILES = (
 )
 # The schema files omit these resources. Their field names are checked against the SDK's types.
 SDK_ROUTES = {
+    "payment_method_configurations": (
+        sdk.PaymentMethodConfigurationListParams,
+        "list of PaymentMethodConfiguration",
+    ),
     "confirmation_tokens/*": (sdk.ConfirmationTokenRetrieveParams, "ConfirmationToken"),
     "accounts": (sdk.AccountListParams, "list of Account"),
     "accounts/*": (sdk.AccountRetrieveParams, "Account"),
@@ -57,6 +61,7 @@ SDK_OBJECTS = (
     stripe.AccountLink,
     stripe.Balance,
     stripe.ConfirmationToken,
+    stripe.PaymentMethodConfiguration,
     stripe.Payout,
     stripe.Review,
     stripe.radar.EarlyFraudWarning,

@@ -9,6 +9,7 @@ from . import lists
 from .bank_methods import BANK_METHODS
 from .calls import Call
 from .errors import invalid
+from .fields import nulls
 from .forms import exclusive, many, only, string
 from .records import Record
 from .rendering import Document, render_event
@@ -45,13 +46,11 @@ def list_configurations(call: Call) -> Document:
     """Return the account's only payment method configuration, with its bank methods."""
     only(call.form, lists.COMMON)
     enabled = call.account.options.payment_methods
-    default = {"id": "pmc_default", "object": "payment_method_configuration", "is_default": True}
-    methods = {name: {"available": name in enabled} for name in BANK_METHODS}
-    return {
-        "object": "list",
-        "data": [default | {"application": None} | methods],
-        "has_more": False,
-    }
+    default = nulls("application parent", id="pmc_default", object="payment_method_configuration")
+    default |= {"name": "Default", "active": True, "is_default": True, "livemode": False}
+    default |= {name: {"available": name in enabled} for name in BANK_METHODS}
+    url = "/v1/payment_method_configurations"
+    return {"object": "list", "data": [default], "has_more": False, "url": url}
 
 
 def list_charges(call: Call) -> Document:

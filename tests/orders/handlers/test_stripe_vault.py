@@ -25,7 +25,8 @@ RETURN_URL = "https://shop.example/return"
 def start_saving(stripe_provider, behaviour="succeed", **changes):
     """Send a saving charge, which waits for the buyer to authenticate."""
     form = stripe_provider.handler.payment_form(stripe_provider.simulator.act("public_keys"))
-    token = enter_card(stripe_provider.control.base_url, form.fields(new_visit()).config, behaviour)
+    config = form.fields(new_visit()).config
+    token = enter_card(stripe_provider.control.base_url, config, behaviour, saves=True)
     customer = stripe_provider.handler.vault().create_customer(f"cns_{new_key()}")
     outcome = HandlerCall(stripe_provider, "charge", token=token).send(
         customer=customer,
@@ -70,7 +71,12 @@ def test_finds_only_the_method_that_the_charge_saved(stripe_provider):
 
     stripe_provider.control.authenticate(charge.reference)
 
-    assert vault.find(charge).token == charge.token
+    method = vault.find(charge)
+    assert (
+        vault.find(replace(charge, token=method.token)) == method
+    )  # as earlier releases stored it
+    other = start_saving(stripe_provider, "challenge")
+    assert vault.find(replace(charge, token=other.token)) is None
     assert vault.find(replace(charge, token="pm_other")) is None
     assert vault.find(replace(charge, customer="cus_other")) is None
 
