@@ -73,6 +73,7 @@ def make_payments(stripe_account, control):
 
 def pay_with_confirmation_tokens(stripe_account, control):
     browser = StripeAccount(control.base_url, stripe_account.key)  # its requests are not the API's
+    stripe_account.get("payment_method_configurations")
     for behaviour, currency in {"challenge": "usd", **BANK_CURRENCIES}.items():
         for succeed in (False, True):
             token = browser.enter(behaviour, email="ada@example.com")["id"]

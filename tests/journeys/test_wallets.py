@@ -38,14 +38,14 @@ def test_a_wallet_never_shows_another_total_than_is_charged(buyer):
     buyer.page.evaluate("window.failElementsUpdate = true")
 
     buyer.press(re.compile("Express"))
-    buyer.press("Pay $42.00")
+    buyer.press("Pay 42.00 USD")
     buyer.see("The card form is unavailable")
     assert not buyer.page.locator("dialog[data-amount]").count()
 
     buyer.page.evaluate("window.failElementsUpdate = false")
-    buyer.press("Pay $42.00")
+    buyer.press("Pay 42.00 USD")
     buyer.see("Your wallet did not open")
-    buyer.press("Pay $42.00")
+    buyer.press("Pay 42.00 USD")
     assert buyer.page.locator("dialog[data-amount]").get_attribute("data-amount") == "4200"
     with buyer.page.expect_navigation():
         buyer.press("Approve payment")
