@@ -27,9 +27,23 @@ def supported_locale(tag: str) -> str:
     return f"{language}-{region}" if has_formats else language
 
 
+@lru_cache(maxsize=512)
+def requested_locale(tag: str) -> str:
+    """Return `supported_locale`, or else the bare language, as `pl`. Return "" if it names none."""
+    language = re.split(r"[-_.@]", tag.strip().lower())[0]
+    is_language = re.fullmatch("[a-z]{2,3}", language) and localedata.exists(language)
+    return supported_locale(tag) or (language if is_language else "")
+
+
 def first_locale(*tags: str | None) -> str:
-    """Return the first tag that has a translation, or else English."""
-    return next(filter(None, (supported_locale(tag) for tag in tags if tag)), "en")
+    """Return the first tag that has a translation, or else English.
+
+    The last tag is a default, such as the shop's. It does not apply if another names a language:
+    a Polish buyer is more likely to read English than the shop's Dutch.
+    """
+    requested = [requested_locale(tag) for tag in tags[:-1] if tag]
+    candidates = requested if any(requested) else tags
+    return next(filter(None, (supported_locale(tag) for tag in candidates if tag)), "en")
 
 
 def use_locale(*tags: str | None) -> AbstractContextManager[None]:

@@ -13,7 +13,7 @@ from idempotency.claims import first_record, set_response, unused_key
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import run_write, write_time
 from idempotency.statements import fetch_row
-from orders.base.locales import supported_locale
+from orders.base.locales import requested_locale
 from orders.checkouts.repeats import with_repeat_warning
 from orders.core import audit_entries
 from orders.core.api_objects.checkout_documents import checkout_document
@@ -125,7 +125,7 @@ def _open(claim: Claim, basket: Basket, *, base_url: str, now: datetime) -> Chan
         shipping_address=basket.shipping_address,
         metadata=basket.metadata,
         provider_customers=basket.provider_customers,
-        locale=supported_locale(basket.locale or ""),
+        locale=requested_locale(basket.locale or ""),
         success_url=basket.success_url,
         expires_at=now + basket.expires_in,
     )

@@ -15,7 +15,7 @@ from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from idempotency.statements import fetch_row
 from orders.base.actor_names import USER_SUFFIX, is_guest
-from orders.base.locales import supported_locale
+from orders.base.locales import requested_locale
 from orders.checkouts import pricing
 from orders.checkouts.chargeable_totals import total_message
 from orders.checkouts.contact_details import check_contact
@@ -100,7 +100,7 @@ def create_store_checkout(
             provider_customers=fields.get("provider_customers", {}),
             expires_at=now + timedelta(seconds=fields.get("expires_in", DEFAULT_LIFETIME)),
             client_data=fields.get("client_data"),
-            locale=supported_locale(fields.get("locale") or ""),
+            locale=requested_locale(fields.get("locale") or ""),
             success_url=fields.get("success_url", ""),
             version=1,
         )
@@ -172,7 +172,7 @@ def update_checkout(
         record_page_changes(
             checkout, email=previous.email, address=previous.address, is_typed=by_buyer
         )
-        checkout.locale = supported_locale(changes.get("locale", checkout.locale) or "")
+        checkout.locale = requested_locale(changes.get("locale", checkout.locale) or "")
         if by_buyer:
             _forget_replaced_contacts(checkout, changes)
         elif changes.keys() - {"locale"}:  # earlier data may describe what was just replaced

@@ -14,7 +14,10 @@ from orders.currencies import format_amount, local_amount
     ("tags", "locale"),
     [
         (("de_at", "fr"), "de-AT"),
-        (("pl-PL", None, "nl-Latn-BE"), "nl-BE"),
+        (("pl-PL", "nl-Latn-BE", "de"), "nl-BE"),
+        (("pl-PL", None, "nl"), "en"),
+        (("fil", "nl"), "en"),
+        (("", None, "*", "nl"), "nl"),
         (("de-US",), "de"),
         (("de_DE_formal",), "de-DE"),
         (("es-419",), "es-419"),

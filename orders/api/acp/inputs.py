@@ -19,7 +19,7 @@ from orders.api.acp.schemas import FAILED_AUTHENTICATIONS
 from orders.api.protocols.sessions import Session
 from orders.api.validation.card_data import has_card_data
 from orders.api.validation.inputs import MAX_METADATA_KEYS
-from orders.base.locales import supported_locale
+from orders.base.locales import requested_locale
 from orders.handlers.declarations import PAYMENT_METHODS
 
 MAX_KEPT_BYTES = 16_384  # for each field
@@ -30,7 +30,7 @@ def create_fields(body: Fields) -> tuple[Fields, Fields]:
     fields, kept = _cart_fields(body, {}, buyer={})
     fields["currency"] = body["currency"].lower()
     kept |= {name: _bounded(body, name) for name in ("locale", "timezone") if name in body}
-    if locale := supported_locale(body.get("locale") or ""):
+    if locale := requested_locale(body.get("locale") or ""):
         fields["locale"] = locale
     if "metadata" in body:
         fields["metadata"] = _native_metadata(body["metadata"])

@@ -10,16 +10,17 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import translation
 from django.utils.translation.trans_real import parse_accept_lang_header
 
-from orders.base.locales import first_locale, supported_locale, use_locale
+from orders.base.locales import first_locale, requested_locale, supported_locale, use_locale
 from orders.models import CheckoutSession, Merchant
 
 View = Callable[..., HttpResponse]
 
 
 def browser_locale(request: HttpRequest) -> str:
-    """Return the browser's most preferred locale that has a translation, or ""."""
+    """Return the browser's first locale that has a translation, or else its first, or ""."""
     accepted = parse_accept_lang_header(request.headers.get("Accept-Language", ""))
-    return next(filter(None, (supported_locale(tag) for tag, weight in accepted if weight)), "")
+    tags = [tag for tag, weight in accepted if weight]
+    return next(filter(None, [*map(supported_locale, tags), *map(requested_locale, tags)]), "")
 
 
 def translated(view: View) -> View:

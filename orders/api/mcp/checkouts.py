@@ -33,7 +33,7 @@ from orders.api.validation.cart_inputs import (
 )
 from orders.api.validation.inputs import EmptyInput, validated
 from orders.base.actor_names import connection_id_of
-from orders.base.locales import supported_locale
+from orders.base.locales import requested_locale
 from orders.buyers.saved_methods import activate_pending
 from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
@@ -60,7 +60,7 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     if connection_id:
         account = read_account(connection_id)
         defaults, fields = defaults_for(account, fields), with_approved_spelling(account, fields)
-    locale = {"locale": supported_locale(fields.get("locale") or "") or caller.locale}
+    locale = {"locale": requested_locale(fields.get("locale") or "") or caller.locale}
 
     def respond(checkout: CheckoutSession) -> ActionResponse:
         document = checkout_document(checkout, now=caller.now, for_merchant=True)

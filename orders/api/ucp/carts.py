@@ -14,7 +14,7 @@ from orders.api.ucp.errors import ProtocolError
 from orders.api.ucp.fields import Field
 from orders.api.ucp.fulfillment import Shipping, read_shipping, shipping_of
 from orders.base.geography.addresses import with_company
-from orders.base.locales import supported_locale
+from orders.base.locales import requested_locale
 from orders.checkouts.create_checkout import MAX_ITEMS
 from orders.models import CheckoutSession, Merchant, ShippingOption, TaxRate
 
@@ -134,7 +134,7 @@ def _read_codes(root: Field) -> list[str]:
 def _read_locale(root: Field) -> dict[str, str]:
     """The language is only a hint, so a malformed one does not stop a purchase."""
     with suppress(ProtocolError):
-        if locale := supported_locale(root["context"]["language"].text(100)):
+        if locale := requested_locale(root["context"]["language"].text(100)):
             return {"locale": locale}
     return {}
 

@@ -190,7 +190,7 @@ def locale_field() -> Text:
         allow_blank=True,
         allow_null=True,
         help_text="The language of the buyer's pages and emails, as a BCP 47 tag such as `de-AT`."
-        " A tag without a translation counts as none.",
+        " Without a translation, they are in the browser's language or in English.",
     )
 
 

@@ -161,7 +161,8 @@ class TestAnOrder:
             assert text in printed
 
     @pytest.mark.parametrize(
-        ("locale", "country"), [("de-AT", "Vereinigtes Königreich"), ("ja", "Royaume-Uni")]
+        ("locale", "country"),
+        [("de-AT", "Vereinigtes Königreich"), ("", "Royaume-Uni"), ("pl", "United Kingdom")],
     )
     def test_is_emailed_with_its_address_and_the_shops_details(self, acme, order, locale, country):
         manager = member_of(acme, "manager")

@@ -10,7 +10,7 @@ from django.conf import settings
 
 from orders.accounting.store_changes import store_notice
 from orders.accounting.store_lines import current_lines, goods_notice
-from orders.base.locales import use_locale
+from orders.base.locales import supported_locale, use_locale
 from orders.core.messages.destinations import destinations
 from orders.core.purchase_status.flags import PurchaseFacts
 from orders.core.request_results import RequestResult
@@ -23,7 +23,7 @@ def order_meta(
     order: Order, facts: PurchaseFacts, requests: Sequence[RequestResult]
 ) -> dict[str, Any]:
     """Return a result's `_meta`. Without a locale, the card chooses among all languages."""
-    locale, dates, texts = order.checkout.locale, Dates.of(order), {}
+    locale, dates, texts = supported_locale(order.checkout.locale), Dates.of(order), {}
     pending = [result for result in requests if result.waiting_for]
     for tag in [locale] if locale else dict(settings.LANGUAGES):
         with use_locale(tag):

@@ -24,8 +24,8 @@ def stored(checkout_id):
     return CheckoutSession.objects.values_list("locale", "version").get(id=checkout_id)
 
 
-def test_rest_and_acp_keep_a_translated_locale_and_accept_any_other(shop):
-    for tag, locale in (("de_at", "de-AT"), ("ja-JP", ""), ("?" * 99, ""), ("", "")):
+def test_rest_and_acp_keep_a_language_and_accept_any_other_text(shop):
+    for tag, locale in (("de_at", "de-AT"), ("ja-JP", "ja"), ("?" * 99, ""), ("", "")):
         key, acp = new_key(), Acp(shop).create(locale=tag).json()
         cart = create_cart(shop, locale=tag, key=key)
 
@@ -49,7 +49,9 @@ def test_changing_the_locale_keeps_the_version(shop):
     [
         ("de", "fr", "de", "abgelehnt"),
         ("ja", "fr-BE", "fr-BE", "refusée"),
-        ("", "ja", "nl", "geweigerd"),
+        ("", "ja", "en", "declined"),
+        ("pl-PL", "", "en", "declined"),
+        ("", "*", "nl", "geweigerd"),
     ],
 )
 def test_paying_stores_the_pages_locale(shop, checkout, browser, locale, declined):

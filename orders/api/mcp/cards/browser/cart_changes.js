@@ -85,7 +85,7 @@ async function finishCreation() {
 
 function createCart(sku) {
   const idempotency_key = `sarvex_card_secret_${randomHex()}`;
-  remember({ creation: { line_items: [{ sku, quantity: 1 }], locale: supported(host.context.locale) ?? null, idempotency_key } });
+  remember({ creation: { line_items: [{ sku, quantity: 1 }], locale: host.context.locale ?? null, idempotency_key } });
   return finishCreation();
 }
 

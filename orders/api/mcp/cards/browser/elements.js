@@ -13,7 +13,8 @@ function supported(tag) {
 }
 
 function locale() {
-  return [state.locale, host.context.locale, config.shop.locale, "en"].map(supported).find(Boolean);
+  const requested = [state.locale, host.context.locale].filter(Boolean);
+  return (requested.length ? requested : [config.shop.locale]).map(supported).find(Boolean) ?? "en";
 }
 
 function language() {
