@@ -17,7 +17,7 @@ from orders.base.geography.addresses import (
 )
 from orders.models import CheckoutSession
 from orders.stores import quotes
-from orders.stores.quotes import Cart, Message, Quote
+from orders.stores.quotes import Cart, Message, Quote, ShippingRate
 
 EMAIL_REQUIRED = Message(
     type="error",
@@ -70,6 +70,23 @@ def delivery_method(quote: Quote) -> str:
     if not has_goods(quote):
         return "digital"
     return "pickup" if quote.is_pickup else "shipping"
+
+
+def equal_option(option: str, before: Quote, after: Quote) -> str:
+    """Return the option that stands in for one that is no longer offered, or "".
+
+    It has the same name, as a store's options have in each of its zones, and may cost another
+    amount. A pickup must also be at the same place.
+    """
+
+    def terms(rate: ShippingRate) -> tuple[object, ...]:
+        return rate.name.casefold(), rate.is_pickup and (rate.description, rate.address)
+
+    if any(rate.id == option for rate in after.shipping_options):
+        return ""
+    lost = [terms(rate) for rate in before.shipping_options if rate.id == option]
+    equal = [rate for rate in after.shipping_options if terms(rate) in lost]
+    return min(equal, key=lambda rate: rate.amount).id if equal else ""
 
 
 def named_field(text: str) -> str:

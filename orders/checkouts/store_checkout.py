@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -26,7 +26,7 @@ from orders.checkouts.create_checkout import (
     open_checkout,
     require_chargeable,
 )
-from orders.checkouts.delivery import store_cart
+from orders.checkouts.delivery import equal_option, store_cart
 from orders.checkouts.limited_codes import quote_cart
 from orders.checkouts.quoter import Quoter
 from orders.checkouts.repeats import record_page_changes, with_repeat_warning
@@ -44,7 +44,7 @@ from orders.payments.retries.keys import Change
 from orders.stores.base import UnknownProducts
 from orders.stores.catalogue.snapshots import SNAPSHOT, Snapshot, load_snapshot, parameters_for
 from orders.stores.feeds.short_ids import with_full_skus
-from orders.stores.quotes import Cart, dump_codes
+from orders.stores.quotes import Cart, Quote, dump_codes
 
 # The protocols' own copies of the buyer and address, in `client_data`.
 CLIENT_CONTACTS = ("buyer", "fulfillment_details", "shipping")
@@ -165,7 +165,7 @@ def update_checkout(
         )
         before, previous = _terms(checkout), pricing.cart_of(checkout)
         cart = pricing.changed_cart(previous, changes)
-        _price(checkout, cart, changes, actor=claim.actor, quoter=quoter)
+        _price(checkout, cart, changes, actor=claim.actor, quoter=quoter, by_buyer=by_buyer)
         assert checkout.pricing is not None
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
             checkout.pricing["is_shared"] = True
@@ -259,12 +259,25 @@ def _terms(checkout: CheckoutSession) -> list[Any]:
 
 
 def _price(
-    checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, actor: str, quoter: Quoter
+    checkout: CheckoutSession,
+    cart: Cart,
+    changes: Mapping[str, Any],
+    *,
+    actor: str,
+    quoter: Quoter,
+    by_buyer: bool = False,
 ) -> None:
-    """Set the checkout's cart and amounts from the store's quote for the changed `cart`."""
+    """Set the checkout's cart and amounts from the store's quote for the changed `cart`.
+
+    `by_buyer` keeps an equal delivery option. An agent names its option by id, and gets an error.
+    """
     merchant, previous = checkout.merchant, checkout.pricing or {}
     try:
         dated = quote_cart(quoter, merchant, cart, lock=False)
+        before = Quote.load(previous["quote"]) if by_buyer else None
+        if before and (option := equal_option(cart.shipping_option, before, dated.quote)):
+            cart = replace(cart, shipping_option=option)
+            dated = quote_cart(quoter, merchant, cart, lock=False)
     except UnknownProducts as error:
         raise _unknown_products(error, changes.get("line_items") or checkout.line_items) from error
     quote = dated.quote

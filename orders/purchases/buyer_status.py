@@ -29,6 +29,7 @@ Status = CheckoutSession.Status
 
 DO_NOT_PAY = gettext_noop("Do not pay again.")
 RETURN_TO_AGENT = gettext_noop("To finish this purchase, return to the app where you started it.")
+CONTACT_SHOP = gettext_noop("To finish this purchase, contact the shop.")
 MERCHANT_ONLY = {StatusFlag.FRAUD_WARNING, StatusFlag.REFUND_TO_APPROVE, StatusFlag.RESTORING}
 # Other states keep the label and tone that the merchant sees.
 ORDER_TITLES = {
@@ -138,7 +139,9 @@ def buyer_status(checkout: CheckoutSession, link: BuyerLink, *, now: datetime) -
         return _in_doubt(facts, own_charge, zone)
     if checkout.status == Status.COMPLETED or OrphanCharge.held_for(checkout).exists():
         return _translated(CONFIRMING)
-    return _not_paid(facts, own_charge, checkout.status_at(now), zone)
+    status = _not_paid(facts, own_charge, checkout.status_at(now), zone)
+    advice = CONTACT_SHOP if checkout.link_creator else RETURN_TO_AGENT
+    return replace(status, advice=_(advice)) if status.is_open else status
 
 
 def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
@@ -237,7 +240,6 @@ def _not_paid(
         tone="bad" if has_failed else "idle",
         message=describe() or money_text(charge),
         describe_payment=describe,
-        advice=_(RETURN_TO_AGENT) if is_open else "",
         is_open=is_open,
     )
 

@@ -2,23 +2,37 @@
 // Send the buyer's changes to the order: address, delivery option, code and payment method.
 
 import { showCountryFields, showField } from "./address_fields.js";
-import { controls, forgetDraft, isEdited } from "./draft.js";
+import { controls, forgetDraft, isEdited, recordDraft } from "./draft.js";
 import { update } from "./updates.js";
 
 const byId = (/** @type {string} */ id) => /** @type {HTMLInputElement} */ (document.getElementById(id));
 const addressForm = () => /** @type {HTMLFormElement | null} */ (document.getElementById("address"));
 const addressBox = () => addressForm()?.closest("details");
 const postalControls = () => controls(byId("postal-fields"));
+const contactControls = () => [byId("email"), ...controls(byId("contact"))];
+/** A pickup asks for a name instead of an address, unless the buyer opens one. */
+const isContactOnly = () => Boolean(byId("contact") && !addressBox()?.open);
 const isPaying = () => byId("delivery").inert;
 
 /** Whether the total is final, so that the page can pay it. */
 export const isPriced = () => Boolean(byId("pay").dataset.version);
 
 /** Beside a folded address, the email goes with the payment instead. */
-export const hasUnsavedAddress = () =>
-  postalControls().some(isEdited) || Boolean(addressBox()?.open && isEdited(byId("email")));
+export function hasUnsavedAddress() {
+  const hasEdits = postalControls().some(isEdited);
+  if (byId("contact")) return hasEdits && !isContactOnly();
+  return hasEdits || Boolean(addressBox()?.open && isEdited(byId("email")));
+}
+
+/** A code whose rejection is shown does not count, unless the email may have changed the reason. */
+export function hasUnappliedCode() {
+  const [code, email] = [byId("discount-code"), byId("email")];
+  if (!code?.value.trim()) return false;
+  return isEdited(code) || !code.hasAttribute("aria-invalid") || (isEdited(email) && email.checkValidity());
+}
 
 let sentAddress = ""; // while it is on its way, or after it was rejected
+let sentContact = ""; // while it is on its way
 
 /**
  * @param {HTMLFormElement} form
@@ -36,7 +50,7 @@ function bodyOf(form, submitter) {
  */
 function post(body, onAccepted = () => {}) {
   if (body.has("line1")) sentAddress = String(body);
-  update({
+  return update({
     body,
     onAccepted() {
       forgetDraft(controls().filter((control) => control.value === body.get(control.name) && control.type !== "hidden"));
@@ -46,13 +60,49 @@ function post(body, onAccepted = () => {}) {
   });
 }
 
-/** Send an address that the server lacks. Return false, and show why, if it is incomplete. */
-export function submitAddress() {
+/** Send a pickup's name, and an email that can show that another person than the account's pays. */
+function sendContact() {
+  const all = contactControls();
+  const isNeeded = byId("contact") || "signedIn" in byId("email").dataset;
+  if (!isNeeded || !all.some(isEdited) || !all.every((control) => control.checkValidity())) return;
+  const body = new URLSearchParams(all.map((control) => [control.name, control.value]));
+  if (String(body) === sentContact) return;
+  sentContact = String(body);
+  post(body).then(() => (sentContact = ""));
+}
+
+/** Send the details that the server lacks. Return false, and show why, if they are incomplete. */
+export function submitDetails() {
   const form = addressForm();
-  if (!form || !(hasUnsavedAddress() || (addressBox()?.open && !isPriced()))) return true;
-  if (!form.reportValidity()) return false;
-  post(bodyOf(form));
+  if (form && (hasUnsavedAddress() || (addressBox()?.open && !isPriced() && !byId("contact")))) {
+    if (!form.reportValidity()) return false;
+    post(bodyOf(form));
+  } else {
+    if (!contactControls().every((control) => !control.offsetParent || control.reportValidity())) return false;
+    sendContact();
+  }
   return true;
+}
+
+/** @param {Event} event */
+function sendContactWhenDone(event) {
+  const isContact = contactControls().some((control) => control === event.target);
+  if (isContact && !isPaying() && !addressBox()?.open) sendContact();
+}
+
+/** Resolve to whether the store has accepted the typed code. */
+export function submitCode() {
+  const [code, email] = [byId("discount-code"), byId("email")];
+  // A store can limit a code to its buyer's email.
+  if (email.value !== email.dataset.stored && email.checkValidity()) post(new URLSearchParams({ email: email.value }));
+  return post(new URLSearchParams({ [code.name]: code.value }), () => byId("code-box").removeAttribute("open"));
+}
+
+/** @param {Event} event */
+function clearOldState(event) {
+  if (event.target !== byId("id_country")) return;
+  byId("id_state").value = "";
+  recordDraft();
 }
 
 /**
@@ -81,16 +131,15 @@ function sendForm(event) {
   } else if (body.has("email") && form !== addressForm()) {
     forgetDraft([email]);
   }
-  // A store can limit a code to its buyer's email.
-  if (body.has("discount_code") && email.value !== email.dataset.stored && email.checkValidity()) {
-    post(new URLSearchParams({ email: email.value }));
-  }
-  post(body, () => {
+  const isPickup = event.submitter?.hasAttribute("data-pickup");
+  const ownBox = form.closest("details");
+  const fold = () => {
     // The server opens these again if it needs more.
-    const boxes = [form.closest("details"), !byId("id_line1")?.value && addressBox()];
-    for (const box of boxes) if (box) box.open = false;
-    form.closest("details")?.querySelector("summary")?.focus();
-  });
+    for (const box of [ownBox, (isPickup || !byId("id_line1")?.value) && addressBox()]) if (box) box.open = false;
+  };
+  // Before the page is updated, leaving the address would send it again and unfold it.
+  const sent = body.has("discount_code") ? submitCode() : post(body, fold);
+  sent.then((isAccepted) => isAccepted && ownBox?.querySelector("summary")?.focus());
 }
 
 /** @param {MouseEvent} event */
@@ -112,6 +161,8 @@ export function showAddressFields() {
   if (hasUnsavedAddress()) addressBox()?.setAttribute("open", "");
 }
 
+document.addEventListener("input", clearOldState);
+document.addEventListener("change", sendContactWhenDone);
 document.addEventListener("change", sendAddressWhenDone);
 document.addEventListener("focusout", sendAddressWhenDone);
 document.addEventListener("submit", sendForm);

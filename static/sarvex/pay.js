@@ -3,7 +3,7 @@
 
 import { readBilling, showBilling } from "./billing.js";
 import { applyDraft, recordDraft } from "./draft.js";
-import { hasUnsavedAddress, isPriced, showAddressFields, submitAddress } from "./order_changes.js";
+import { hasUnappliedCode, hasUnsavedAddress, isPriced, showAddressFields, submitCode, submitDetails } from "./order_changes.js";
 import { pendingUpdates, update } from "./updates.js";
 
 const LOAD_MS = 30_000;
@@ -20,7 +20,8 @@ const { notSent: NOT_SENT, waiting: WAITING, notLoaded: NOT_LOADED, unknown: UNK
 const form = /** @type {HTMLFormElement} */ (byId("pay"));
 const button = /** @type {HTMLButtonElement} */ (byId("submit-payment"));
 const neededFields = () => form.dataset.module && `${form.dataset.handler} ${form.dataset.module}`;
-const shownTerms = () => ["prices", "terms"].map((id) => byId(id)?.textContent).join();
+const payerNotice = () => document.querySelector("#payment > .notice");
+const shownTerms = () => [byId("prices"), byId("terms"), payerNotice()].map((part) => part?.textContent).join();
 
 // The page's content security policy allows only the provider that it was loaded with.
 const loaded = { fields: neededFields(), total: form.dataset.total };
@@ -31,8 +32,8 @@ let isBusy = false;
 let loadError = "";
 let seenTerms = "";
 
-function showError(message = "") {
-  Object.assign(byId("error"), { textContent: message, hidden: !message });
+function showError(message = "", tone = "bad") {
+  Object.assign(byId("error"), { textContent: message, hidden: !message, className: `notice ${tone}` });
   if (message) byId("error").scrollIntoView({ block: "nearest" });
   byId("reload").hidden = ![NOT_LOADED, NOT_SENT, WAITING].includes(message);
 }
@@ -131,6 +132,7 @@ async function follow({ url, after_challenge }, framesChallenge) {
     await showChallenge(url);
     await update({ leaveTo: after_challenge });
   } else if (pathname === location.pathname || search === "?expired") {
+    if (search === "?expired") url += `&${new URLSearchParams({ method: form.dataset.handler ?? "" })}`;
     await update({ url, leaveTo: url });
   } else {
     location.assign(url);
@@ -170,24 +172,34 @@ async function pay() {
   return Boolean(next);
 }
 
-/** Return whether the order is saved as typed, and is the one that the buyer saw. If not, show why. */
-function isReady() {
-  if (!isPriced() || hasUnsavedAddress()) {
-    document.querySelector("#address .errorlist, #problems, #notice")?.scrollIntoView({ block: "center" });
-    return false;
-  }
-  if (shownTerms() !== seenTerms) showError(words.changed);
-  return shownTerms() === seenTerms && form.reportValidity();
+/** Return whether the order is saved as typed, and its total is final. If not, show why. */
+function isSaved() {
+  if (isPriced() && !hasUnsavedAddress()) return true;
+  document.querySelector("#address .errorlist, #problems, #notice")?.scrollIntoView({ block: "center" });
+  return false;
+}
+
+/** Return whether the order and its payer are the ones that the buyer saw. If not, show why. */
+function isSeen() {
+  if (shownTerms() === seenTerms) return true;
+  const notice = payerNotice();
+  if (notice && !seenTerms.includes(notice.textContent ?? "")) notice.scrollIntoView({ block: "center" });
+  else showError(words.changed);
+  return false;
 }
 
 async function press() {
   const email = input("email");
-  if (button.disabled || (email?.offsetParent && !email.reportValidity()) || !submitAddress()) return;
+  if (button.disabled || (email?.offsetParent && !email.reportValidity()) || !submitDetails()) return;
   setBusy(true);
   byId("notice")?.remove();
   showError();
   const isCurrent = !pendingUpdates() || (await pendingUpdates());
-  if (isCurrent && isReady() && !(await pay())) return;
+  if (isCurrent && hasUnappliedCode()) {
+    if ((await submitCode()) && isSaved()) showError(form.dataset.codeApplied, "warn");
+  } else if (isCurrent && isSaved() && isSeen() && form.reportValidity() && !(await pay())) {
+    return;
+  }
   setBusy(false);
 }
 

@@ -71,6 +71,6 @@ async function load(request, canRepeat = true) {
   recordDraft();
   morph(/** @type {HTMLElement} */ (document.getElementById("checkout")), fresh);
   document.dispatchEvent(new Event("updated"));
-  if (body ? !isAccepted : leaveTo) document.querySelector("#checkout .errorlist, #notice")?.scrollIntoView({ block: "nearest" });
+  if (body ? !isAccepted : leaveTo) document.querySelector("#checkout .errorlist, #notice, #payment > .notice")?.scrollIntoView({ block: "nearest" });
   return isAccepted || !body;
 }

@@ -47,7 +47,8 @@ def test_the_page_follows_a_failure_elsewhere_and_the_buyer_gives_up(buyer, stri
     stripe.authenticate(shop.operations()[0]["reference"], succeed=False)
 
     buyer.see("No money was taken")
-    buyer.press("Cancel this purchase")
+    buyer.see("Cancel this purchase").click()
+    buyer.press("Yes, cancel it")
     buyer.see("Checkout cancelled")
     assert (charges(shop), stock_of(shop)) == ([], (10, 0))
 

@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop
 from orders.accounting.line_items import line_name
 from orders.base.cart_texts import TEMPLATES, CodedText
 from orders.base.locales import active_formats, labelled
-from orders.checkouts.delivery import rename_fields
+from orders.checkouts.delivery import PICKUP_NOT_CHOSEN, rename_fields
 from orders.currencies import local_amount
 from orders.models import CheckoutSession
 from orders.stores.quotes import Message
@@ -24,6 +24,7 @@ FIELD_NAMES = {
     "postal_code": gettext_noop("postal code"),
     "country": gettext_noop("country"),
 }
+OPTION_REMOVED = gettext_noop("The chosen delivery is not available for this address or order.")
 _BY_CODE = {
     "shipping_option_unavailable": gettext_noop("Choose another delivery option."),
     "email_required": gettext_noop("The shop needs your email address."),
@@ -51,6 +52,8 @@ def problem_text(message: Message, checkout: CheckoutSession | None = None) -> s
     text = message.message
     if isinstance(text, CodedText):
         return translate_message(text, names)
+    if message.code == PICKUP_NOT_CHOSEN.code and message.message != PICKUP_NOT_CHOSEN.message:
+        return f"{_(OPTION_REMOVED)} {_(_BY_CODE[message.code])}"
     if message.code in _BY_CODE:
         return _(_BY_CODE[message.code])
     for sku, name in names.items():

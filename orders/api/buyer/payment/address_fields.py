@@ -6,7 +6,7 @@ import re
 from collections.abc import Collection, Sequence
 from typing import Any
 
-from orders.api.buyer.payment.delivery import AddressForm
+from orders.api.buyer.payment.delivery import CONTACT_FIELDS, AddressForm
 from orders.base.geography.countries import NEEDS_STATE, countries, states
 from orders.base.geography.local_countries import local_countries
 from orders.checkouts.delivery_countries import delivery_countries
@@ -24,9 +24,16 @@ def country_rules(codes: Collection[str] | None = None) -> dict[str, dict[str, A
 
 
 def address_fields_context(
-    checkout: CheckoutSession, posted: AddressForm | None, errors: Sequence[Message]
+    checkout: CheckoutSession,
+    posted: AddressForm | None,
+    errors: Sequence[Message],
+    *,
+    asks_contact: bool,
 ) -> dict[str, Any]:
-    """Return the delivery address's form, with the countries that the shop delivers to."""
+    """Return the delivery address's form, with the countries that the shop delivers to.
+
+    With `asks_contact`, the name and phone stand beside the email, and are saved without it.
+    """
     form, rules = posted or AddressForm.of(checkout), country_rules(delivery_countries(checkout))
     form.offer_countries([(code, country["name"]) for code, country in rules.items()])
     if not form.fields["line1"].required:  # only tax depends on the address
@@ -37,7 +44,10 @@ def address_fields_context(
     is_asked = any(re.search(r"\bstate\b", error.message) for error in errors)
     if (is_asked or address.get("state") or form.needs_state) and address.get("country") in rules:
         rules[address["country"]]["hasState"] = True
-    return {"address_form": form, "countries": rules}
+    beside_email = CONTACT_FIELDS if asks_contact else ("email",)
+    for field in form.fields.values():
+        field.widget.attrs["form"] = "address"
+    return {"address_form": form, "countries": rules, "beside_email": beside_email}
 
 
 def _rules(code: str) -> dict[str, Any]:

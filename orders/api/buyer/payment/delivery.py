@@ -28,6 +28,7 @@ from orders.core.responses import CheckoutResponder
 from orders.models import CheckoutSession
 from orders.stores.quotes import Quote
 
+CONTACT_FIELDS = ("email", "name", "phone")
 MISSING = {
     "line1": gettext_noop("Enter your street address."),
     "city": gettext_noop("Enter your city."),
@@ -84,6 +85,10 @@ class AddressForm(forms.Form):
         form = cls(posted, quote=quote, initial=checkout.buyer | (checkout.shipping_address or {}))
         if "phone" in form.fields and checkout.buyer.get("phone"):
             form.fields["phone"].required = False
+        if (name := checkout.buyer.get("name")) and name != form.initial["name"]:
+            form.fields["buyer_name"] = forms.CharField(
+                label=_("Name on the receipt"), max_length=200, required=False, initial=name
+            )
         return form
 
     def clean(self) -> None:
@@ -106,16 +111,35 @@ class AddressForm(forms.Form):
         values = {"phone": phone} | self.cleaned_data
         address = {name: value for name, value in values.items() if value}
         buyer = {"name": address["name"]} | checkout.buyer | {"email": address.pop("email")}
-        # A name from this page may have been saved with a typo, and one from a manager misheard.
-        if self.data.get("names_buyer") or checkout.link_creator:
+        if "buyer_name" in address:
+            buyer["name"] = address.pop("buyer_name")
+        elif self._names_buyer(checkout):
             buyer["name"] = address["name"]
         return {"buyer": buyer, "shipping_address": address}
+
+    def _names_buyer(self, checkout: CheckoutSession) -> bool:
+        """Whether the name is the buyer's own. With a saved or another street, it can be a gift."""
+        # A name from this page may have been saved with a typo, and one from a manager misheard.
+        if self.data.get("names_buyer") or checkout.link_creator:
+            return True
+        is_same_street = self.initial.get("line1") in (None, "", self.cleaned_data["line1"])
+        return is_same_street and "buyer_name" not in self.fields and "is_saved" not in self.data
 
     def offer_countries(self, choices: list[tuple[str, str]]) -> None:
         """List only these. The store still decides about any other, as in a saved address."""
         if len(choices) > 1 or self.initial.get("country", choices[0][0]) != choices[0][0]:
             choices = [("", _("Choose")), *choices]
         self.fields["country"].widget.choices = choices
+
+
+def is_own_pickup(purchase: OpenPurchase) -> bool:
+    """Whether the buyer collects the items, and can say in whose name."""
+    pricing = purchase.checkout.pricing
+    return bool(pricing and Quote.load(pricing["quote"]).is_pickup and purchase.is_changeable)
+
+
+def has_name(checkout: CheckoutSession) -> bool:
+    return bool(checkout.buyer.get("name") or (checkout.shipping_address or {}).get("name"))
 
 
 def change_purchase(

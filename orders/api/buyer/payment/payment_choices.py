@@ -35,7 +35,7 @@ def payment_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket
     """Return the methods' labels, and the chosen method's handler, fields and button."""
     if not purchase.checkout.amount_total:
         return {"button": _("Place order")}
-    ranked, chosen = _ranked(purchase), request.GET.get("method", "")
+    ranked, chosen = _ranked(purchase), request.GET.get("method") or _last_handler(purchase)
     if not chosen and purchase.account_id and purchase.saved_method and not purchase.tap:
         chosen = purchase.saved_method.handler
     handler = chosen if chosen in ranked else ranked[0]
@@ -67,6 +67,12 @@ def reject_unoffered_card(purchase: OpenPurchase, ticket: Ticket, attempt: dict[
     cards = _cards(purchase, _ranked(purchase))
     if handler in cards[1:] and not _can_choose(purchase, cards):
         raise TokenRejected(NOT_OFFERED)
+
+
+def _last_handler(purchase: OpenPurchase) -> str:
+    """Return the handler of the page's last payment, since a bank's return names no method."""
+    attempts = purchase.checkout.operations.filter(handler_request__has_key="browser")
+    return attempts.order_by("created_at").values_list("handler", flat=True).last() or ""
 
 
 def _labels(

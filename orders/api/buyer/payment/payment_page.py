@@ -14,7 +14,7 @@ from orders.api.buyer.buyer_responses import page, shop_context
 from orders.api.buyer.cart_problems import problem_text
 from orders.api.buyer.payment.address_fields import address_fields_context
 from orders.api.buyer.payment.buy_again import repeat_context
-from orders.api.buyer.payment.delivery import AddressForm
+from orders.api.buyer.payment.delivery import AddressForm, is_own_pickup
 from orders.api.buyer.payment.discount_codes import code_context
 from orders.api.buyer.payment.guest_accounts import account_context, paid_by
 from orders.api.buyer.payment.open_purchases import OpenPurchase
@@ -34,6 +34,7 @@ from orders.core.messages.wording import address_lines
 from orders.handlers.payment_forms import CardFields
 from orders.models import CheckoutSession
 from orders.stores.quotes import (
+    Message,
     Quote,
     address_required,
     load_messages,
@@ -63,15 +64,11 @@ def payment_page(
     notice: str = "",
     address_form: AddressForm | None = None,
     code_error: str = "",
+    typed_email: str = "",
 ) -> HttpResponse:
+    """`typed_email` is shown as the order's, on a checkout that stores none before its payment."""
     checkout = purchase.checkout
-    messages = load_messages(checkout.pricing)
-    # Every payment attempt includes an email address.
-    messages = [message for message in messages if message.code != EMAIL_REQUIRED.code]
-    if purchase.forms:  # the merchant may have added a provider since the cart was priced
-        messages = [message for message in messages if message.code != NOT_CHARGEABLE]
-    if not purchase.is_changeable:
-        messages = [message for message in messages if not is_detail_warning(message)]
+    messages = _messages(purchase)
     errors = [entry for entry in messages if entry.type == "error" or is_detail_warning(entry)]
     context = {
         **shop_context(checkout.merchant),
@@ -85,14 +82,22 @@ def payment_page(
         "notice": notice or purchase.status.last_payment,
         "is_changeable": purchase.is_changeable,
         "fixed_email": purchase.fixed_email,
+        "stored_email": checkout.buyer.get("email", ""),
+        "is_signed_in": purchase.signed_in is not None,
         "needs_address": any(error.field.startswith("shipping_address") for error in errors),
     }
+    if typed_email and not purchase.fixed_email:
+        checkout.buyer = checkout.buyer | {"email": typed_email}  # never saved
     needs_recipient = not errors and purchase.needs_recipient
     needs_details = any(error.field.startswith(("shipping_address", "buyer.")) for error in errors)
+    has_recipient = bool((checkout.shipping_address or {}).get("name"))
+    uses_address = address_form or context["needs_address"] or has_recipient
+    asks_contact = not uses_address and is_own_pickup(purchase)
     asks_address = purchase.is_changeable and bool(address_form or needs_recipient or needs_details)
+    asks_address &= not asks_contact
     is_open = asks_address or "address" in request.GET
     if purchase.is_changeable and (is_open or context["address"] or context["options"]):
-        context |= address_fields_context(checkout, address_form, errors)
+        context |= address_fields_context(checkout, address_form, errors, asks_contact=asks_contact)
         context["is_address_open"] = is_open
     if asks_address:
         # Keep the pickup options, which may need no address.
@@ -100,21 +105,26 @@ def payment_page(
         messages = [message for message in messages if message != address_required()]
         if not checkout.shipping_address:  # the empty form asks for everything
             messages = [message for message in messages if not message.field.startswith("buyer.")]
+    elif asks_contact:
+        messages = [message for message in messages if not message.field.startswith("buyer.")]
     elif needs_recipient:
         messages.append(replace(NO_RECIPIENT, message=_(NO_RECIPIENT.message)))
     elif any(error.field.startswith("buyer.") for error in errors):
         messages.append(replace(NO_CONTACT, message=_(NO_CONTACT.message)))
     is_priced = not (errors or needs_recipient or asks_address)
-    context |= {"is_priced": is_priced, "asks_address": asks_address}
+    context |= {"is_priced": is_priced, "asks_address": asks_address, "asks_contact": asks_contact}
     # The buyer can enter a card before they have given the address or option that the total needs.
     asks_option = purchase.is_changeable and {each.field for each in errors} == {"shipping_option"}
-    if (is_priced or asks_address or asks_option) and (purchase.forms or not checkout.amount_total):
+    lacks_contact = asks_contact and all(each.field.startswith("buyer.") for each in errors)
+    can_finish = is_priced or asks_address or asks_option or lacks_contact
+    if can_finish and (purchase.forms or not checkout.amount_total):
         context |= payment_context(request, purchase, ticket)
         purchase = paid_by(purchase, handler=context.get("handler", ""))
         context |= account_context(purchase, ticket)
         context |= budget_context(purchase, ticket, context.get("handler", ""))
         context |= repeat_context(purchase) if is_priced else {}
     context |= address_context(purchase)
+    context["shop_contact"] = shop_of(checkout.merchant_id).texts.get("contact")
     context["problems"] = [problem_text(message, checkout) for message in messages]
     fields: CardFields | None = context.get("fields")
     response = page("pay", context, policies=(POLICY, fields.policy if fields else {}))
@@ -122,11 +132,23 @@ def payment_page(
     return response
 
 
+def _messages(purchase: OpenPurchase) -> list[Message]:
+    messages = load_messages(purchase.checkout.pricing)
+    # Every payment attempt includes an email address.
+    messages = [message for message in messages if message.code != EMAIL_REQUIRED.code]
+    if purchase.forms:  # the merchant may have added a provider since the cart was priced
+        messages = [message for message in messages if message.code != NOT_CHARGEABLE]
+    if not purchase.is_changeable:
+        messages = [message for message in messages if not is_detail_warning(message)]
+    return messages
+
+
 def _summary(checkout: CheckoutSession) -> dict[str, Any]:
     summary = price_context(checkout, pictures_of(checkout))
     if checkout.pricing:
         quote = Quote.load(checkout.pricing["quote"])
-        summary["chosen_option"] = quote.shipping_option
+        # A store can price its default in place of an option that it no longer offers.
+        summary["chosen_option"] = checkout.pricing["shipping_option"] or quote.shipping_option
         summary["is_unshipped"] = not is_parcel(quote)
         summary["options"] = option_prices(quote, summary["prices"])
     return summary | {"address": address_lines(checkout.shipping_address)}

@@ -28,7 +28,13 @@ from orders.api.buyer.error_messages import EXPECTED_ERRORS, UNAVAILABLE, messag
 from orders.api.buyer.languages import choose_language
 from orders.api.buyer.payment import attempts
 from orders.api.buyer.payment.buy_again import opened_carts, remember_carts
-from orders.api.buyer.payment.delivery import AddressForm, change_purchase
+from orders.api.buyer.payment.delivery import (
+    CONTACT_FIELDS,
+    AddressForm,
+    change_purchase,
+    has_name,
+    is_own_pickup,
+)
 from orders.api.buyer.payment.discount_codes import CodeRejected, apply_code, remove_code
 from orders.api.buyer.payment.guest_accounts import identify_payer, paid_by, with_session
 from orders.api.buyer.payment.open_purchases import OpenPurchase, read_open_purchase
@@ -102,12 +108,15 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     """Show the page. A POST updates the prices, with any new address, delivery option or code."""
     if request.method != "POST":
         return payment_page(request, purchase, ticket, notice=_read_notice(request, ticket))
+    if "email" in request.POST and not purchase.is_changeable:
+        return payment_page(request, purchase, ticket, typed_email=request.POST["email"])
     form = AddressForm.of(purchase.checkout, request.POST) if "line1" in request.POST else None
     if form and not form.is_valid():
         return payment_page(request, purchase, ticket, address_form=form)
     changes = form.changes(purchase.checkout) if form else {}
-    if "email" in request.POST and not form:
-        changes["buyer"] = purchase.checkout.buyer | {"email": request.POST["email"]}
+    contact = {name: request.POST[name] for name in CONTACT_FIELDS if request.POST.get(name)}
+    if contact and not form:
+        changes["buyer"] = purchase.checkout.buyer | contact
     if "shipping_option" in request.POST:
         changes["shipping_option"] = request.POST["shipping_option"]
     try:
@@ -132,11 +141,12 @@ def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     method = ""
     try:
         attempt = validated(attempts.AttemptInput, read_body(request))
+        method = attempt.get("handler", "")
         purchase, ticket = identify_payer(request, purchase, ticket, attempt)
-        if purchase.saved_method:  # a reloaded page must not switch to it
-            method = attempt.get("handler", "")
-        form = purchase.forms.get(attempt.get("handler", ""))
-        if isinstance(form, RedirectForm):
+        form = purchase.forms.get(method)
+        if is_own_pickup(purchase) and not has_name(purchase.checkout):
+            result = Next(error=_("The shop needs your name."))
+        elif isinstance(form, RedirectForm):
             result = Next(attempts.start_redirect(request, purchase, ticket, attempt, form))
         else:
             result = _complete(request, purchase, ticket, attempt)
@@ -151,12 +161,14 @@ def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
 @_while_open
 def returned(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
     """Complete the payment that the buyer has approved on the provider's page."""
+    method = ""
     try:
         attempt = attempts.returned_attempt(request, purchase, ticket)
+        method = attempt.get("handler", "")
         result = _complete(request, paid_by(purchase, attempt["email"]), ticket, attempt)
     except EXPECTED_ERRORS as error:
-        result = _after_error(request, purchase, ticket, error)
-    return redirect(result.url or _page_url(ticket, notice=result.error))
+        result = _after_error(request, purchase, ticket, error, method)
+    return redirect(result.url or _page_url(ticket, method=method, notice=result.error))
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -187,7 +199,7 @@ def _complete(
 
 
 def _after_error(
-    request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, error: Exception, method: str = ""
+    request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, error: Exception, method: str
 ) -> Next:
     if isinstance(error, PriceChanged | OutOfStock | CheckoutNotReady):
         try:

@@ -19,7 +19,7 @@ from tests.protocols.entry_points import ENTRY_POINTS
 from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab, add_public_keys
 from tests.support.database.threads import at_once
 from tests.support.shops.shop import new_key, open_shop
-from tests.support.shops.stores import add_product, change_cart, items, open_cart
+from tests.support.shops.stores import add_pickup, add_product, change_cart, items, open_cart
 from tests.support.spending.mandates import new_mandate, spent_and_held
 
 pytestmark = pytest.mark.slow
@@ -146,6 +146,13 @@ class TestDelivery:
         session = agent.get(cart).json()
         assert session["metadata"] == {"chat": "7"}
         assert session["fulfillment_details"]["address"]["city"] == "Boston"
+
+    def test_a_pickup_is_not_paid_without_a_name(self, shop):
+        tab = Tab(shop, open_cart(shop, shipping_option=add_pickup(shop)))
+
+        assert tab.pay(tab.card())["error"] == "The shop needs your name."
+        tab.submit(name="Ada Buyer")
+        assert "Order confirmed" in tab.go(tab.pay(tab.card())["url"])
 
     def test_a_withdrawn_option_is_replaced_on_the_page(self, shop):
         _, express = add_delivery(shop)
