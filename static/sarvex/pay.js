@@ -196,6 +196,7 @@ async function press() {
   showError();
   const isCurrent = !pendingUpdates() || (await pendingUpdates());
   if (isCurrent && hasUnappliedCode()) {
+    seenTerms = ""; // the second click of a double click must not pay
     if ((await submitCode()) && isSaved()) showError(form.dataset.codeApplied, "warn");
   } else if (isCurrent && isSaved() && isSeen() && form.reportValidity() && !(await pay())) {
     return;

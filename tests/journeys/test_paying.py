@@ -140,6 +140,8 @@ def test_another_method_a_double_click_a_lost_response_and_the_back_button(buyer
     buyer.fill("Email", EMAIL)
     pay(buyer, "paypal", DECLINED)
     buyer.see("No money")
+    with page.expect_event("load"):
+        buyer.follow("Card")
 
     def lose_response(route):
         posted.append(route.request.post_data)
@@ -172,6 +174,7 @@ def test_a_pickup_is_offered_beside_the_address_and_costs_no_postage(buyer):
     buyer.fill("Email", EMAIL)
     buyer.press(re.compile("^Workshop"))
     buyer.see("Add an address")
+    buyer.fill("Full name", "Ada Buyer")
     buyer.show("buyer-pickup-chosen")
     pay(buyer, "stripe", GOOD)
 
@@ -192,6 +195,7 @@ def test_a_pickup_with_an_address_is_taxed_there(buyer):
     buyer.press(re.compile("^Workshop"))
     buyer.see("35.70")
     buyer.fill("Email", EMAIL)
+    buyer.fill("Full name", "Ada Buyer")
     buyer.show("buyer-pickup-taxed")
     pay(buyer, "stripe", GOOD)
 

@@ -239,7 +239,9 @@ class TestTheLink:
 
         open_tab.pay(card, email="eva@example.com")
         assert shop.operations() == []
-        assert not Tab(shop, checkout_id, anna.actor).can_pay
+        ended = Tab(shop, checkout_id, anna.actor)
+        assert not ended.can_pay
+        assert "To finish this purchase, contact the shop." in ended.text
         page = other.see(f"/orders/{checkout_id}")
         assert "This link no longer works" in page
         assert not link_in(page)
