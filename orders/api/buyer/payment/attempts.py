@@ -44,7 +44,7 @@ from orders.api.validation.inputs import (
     validated,
 )
 from orders.base.client_address import get_client_ip
-from orders.base.locales import active_locale
+from orders.base.locales import active_locale, supported_locale
 from orders.buyers.consents import record_consent
 from orders.checkouts.saved_payment import BuyerRequired
 from orders.checkouts.seen_totals import TotalSnapshot
@@ -193,7 +193,7 @@ def start_redirect(
             visit,
             # Not stored: an erasure could not find the email of a buyer who never returns.
             return_url=f"{url}/return?{urlencode({'email': email})}",
-            cancel_url=url,
+            cancel_url=f"{url}?{urlencode({'method': attempt['handler']})}",
         )
     keep_locale(purchase.checkout)
     names = attempt.keys() & {"total", "version", "handler", "repeat_of"}
@@ -300,6 +300,6 @@ def _browser(request: HttpRequest, purchase: OpenPurchase) -> Browser:
 
 def keep_locale(checkout: CheckoutSession) -> None:
     """Call it before the payment, whose emails may be written at once."""
-    if not checkout.locale:
+    if not supported_locale(checkout.locale):
         unpaid = CheckoutSession.objects.filter(id=checkout.id, status=CheckoutSession.Status.OPEN)
-        unpaid.filter(locale="").update(locale=active_locale())
+        unpaid.filter(locale=checkout.locale).update(locale=active_locale())

@@ -13,7 +13,7 @@ from idempotency.responses import ActionResponse, Claim
 from orders.api.buyer.buyer_responses import failure_page, redirect
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, message_for
 from orders.api.buyer.payment.open_purchases import OpenPurchase, page_claim, read_open_purchase
-from orders.api.buyer.payment.payment_views import _page_url, _while_open
+from orders.api.buyer.payment.payment_views import page_url, while_open
 from orders.api.buyer.payment.tickets import Ticket
 from orders.api.capacity import slow_request
 from orders.api.protocols import guest_limits
@@ -47,7 +47,7 @@ def own_cart(request: HttpRequest, checkout_id: str, secret: str) -> HttpRespons
     return response
 
 
-@_while_open
+@while_open
 def _move_items(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
     """Create before cancelling, so that a failure leaves the first cart payable."""
     if purchase.offers_own_cart and request.POST.get("token"):
@@ -56,7 +56,7 @@ def _move_items(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) ->
             claim = purchase.claim(request, "cancel_checkout")
             cancel_checkout(claim=claim, respond=_without_typed_details, now=timezone.now())
         except EXPECTED_ERRORS as error:
-            return redirect(_page_url(ticket, notice=message_for(error)))
+            return redirect(page_url(ticket, notice=message_for(error)))
     return redirect(ticket.path)
 
 

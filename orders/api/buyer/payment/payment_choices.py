@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any, cast
 
@@ -51,6 +52,9 @@ def payment_context(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket
     else:
         context["button"] = _("Continue to %(provider)s") % {"provider": label_of(handler)}
     labels = _labels(ranked, cards, handler, can_choose=can_choose)
+    card = next((name for name in cards if name in labels), "")
+    if card and len(labels) > 1 and not can_choose and _has_banks(purchase, ticket, card):
+        labels[card] = _("Card or bank")
     if handler in ranked:
         context["is_test"] = provider_mode(handler, purchase.checkout.merchant) is False
     return context | {"handler": handler, "methods": labels} | approval_context(purchase, labels)
@@ -87,6 +91,14 @@ def _labels(
         elif name == (handler if handler in cards else cards[0]):
             labels[name] = _("Card")
     return labels
+
+
+def _has_banks(purchase: OpenPurchase, ticket: Ticket, handler: str) -> bool:
+    form, visit = cast("CardForm", purchase.forms[handler]), purchase.visit(ticket)
+    connection.close()
+    with suppress(ServiceUnavailable), slow_request(purchase.checkout.merchant_id):
+        return bool(form.bank_methods(visit))
+    return False
 
 
 def _ranked(purchase: OpenPurchase) -> list[str]:

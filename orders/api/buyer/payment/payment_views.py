@@ -73,7 +73,7 @@ class Next(NamedTuple):
     after_challenge: str = ""  # if `url` is a bank's challenge, which the page can frame
 
 
-def _while_open(view: View) -> Callable[..., HttpResponse]:
+def while_open(view: View) -> Callable[..., HttpResponse]:
     """Run the view if its ticket can pay, and otherwise send the buyer to the purchase's status."""
 
     def dispatch(request: HttpRequest, checkout_id: str, secret: str) -> HttpResponse:
@@ -103,7 +103,7 @@ def _while_open(view: View) -> Callable[..., HttpResponse]:
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@_while_open
+@while_open
 def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
     """Show the page. A POST updates the prices, with any new address, delivery option or code."""
     if request.method != "POST":
@@ -131,11 +131,11 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     except EXPECTED_ERRORS as error:
         return payment_page(request, purchase, ticket, notice=message_for(error), address_form=form)
     choices = {name: request.GET.get(name, "") for name in ("method", "assistant")}
-    return redirect(_page_url(ticket, **choices))
+    return redirect(page_url(ticket, **choices))
 
 
 @require_POST
-@_while_open
+@while_open
 def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
     """Take an attempt from the page's script, and respond with a `Next` as JSON."""
     method = ""
@@ -153,12 +153,12 @@ def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     except EXPECTED_ERRORS as error:
         result = _after_error(request, purchase, ticket, error, method)
     if result.error and method == SAVED and _lacks_tap(ticket):
-        result = Next(_page_url(ticket, notice=f"{_(NO_TAP)} {_(NO_MONEY_TAKEN)}"))
+        result = Next(page_url(ticket, notice=f"{_(NO_TAP)} {_(NO_MONEY_TAKEN)}"))
     return _json(result)
 
 
 @require_GET
-@_while_open
+@while_open
 def returned(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
     """Complete the payment that the buyer has approved on the provider's page."""
     method = ""
@@ -168,11 +168,11 @@ def returned(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Ht
         result = _complete(request, paid_by(purchase, attempt["email"]), ticket, attempt)
     except EXPECTED_ERRORS as error:
         result = _after_error(request, purchase, ticket, error, method)
-    return redirect(result.url or _page_url(ticket, method=method, notice=result.error))
+    return redirect(result.url or page_url(ticket, method=method, notice=result.error))
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
-@_while_open
+@while_open
 def cancel(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
     """Cancel the buyer's own cart."""
     if request.method == "POST" and purchase.is_changeable:
@@ -209,7 +209,7 @@ def _after_error(
     if read_open_purchase(ticket.link, now=timezone.now()) is None:
         return Next(path_after_payment(purchase.checkout, ticket.link))
     if isinstance(error, AmountChanged | OutOfStock | CheckoutNotReady | RepeatedPurchase):
-        return Next(_page_url(ticket, method=method, notice=message_for(error)))
+        return Next(page_url(ticket, method=method, notice=message_for(error)))
     return Next(error=message_for(error))
 
 
@@ -219,7 +219,7 @@ def _lacks_tap(ticket: Ticket) -> bool:
     return bool(current and current.saved_method and not current.tap)
 
 
-def _page_url(ticket: Ticket, *, notice: str = "", **choices: str) -> str:
+def page_url(ticket: Ticket, *, notice: str = "", **choices: str) -> str:
     """Sign the notice, so that a link cannot put its own text on the page."""
     values = choices | {"notice": notice and signing.dumps(notice, salt=ticket.id)}
     query = urlencode({name: value for name, value in values.items() if value})
