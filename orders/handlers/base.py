@@ -237,7 +237,7 @@ class ProviderPayment(Storable):
     has_expired: bool = False  # of a voided payment: the provider says the authorisation expired
     # What the provider calls a refund but `reversals` omits, such as a chargeback's debit.
     omitted_refunds: tuple[str, ...] = ()
-    payment_method: dict[str, Any] = field(default_factory=dict)  # as in `Outcome`
+    payment_method: dict[str, Any] = field(default_factory=dict, hash=False)  # as in `Outcome`
 
     def is_made_for(self, merchant_id: str) -> bool:
         """Whether Sarvex created it for this merchant. Merchants can share a provider account."""
