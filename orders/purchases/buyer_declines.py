@@ -14,6 +14,7 @@ from orders.base.decline_codes import (
     CONFIDENTIAL_CODES,
     GENERIC_CODE,
 )
+from orders.core.messages.operation_messages import is_unanswered_by_bank
 from orders.core.purchase_status.labels import NO_MONEY_TAKEN
 from orders.handlers import base
 from orders.models import Operation
@@ -61,8 +62,6 @@ BANK_REASONS = {
     "code_expired": _NEW_CODE,
     "insufficient_funds": gettext_noop("Your account has insufficient funds."),
 }
-# The payment was cancelled before the bank had answered.
-UNFINISHED = ("authentication_expired", "payment_canceled")
 NO_TAP = gettext_noop("One-tap approval is unavailable, so enter your payment details instead.")
 
 
@@ -95,7 +94,7 @@ def failure_text(charge: Operation) -> str:
 
 
 def money_text(charge: Operation | None) -> str:
-    """Say that nothing was paid. A provider's cancellation may leave the bank's own page open."""
-    if charge and charge.bank_method and charge.error_code in UNFINISHED:
+    """Say that nothing was paid, if that is known."""
+    if charge and is_unanswered_by_bank(charge):
         return _("Do not finish it at your bank. If your bank has debited it, contact the shop.")
     return _(NO_MONEY_TAKEN)

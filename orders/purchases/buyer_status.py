@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
-from orders.base.bank_methods import BankMethod
+from orders.base.locales import local_time
 from orders.clock import database_now
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.purchase_status import labels as words
@@ -80,7 +80,7 @@ class BuyerStatus:
     authentication_url: str = ""
     challenge_id: str = ""  # the charge, while its challenge is open or being cancelled
     can_end_challenge: bool = False
-    bank_method: BankMethod | None = None  # of that charge
+    bank_deadline: str = ""  # if that charge is a bank payment, which only the bank can end
     order: Order | None = None
     # Deferred, because the payment page reads the status before it can choose a language.
     describe_payment: Callable[[], str] = field(default=str, compare=False)
@@ -213,7 +213,7 @@ def _in_doubt(facts: PurchaseFacts, charge: Operation | None, zone: ZoneInfo) ->
             message=message,
             advice=_("Do not pay another way while it is open. This page updates by itself."),
             authentication_url="" if bank and not bank.has_page else charge.hand_off_url,
-            bank_method=bank,
+            bank_deadline=local_time(hand_offs.deadline(charge).astimezone(zone)) if bank else "",
             challenge_id=charge.id,
             can_end_challenge=can_end,
         )

@@ -108,7 +108,7 @@ class BuyerScenario(Scenario):
     def _pay_and_grant_budget(self, browser, choices):
         page = browser.go(self.open_cart("parcels", 5)["buyer_url"])
         config = json.loads(re.search(r'id="config"[^>]*>(.*?)</script>', page)[1])
-        card = enter_card(self.stripe.base_url, config, "succeed")
+        card = enter_card(self.stripe.base_url, config, "succeed", saves=True)
         paid = browser.pay(card, budget="100.00", **choices)
         assert not paid["error"], paid
         [payment] = self.stripe.provider("stripe", self.account).payments()

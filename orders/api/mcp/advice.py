@@ -96,6 +96,10 @@ OTHER_REPEAT = (
     " same errand, do not pay again: cancel this checkout. Go on only if they want the items again."
 )
 CLOSED = f"This checkout can no longer be paid. If the buyer still wants it, call {CREATE}."
+CANCELLED = (
+    "This checkout can no longer be paid. Unless you cancelled it, the buyer may have paid for its"
+    f" items in another cart: ask them before you call {CREATE}."
+)
 PAID_BY_OTHER = "Someone else has completed this checkout. Do not pay again."
 
 # Payments without an outcome. Each `_ON_PAGE` text is for a result of any tool but the paying one.
@@ -250,7 +254,7 @@ BY_CODE = {
     "checkout_in_progress": PENDING_ON_PAGE,
     "rate_limited": "Do not try other payment methods or create another checkout until the time in"
     " `message` has passed. Tell the buyer.",
-    "checkout_canceled": CLOSED,
+    "checkout_canceled": CANCELLED,
     "checkout_expired": CLOSED,
     "amount_changed": f"Call {update()} for the current prices, and check them with the buyer"
     " before you pay.",

@@ -70,8 +70,8 @@ def checkout_result(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
         return result | status_fields(caller, order) | order_prices(order)
     if status == Status.COMPLETING:
         return result | {"next_step": payment_step(is_paying=False)}
-    next_step = advice.PAID_BY_OTHER if status == Status.COMPLETED else advice.CLOSED
-    return result | {"next_step": next_step}
+    closed = {Status.COMPLETED: advice.PAID_BY_OTHER, Status.CANCELED: advice.CANCELLED}
+    return result | {"next_step": closed.get(status, advice.CLOSED)}
 
 
 def payment_advice(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:

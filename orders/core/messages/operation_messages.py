@@ -68,8 +68,16 @@ def private_error(operation: Operation) -> str:
     """Return the details that `public_error` omits. For merchants and staff only."""
     if operation.decline_code in CONFIDENTIAL_CODES:
         return f"Decline code: {operation.decline_code}. Do not share it with the buyer."
+    if is_unanswered_by_bank(operation):
+        return "The bank never answered. If the buyer shows a debit, ask the payment provider."
     is_local_error = operation.error_code in LOCAL_ERRORS
     return operation.error_message if failure_cause(operation) and not is_local_error else ""
+
+
+def is_unanswered_by_bank(charge: Operation) -> bool:
+    """Whether a bank payment was cancelled, which may have left the bank's own page open."""
+    is_cancelled = charge.error_code in ("authentication_expired", "payment_canceled")
+    return is_cancelled and charge.bank_method is not None
 
 
 def is_released_unconfirmed(operation: Operation) -> bool:

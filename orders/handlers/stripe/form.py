@@ -88,16 +88,20 @@ class StripeForm(CardForm):
 
     def check_token(self, token: str, visit: Visit) -> str | None:
         """Accept only an unsaved card or a bank payment from this visit. Wallets return cards."""
-        found = TOKEN_ID.fullmatch(token) and lazy.page_reads.read_token(self.get_client(), token)
-        if not found:
+        if not TOKEN_ID.fullmatch(token):
+            raise TokenRejected(OUTDATED)
+        if (found := lazy.page_reads.read_token(self.get_client(), token)) is None:
             raise TokenRejected(NOT_ENTERED)
         confirmation, age = found
         method = confirmation["payment_method_preview"]
-        unmarked = None if visit.needs_entry_proof else visit.id
+        wallet = nested(method, "card").get("wallet")
+        # A wallet is taken only if it fits any mandate that applies.
+        needs_id = visit.needs_entry_proof and not (wallet and visit.takes_wallets)
+        visit_id = nested(confirmation, "metadata").get(VISIT_KEY, None if needs_id else visit.id)
         if (
             method.get("customer")
             or method.get("customer_account")
-            or nested(confirmation, "metadata").get(VISIT_KEY, unmarked) != visit.id
+            or visit_id != visit.id
             # Each age is measured on one clock, so Stripe's and ours may differ.
             or age > timezone.now() - visit.opened_at + CLOCK_TOLERANCE
         ):
@@ -108,7 +112,6 @@ class StripeForm(CardForm):
             return str(method["type"])
         if method["type"] != "card":
             raise TokenRejected(NOT_SAVABLE if visit.saves_method else NOT_ELIGIBLE)
-        wallet = nested(method, "card").get("wallet")
         if wallet and not visit.takes_wallets:
             raise TokenRejected(NO_WALLET)
         # An agent can turn an unused `tok_` into such a card, and then only the bank can stop it.

@@ -62,6 +62,8 @@ NOT_ACCEPTED_CODES = (
     "payment_method_currency_mismatch",
     "payment_method_unsupported_type",
 )
+# A bank payment's refusal need not be a `card_error`.
+BANK_CODE = re.compile(r"payment_method_(provider_\w+|not_available|invalid_parameter)")
 METHOD_PARAM = re.compile(r"(payment_method(_data)?|card|(confirmation_)?token|source)(\[.*)?")
 METHOD_MESSAGE = re.compile(
     r"\b(PaymentMethod|ConfirmationToken)\b|shared.?payment.{0,10}token|(Stripe|such|invalid) token"
@@ -84,7 +86,7 @@ def unusable(message: str) -> Outcome:
 def charge_rejection(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
     """Classify the rejection of a charge, or of its token."""
     code, param, message = (str(error.get(name) or "") for name in ("code", "param", "message"))
-    if error.get("type") == "card_error":
+    if error.get("type") == "card_error" or error.get("decline_code") or BANK_CODE.fullmatch(code):
         return declined(error, facts)
     if code in SETUP_CODES or SETUP_MESSAGE.search(message):
         return _setup_error(error, facts)

@@ -77,7 +77,7 @@ def deadline(operation: Operation) -> datetime:
 
 def _stopped_at(operation: Operation) -> datetime | None:
     """Return when the operation's mandate was suspended or revoked; None if it is active."""
-    mandate = None if operation.bank_method else operation.mandate  # its approval waives it
+    mandate = operation.mandate
     return mandate.updated_at if mandate and mandate.status != Mandate.Status.ACTIVE else None
 
 

@@ -140,7 +140,8 @@ def complete_attempt(
             slow_request(checkout.merchant_id),
         ):
             if method := form.check_token(fields["payment"]["token"], checked):
-                fields["payment"]["method"] = method
+                # The bank always asks the buyer, so no mandate is needed as a fallback.
+                fields["payment"]["method"], uses_mandate = method, False
         risk = attempt.get("risk", {})
         page = replace(
             page,

@@ -38,7 +38,8 @@ export const mount = async (container, config) => {
   const stripe = window.Stripe(config.publishableKey, { locale: config.locale });
   let isSaving = false;
   let isCard = true;
-  const bankMethods = () => (isSaving ? [] : config.bankMethods);
+  const offered = config.bankMethods; // a later config lacks them if Stripe did not respond
+  const bankMethods = () => (isSaving ? [] : offered);
   /** The options that must match the PaymentIntent. A wallet's sheet shows this amount. */
   const terms = () => ({
     amount: config.amount,

@@ -10,6 +10,7 @@ from django.db.models import F
 
 from orders.clock import database_now
 from orders.handlers.stripe.client import client_for
+from orders.handlers.stripe.rejections import charge_rejection
 from orders.models import BalanceTransaction, Consent, Merchant, Operation, Order
 from orders.payments.look_up import look_up, look_up_due
 from orders.reconciliation.discrepancies import ReconciliationCounts
@@ -20,7 +21,7 @@ from orders.reports.money_movements import movement_rows
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_notices import received
 from tests.support.buyers.bank_payments import CURRENCIES, NAMES, open_at_bank, sell_in
-from tests.support.buyers.budgets import Assistant, stocked, sync_consents
+from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked, sync_consents
 from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
 from tests.support.database.threads import at_once
 from tests.support.shops.shop import new_key
@@ -188,6 +189,21 @@ class TestAtTheBank:
         assert check(shop).decline_code == "authentication_expired"
         assert "Do not finish it at your bank" in tab.go(tab.link)
         assert "No money was taken" not in tab.text
+        page = member_of(shop, "manager").see(f"/orders/{check(shop).checkout_id}")
+        assert "If the buyer shows a debit" in page
+
+    @pytest.mark.parametrize(
+        "code", ["payment_method_provider_decline", "payment_method_not_available"]
+    )
+    def test_a_banks_refusal_is_a_decline_whatever_its_type(self, code):
+        outcome = charge_rejection(
+            {"type": "invalid_request_error", "code": code}, {"response": {}}
+        )
+
+        assert (outcome.result, outcome.misconfigured) == ("declined", False)
+
+    def test_a_page_from_before_the_upgrade_is_told_to_reload(self, shop):
+        assert "Reload the page" in new_tab(shop).pay("pm_card_visa")["error"]
 
     def test_money_on_a_cancelled_payment_is_reported(self, shop, stripe):
         tab, payment = start(shop)
@@ -254,8 +270,16 @@ class TestMandates:
 
         assert open_at_bank(shop) == [payment]
 
-    def test_the_client_secret_cannot_swap_in_an_unchallenged_card(self, shop, stripe):
-        new_mandate(shop, currency="eur", max_total=100, enforce=True)
+    def test_a_bank_payment_needs_no_managers_approval(self, shop):
+        new_mandate(shop, currency="eur", max_total=10_000, approval_above=100, enforce=True)
+        tab = new_tab(shop)
+        assert "no confirmation" in pay_at_stripe(tab, "attempted")["error"]
+
+        assert "/pay/" in tab.pay(tab.card("ideal"))["url"]
+
+    @pytest.mark.parametrize("limit", [100, 10_000])
+    def test_the_client_secret_cannot_swap_in_an_unchallenged_card(self, shop, stripe, limit):
+        new_mandate(shop, currency="eur", max_total=limit, enforce=True)
         _, payment = start(shop)
 
         swap_card(shop, stripe, payment, "pm_sandbox_attempted")

@@ -165,3 +165,14 @@ class TestTheOwnCart:
         tab.go(*offer_of(tab))
 
         assert ('id="notice"' in tab.text, statuses(acme)) == (True, ["open"])
+
+
+def test_the_assistant_is_not_told_to_buy_moved_items_again(assistant):
+    assistant.grant()
+    cart = assistant.cart()
+    tab = assistant.tab(cart, signed_in=False)
+
+    tab.go(*offer_of(tab))
+
+    for result in (assistant.call("get_checkout", checkout_id=cart), assistant.pay_saved(cart)):
+        assert "may have paid for its items in another cart" in str(result)

@@ -74,3 +74,9 @@ suite.not_checkable(
     "A bank's page ends within two hours, and takes no money once Stripe reports a failure.",
     "A test account has no real bank.",
 )
+suite.not_checkable(
+    "blik",
+    Feature.BANK_PAYMENTS,
+    "BLIK works on the page, although Stripe added that after Sarvex's API version.",
+    "BLIK has no page to return from. Make a trial order in PLN.",
+)
