@@ -75,12 +75,12 @@ def delivery_method(quote: Quote) -> str:
 def equal_option(option: str, before: Quote, after: Quote) -> str:
     """Return the option that stands in for one that is no longer offered, or "".
 
-    It has the same name, as a store's options have in each of its zones, and may cost another
-    amount. A pickup must also be at the same place.
+    It has the same name and description, as a store's options have in each of its zones, and may
+    cost another amount. A pickup must also be at the same place.
     """
 
     def terms(rate: ShippingRate) -> tuple[object, ...]:
-        return rate.name.casefold(), rate.is_pickup and (rate.description, rate.address)
+        return rate.name.casefold(), rate.description, rate.is_pickup and [rate.address]
 
     if any(rate.id == option for rate in after.shipping_options):
         return ""

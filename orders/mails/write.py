@@ -14,7 +14,7 @@ from django.utils.translation import gettext as _
 
 from idempotency.models import URGENT, OutboxEvent, new_event_id
 from idempotency.rows import Rows, write_time
-from orders.base.locales import active_locale, use_locale
+from orders.base.locales import active_locale, supported_locale, use_locale
 from orders.core.buyers.connection_buyers import buyer_locale_of
 from orders.mails.shop_profile import shop_profile
 from orders.models import Mail, Merchant, Order
@@ -39,7 +39,9 @@ class MailContent:
 
 def buyer_language(order: Order) -> AbstractContextManager[None]:
     """Activate the checkout's locale, or else the account's or the shop's, in a `with` block."""
-    return use_locale(order.checkout.locale or buyer_locale_of(order.actor), order.merchant.locale)
+    asked = order.checkout.locale
+    account = "" if supported_locale(asked) else buyer_locale_of(order.actor)
+    return use_locale(asked, account, order.merchant.locale)
 
 
 def write_mail(

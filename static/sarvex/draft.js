@@ -26,11 +26,11 @@ function serverValue(control) {
 export const isEdited = (/** @type {Control} */ control) => !control.disabled && valueOf(control) !== serverValue(control);
 
 /**
- * Never a provider's own inputs, which can hold a card.
+ * Never a provider's own inputs, which can hold a card, nor the copy of a value that a form showed.
  * @param {Element | null} within
  */
 export function controls(within = document.getElementById("checkout")) {
-  const all = /** @type {Control[]} */ ([...(within?.querySelectorAll("input, select") ?? [])]);
+  const all = /** @type {Control[]} */ ([...(within?.querySelectorAll("input:not([name^=initial-]), select") ?? [])]);
   return all.filter((control) => keyOf(control) && !control.closest("#fields"));
 }
 

@@ -90,6 +90,16 @@ function sendContactWhenDone(event) {
   if (isContact && !isPaying() && !addressBox()?.open) sendContact();
 }
 
+/**
+ * Enter would submit the address, which a pickup does not need.
+ * @param {KeyboardEvent} event
+ */
+function sendContactOnEnter(event) {
+  if (event.key !== "Enter" || !isContactOnly() || !contactControls().some((control) => control === event.target)) return;
+  event.preventDefault();
+  if (!isPaying()) submitDetails();
+}
+
 /** Resolve to whether the store has accepted the typed code. */
 export function submitCode() {
   const [code, email] = [byId("discount-code"), byId("email")];
@@ -147,7 +157,7 @@ function followChoice(event) {
   const link = /** @type {Element} */ (event.target).closest("#checkout a[href^='?']");
   if (!(link instanceof HTMLAnchorElement) || isPaying()) return; // a stuck payment needs a new page
   event.preventDefault();
-  update({ url: link.href });
+  update({ url: link.href }).then(() => addressBox()?.open || sendContact());
 }
 
 /** Show only the fields of the chosen country, and never fold an edit that is not saved. */
@@ -162,6 +172,7 @@ export function showAddressFields() {
 }
 
 document.addEventListener("input", clearOldState);
+document.addEventListener("keydown", sendContactOnEnter);
 document.addEventListener("change", sendContactWhenDone);
 document.addEventListener("change", sendAddressWhenDone);
 document.addEventListener("focusout", sendAddressWhenDone);

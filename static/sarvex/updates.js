@@ -72,5 +72,5 @@ async function load(request, canRepeat = true) {
   morph(/** @type {HTMLElement} */ (document.getElementById("checkout")), fresh);
   document.dispatchEvent(new Event("updated"));
   if (body ? !isAccepted : leaveTo) document.querySelector("#checkout .errorlist, #notice, #payment > .notice")?.scrollIntoView({ block: "nearest" });
-  return isAccepted || !body;
+  return isAccepted || !body || "preview" in fresh.dataset; // the server saves no preview
 }

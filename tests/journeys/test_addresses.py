@@ -5,7 +5,7 @@ import re
 import pytest
 
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
-from tests.journeys.test_paying import GOOD, pay
+from tests.journeys.test_paying import GOOD, enter_card, pay
 from tests.journeys.test_paying import buyer as buyer
 from tests.orders.buyers.test_addresses import MOTHER, buyer_orders, default_of, more
 from tests.support.buyers.budgets import Assistant, stocked
@@ -27,8 +27,10 @@ def test_only_the_buyer_makes_an_address_the_default(buyer, acme):
     buyer.examine()
     buyer.press(re.compile("^Ada Buyer"))
     buyer.page.get_by_role("checkbox", name="default address").check()
+    buyer.page.locator("[name=repeat_of]").check()  # the same mug as the last order
     buyer.examine()
-    pay(buyer, "stripe", GOOD)
+    enter_card(buyer, GOOD)
+    buyer.press("Buy again")
     buyer.see("Order confirmed")
     assert default_of(assistant)["line1"] == ADDRESS["line1"]
 

@@ -129,7 +129,7 @@ class TestWaiting:
         assert charges(shop) == [3000]
 
     @pytest.mark.parametrize(
-        ("handler", "url"), [("stripe", "**/payment_methods"), ("braintree", "**/tokenize")]
+        ("handler", "url"), [("stripe", "**/confirmation_tokens"), ("braintree", "**/tokenize")]
     )
     def test_a_token_that_comes_too_late_is_not_charged(self, buyer, handler, url):
         held, shop = hold(buyer, url), open_page(buyer, handler)

@@ -202,7 +202,7 @@ def test_another_method_and_a_new_price_keep_the_card(buyer):
     buyer.fill("Email", EMAIL)
     buyer.follow("PayPal")
     buyer.see("You then pay with PayPal")
-    buyer.follow("Card")
+    buyer.follow("Card or bank")
     buyer.see("Card number")
     Product.objects.filter(merchant=shop.id).update(unit_amount=2000)
 

@@ -102,12 +102,40 @@ class TestAnotherEmail:
         buyer.page.locator("#submit-payment").dispatch_event("click")  # the email keeps the focus
 
         expect(buyer.page.get_by_text("Who is paying?")).to_be_in_viewport()
-        assert "as bob@example.com" in buyer.text
+        says = "will see this order" if priced_by == "store" else "as bob@example.com"
+        assert says in buyer.text
         assert APPROVES not in buyer.text
         assert shop.operations() == []
         buyer.examine()
         assert order_of(buyer, shop)["buyer"]["email"] == "bob@example.com"
         assert not read_book(assistant.connection.buyer_id).entries
+
+    def open_priced_by_merchant(self, buyer):
+        shop = roastery(buyer, "stripe", "paypal")
+        sign_in(buyer, Assistant.of(shop))
+        cart = shop.checkout(shipping_address=STORED)
+        buyer.page.goto(buyer_url(cart, actor="merchant:default", base_url=buyer.url))
+        enter_card(buyer, GOOD)
+
+    def test_still_asks_after_another_method_is_chosen(self, buyer):
+        self.open_priced_by_merchant(buyer)
+        buyer.fill("Email", "bob@example.com")
+        buyer.page.keyboard.press("Tab")
+        buyer.see("Who is paying?")
+
+        buyer.follow("PayPal")
+
+        see_method(buyer, "PayPal")
+        buyer.see("Who is paying?")
+        assert APPROVES not in buyer.text
+
+    def test_the_accounts_own_email_pays_at_once(self, buyer):
+        self.open_priced_by_merchant(buyer)
+        buyer.fill("Email", EMAIL.capitalize())
+
+        buyer.page.locator("#submit-payment").dispatch_event("click")
+
+        buyer.see("Order confirmed")
 
     def test_a_free_order_does_not_claim_to_approve_its_address(self, buyer):
         shop = roastery(buyer)
@@ -156,8 +184,12 @@ class TestRemovedDelivery:
         expect(highlighted(buyer)).to_contain_text("Courier")
         assert order_of(buyer, shop)["shipping_option"]["name"] == "Courier"
 
-    def test_is_explained_if_there_is_no_equal_one(self, buyer):
+    @pytest.mark.parametrize("has_slow_namesake", [False, True])
+    def test_is_explained_if_there_is_no_equal_one(self, buyer, has_slow_namesake):
         shop = roastery(buyer)
+        if has_slow_namesake:
+            terms = {"description": "In 15 days", "amount": 1200, "countries": ["AT"]}
+            add(shop, "shipping-options", name="Courier", **terms)
         self.choose_courier(buyer, shop)
 
         move_to_vienna(buyer)
@@ -247,7 +279,13 @@ class TestPickup:
 
         expect(buyer.page.get_by_label("Full name")).to_be_focused()
         assert shop.operations() == []
+        buyer.fill("Full name", " ")
+        buyer.press(ORDER)
+        expect(buyer.page.get_by_label("Full name")).to_be_focused()
+        assert shop.operations() == []
         buyer.fill("Full name", "Eva Roth")
+        with buyer.page.expect_response(lambda response: response.request.method == "POST"):
+            buyer.page.keyboard.press("Enter")
         assert order_of(buyer, shop)["buyer"]["name"] == "Eva Roth"
 
     def test_can_still_become_a_parcel(self, buyer):
@@ -294,6 +332,30 @@ class TestWrongName:
         see_total(buyer, "19.80")
 
         assert order_of(buyer, shop)["buyer"]["name"] == "Eva Roth"
+
+    def test_is_corrected_together_with_the_street(self, buyer):
+        shop = self.open_as(buyer, "Eva Wrote", STORED | {"name": "Eva Wrote"})
+        buyer.see("Change").click()
+        buyer.fill("Full name", "Eva Roth")
+        buyer.fill("Address", "Ring 1a")
+
+        assert order_of(buyer, shop)["buyer"]["name"] == "Eva Roth"
+
+    @pytest.mark.parametrize("has_address", [False, True])
+    def test_a_gifts_recipient_never_becomes_the_buyer(self, buyer, has_address):
+        address = STORED | {"name": "Tom Roth"} if has_address else None
+        shop = self.open_as(buyer, "Tom Roth", address)
+        if has_address:
+            buyer.see("Change").click()
+            buyer.fill("Full name", "Eva Roth")
+        else:
+            enter_address(buyer)
+            buyer.page.keyboard.press("Tab")
+            see_total(buyer, "19.80")
+
+        expect(buyer.page.get_by_label("Name on the receipt")).to_have_value("Tom Roth")
+        order = order_of(buyer, shop)
+        assert (order["buyer"]["name"], order["shipping_address"]) == ("Tom Roth", STORED)
 
     def test_has_its_own_field_once_the_order_is_a_gift(self, buyer):
         shop = self.open_as(buyer, "Eva Wrote", STORED | {"name": "Eva Wrote"})

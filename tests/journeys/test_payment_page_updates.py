@@ -184,7 +184,7 @@ class TestNotStuck:
 
     def test_a_token_that_never_comes_locks_the_address_but_not_paypal(self, buyer):
         shop, page = roastery(buyer, "stripe", "paypal"), buyer.page
-        token = hold(buyer, "**/payment_methods")
+        token = hold(buyer, "**/confirmation_tokens")
         page.clock.install()
         open_addressed(buyer, shop)
         enter_card(buyer, GOOD)
@@ -205,7 +205,7 @@ class TestNotStuck:
         buyer.follow("PayPal")
         buyer.see("You then pay with PayPal")
 
-        buyer.follow("Card")
+        buyer.follow("Card or bank")
 
         buyer.see("did not load")
 

@@ -47,6 +47,7 @@ def address_fields_context(
     beside_email = CONTACT_FIELDS if asks_contact else ("email",)
     for field in form.fields.values():
         field.widget.attrs["form"] = "address"
+    form.fields["name"].widget.attrs["pattern"] = r".*\S.*"
     return {"address_form": form, "countries": rules, "beside_email": beside_email}
 
 

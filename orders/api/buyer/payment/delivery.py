@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from difflib import SequenceMatcher
 from typing import Any
 
 from django import forms
@@ -29,6 +30,7 @@ from orders.models import CheckoutSession
 from orders.stores.quotes import Quote
 
 CONTACT_FIELDS = ("email", "name", "phone")
+SAME_NAME = 0.75  # a similarity: "Eva Roth" has 0.82 with "Eva Wrote", and 0.62 with "Tom Roth"
 MISSING = {
     "line1": gettext_noop("Enter your street address."),
     "city": gettext_noop("Enter your city."),
@@ -85,10 +87,11 @@ class AddressForm(forms.Form):
         form = cls(posted, quote=quote, initial=checkout.buyer | (checkout.shipping_address or {}))
         if "phone" in form.fields and checkout.buyer.get("phone"):
             form.fields["phone"].required = False
-        if (name := checkout.buyer.get("name")) and name != form.initial["name"]:
+        if name := checkout.buyer.get("name"):
             form.fields["buyer_name"] = forms.CharField(
                 label=_("Name on the receipt"), max_length=200, required=False, initial=name
             )
+            form.fields["buyer_name"].show_hidden_initial = True  # it may have changed since
         return form
 
     def clean(self) -> None:
@@ -111,19 +114,20 @@ class AddressForm(forms.Form):
         values = {"phone": phone} | self.cleaned_data
         address = {name: value for name, value in values.items() if value}
         buyer = {"name": address["name"]} | checkout.buyer | {"email": address.pop("email")}
-        if "buyer_name" in address:
-            buyer["name"] = address.pop("buyer_name")
-        elif self._names_buyer(checkout):
+        typed_name = address.pop("buyer_name", "")
+        if typed_name and "buyer_name" in self.changed_data:
+            buyer["name"] = typed_name
+        elif buyer["name"] == self.initial.get("name") and self._corrects_name(checkout):
             buyer["name"] = address["name"]
         return {"buyer": buyer, "shipping_address": address}
 
-    def _names_buyer(self, checkout: CheckoutSession) -> bool:
-        """Whether the name is the buyer's own. With a saved or another street, it can be a gift."""
+    def _corrects_name(self, checkout: CheckoutSession) -> bool:
+        """Whether the recipient's new name is still the buyer's, and not that for a gift."""
         # A name from this page may have been saved with a typo, and one from a manager misheard.
         if self.data.get("names_buyer") or checkout.link_creator:
             return True
-        is_same_street = self.initial.get("line1") in (None, "", self.cleaned_data["line1"])
-        return is_same_street and "buyer_name" not in self.fields and "is_saved" not in self.data
+        old, new = self.initial["name"].casefold(), self.cleaned_data["name"].casefold()
+        return SequenceMatcher(None, old, new).ratio() >= SAME_NAME
 
     def offer_countries(self, choices: list[tuple[str, str]]) -> None:
         """List only these. The store still decides about any other, as in a saved address."""

@@ -83,6 +83,7 @@ def payment_page(
         "is_changeable": purchase.is_changeable,
         "fixed_email": purchase.fixed_email,
         "stored_email": checkout.buyer.get("email", ""),
+        "typed_email": typed_email,
         "is_signed_in": purchase.signed_in is not None,
         "needs_address": any(error.field.startswith("shipping_address") for error in errors),
     }

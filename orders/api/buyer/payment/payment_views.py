@@ -114,7 +114,9 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     if form and not form.is_valid():
         return payment_page(request, purchase, ticket, address_form=form)
     changes = form.changes(purchase.checkout) if form else {}
-    contact = {name: request.POST[name] for name in CONTACT_FIELDS if request.POST.get(name)}
+    contact = {
+        name: text for name in CONTACT_FIELDS if (text := request.POST.get(name, "").strip())
+    }
     if contact and not form:
         changes["buyer"] = purchase.checkout.buyer | contact
     if "shipping_option" in request.POST:
@@ -129,6 +131,8 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     except CodeRejected as error:
         return payment_page(request, purchase, ticket, code_error=str(error))
     except EXPECTED_ERRORS as error:
+        if "discount_code" in request.POST:  # so that the next press can pay without it
+            return payment_page(request, purchase, ticket, code_error=message_for(error))
         return payment_page(request, purchase, ticket, notice=message_for(error), address_form=form)
     choices = {name: request.GET.get(name, "") for name in ("method", "assistant")}
     return redirect(page_url(ticket, **choices))

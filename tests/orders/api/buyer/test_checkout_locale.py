@@ -3,9 +3,11 @@
 import pytest
 
 from orders.api.buyer.payment.delivery import AddressForm
-from orders.base.locales import use_locale
-from orders.models import CheckoutSession, Merchant
+from orders.base.locales import active_locale, use_locale
+from orders.mails.write import buyer_language
+from orders.models import Buyer, CheckoutSession, Merchant, Order
 from tests.protocols.acp import Acp
+from tests.support.buyers.budgets import Assistant, stocked
 from tests.support.buyers.buyer import ADDRESS, Tab, add_public_keys
 from tests.support.shops.shop import new_key
 from tests.support.shops.stores import add_product, change_cart, create_cart, open_cart
@@ -74,3 +76,14 @@ def test_the_address_form_follows_the_language():
     assert form.index("Oman") < form.index("Österreich") < form.index("Pakistan")
     for text in ("Vor- und Nachname", "Prüfen Sie Ihre Postleitzahl", "Dieses Feld", "Hausnummer"):
         assert text in form
+
+
+def test_an_untranslated_locale_leaves_the_accounts_language_to_its_emails(acme):
+    assistant = Assistant.of(stocked(acme))
+    assistant.grant()
+    Buyer.objects.filter(id=assistant.connection.buyer_id).update(locale="de")
+
+    order = assistant.pay_saved(assistant.cart(locale="pl-PL"))
+
+    with buyer_language(Order.objects.get(id=order["order_id"])):
+        assert active_locale() == "de"
