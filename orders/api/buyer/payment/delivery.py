@@ -136,6 +136,19 @@ class AddressForm(forms.Form):
         self.fields["country"].widget.choices = choices
 
 
+def posted_changes(
+    checkout: CheckoutSession, posted: QueryDict, form: AddressForm | None
+) -> dict[str, Any]:
+    """Return the update for a valid address form, or else for the contact details alone."""
+    changes = form.changes(checkout) if form else {}
+    contact = {name: text for name in CONTACT_FIELDS if (text := posted.get(name, "").strip())}
+    if contact and not form:
+        changes["buyer"] = checkout.buyer | contact
+    if "shipping_option" in posted:
+        changes["shipping_option"] = posted["shipping_option"]
+    return changes
+
+
 def is_own_pickup(purchase: OpenPurchase) -> bool:
     """Whether the buyer collects the items, and can say in whose name."""
     pricing = purchase.checkout.pricing

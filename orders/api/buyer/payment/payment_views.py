@@ -29,11 +29,11 @@ from orders.api.buyer.languages import choose_language
 from orders.api.buyer.payment import attempts
 from orders.api.buyer.payment.buy_again import opened_carts, remember_carts
 from orders.api.buyer.payment.delivery import (
-    CONTACT_FIELDS,
     AddressForm,
     change_purchase,
     has_name,
     is_own_pickup,
+    posted_changes,
 )
 from orders.api.buyer.payment.discount_codes import CodeRejected, apply_code, remove_code
 from orders.api.buyer.payment.guest_accounts import identify_payer, paid_by, with_session
@@ -113,21 +113,15 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     form = AddressForm.of(purchase.checkout, request.POST) if "line1" in request.POST else None
     if form and not form.is_valid():
         return payment_page(request, purchase, ticket, address_form=form)
-    changes = form.changes(purchase.checkout) if form else {}
-    contact = {
-        name: text for name in CONTACT_FIELDS if (text := request.POST.get(name, "").strip())
-    }
-    if contact and not form:
-        changes["buyer"] = purchase.checkout.buyer | contact
-    if "shipping_option" in request.POST:
-        changes["shipping_option"] = request.POST["shipping_option"]
     try:
         if "discount_code" in request.POST:
             apply_code(request, purchase, request.POST["discount_code"])
         elif "remove_code" in request.POST:
             remove_code(request, purchase, request.POST["remove_code"])
         else:
-            change_purchase(request, purchase, changes)
+            change_purchase(
+                request, purchase, posted_changes(purchase.checkout, request.POST, form)
+            )
     except CodeRejected as error:
         return payment_page(request, purchase, ticket, code_error=str(error))
     except EXPECTED_ERRORS as error:
