@@ -8,7 +8,7 @@ from typing import Any
 from django.db.models import Q, QuerySet
 
 from orders.base.inline import Inline
-from orders.handlers.base import INSUFFICIENT_FUNDS
+from orders.handlers.base import BANK_UNANSWERED, INSUFFICIENT_FUNDS, SETTLED_MANUALLY
 from orders.models import ExternalMovement, Operation
 
 _INDETERMINATE = Q(status=Inline(Operation.Status.INDETERMINATE))
@@ -19,6 +19,10 @@ IS_WAITING = _INDETERMINATE & ~Q(waiting_for="")
 WAITS_FOR_BUYER = _INDETERMINATE & Q(waiting_for=Operation.WaitingFor.BUYER) & ~_REFUND
 WAITS_FOR_PROVIDER = _INDETERMINATE & Q(waiting_for=Operation.WaitingFor.PROVIDER) & ~_REFUND
 WAITS_FOR_BANK = IS_WAITING & _REFUND & ~Q(pending_reason=INSUFFICIENT_FUNDS)
+# A failed operation that may still move money, as in `is_released_unconfirmed`.
+IS_UNCONFIRMED = Q(error_code=SETTLED_MANUALLY, may_complete_late=True) | Q(
+    error_code=BANK_UNANSWERED
+)
 
 
 def unfunded_refunds() -> list[QuerySet[Any]]:

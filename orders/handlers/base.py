@@ -59,6 +59,7 @@ KEY_TAKEN = "key_taken"
 KEY_TAKEN_ELSEWHERE = "key_taken_elsewhere"  # `key_taken`, and no listed payment matches
 KEY_TAKEN_CODES = (KEY_TAKEN, KEY_TAKEN_ELSEWHERE)
 SETTLED_MANUALLY = "settled_by_hand"
+BANK_UNANSWERED = "bank_unanswered"  # a cancelled bank payment, whose page may still be open
 AMOUNT_MISMATCH = "amount_mismatch"  # the provider moved a different amount; staff must review
 
 # A `pending_reason`: the merchant's balance at the provider does not cover the refund.

@@ -14,7 +14,6 @@ from orders.base.decline_codes import (
     CONFIDENTIAL_CODES,
     GENERIC_CODE,
 )
-from orders.core.messages.operation_messages import is_unanswered_by_bank
 from orders.core.purchase_status.labels import NO_MONEY_TAKEN
 from orders.handlers import base
 from orders.models import Operation
@@ -95,6 +94,6 @@ def failure_text(charge: Operation) -> str:
 
 def money_text(charge: Operation | None) -> str:
     """Say that nothing was paid, if that is known."""
-    if charge and is_unanswered_by_bank(charge):
+    if charge and charge.error_code == base.BANK_UNANSWERED:
         return _("Do not finish it at your bank. If your bank has debited it, contact the shop.")
     return _(NO_MONEY_TAKEN)

@@ -28,7 +28,7 @@ from orders.core.purchase_status.labels import (
     format_decline_reason,
 )
 from orders.currencies import format_amount
-from orders.handlers.base import INSUFFICIENT_FUNDS, NOT_SETTLED, SETTLED_MANUALLY
+from orders.handlers.base import BANK_UNANSWERED, INSUFFICIENT_FUNDS, NOT_SETTLED, SETTLED_MANUALLY
 from orders.models import CheckoutSession, Operation, Order
 from orders.payments.outcomes.mismatches import CHARGED_IN_ERROR
 from orders.purchases.actors import buyer_side_name
@@ -209,7 +209,8 @@ def _success_text(operation: Operation, checkout: CheckoutSession, money: str) -
 
 def _failed(audit_entry: MutationAttempt, operation: Operation, noun: str) -> EntryText:
     facts, message = audit_entry.handler_response, audit_entry.error_message
-    if facts.get(SETTLED_MANUALLY) and operation.may_complete_late:
+    is_unanswered = facts.get("failure") == BANK_UNANSWERED
+    if is_unanswered or (facts.get(SETTLED_MANUALLY) and operation.may_complete_late):
         return EntryText(f"{noun} not confirmed", RELEASED_UNCONFIRMED)
     if facts.get(SETTLED_MANUALLY):
         return EntryText(f"{noun} marked as failed", message)

@@ -14,7 +14,7 @@ from orders.accounting.refunds_owed import (
 )
 from orders.base.inline import Inline
 from orders.core.mode_filters import IS_TEST
-from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
+from orders.core.pending import IS_UNCONFIRMED, IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.core.purchase_status.flags import StatusFlag
 from orders.core.purchase_status.progress import HAS_NOTHING_TO_SHIP
 from orders.handlers.base import SETTLED_MANUALLY
@@ -165,9 +165,7 @@ CHECKOUT_FLAGS: dict[StatusFlag, Q] = {
     StatusFlag.WAITING_FOR_BUYER: _has_operation(WAITS_FOR_BUYER, checkout=OuterRef("pk")),
     StatusFlag.WAITING_FOR_PROVIDER: _has_operation(WAITS_FOR_PROVIDER, checkout=OuterRef("pk")),
     StatusFlag.UNDER_WAY: Q(status=CheckoutSession.Status.COMPLETING),
-    StatusFlag.RELEASED_UNCONFIRMED: Q(
-        Exists(_FAILED_CHARGES.filter(error_code=SETTLED_MANUALLY, may_complete_late=True))
-    ),
+    StatusFlag.RELEASED_UNCONFIRMED: Q(Exists(_FAILED_CHARGES.filter(IS_UNCONFIRMED))),
     StatusFlag.LAPSED: Q(Exists(_CHARGES.exclude(released_at=None))),
     StatusFlag.NOT_CHARGED: Q(
         Exists(_FAILED_CHARGES.filter(FOUND_NO_CHARGE, ~Exists(_LATER_FAILURES)))

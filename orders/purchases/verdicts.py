@@ -39,11 +39,10 @@ from orders.anomalies.spending_verdicts import spending_verdict
 from orders.core.messages.operation_messages import (
     pending_message,
 )
-from orders.core.pending import IS_WAITING
+from orders.core.pending import IS_UNCONFIRMED, IS_WAITING
 from orders.core.purchase_status.warnings import order_names
 from orders.core.request_log import Requests, requests_about
 from orders.currencies import format_amount
-from orders.handlers.base import SETTLED_MANUALLY
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
 from orders.purchases.refunded_duplicates import (
     UNFINISHED,
@@ -187,11 +186,14 @@ def _relevant_operations(rows: QuerySet[Operation]) -> list[Operation]:
     There is no limit, so failed attempts cannot crowd out a payment.
     """
     rows = rows.select_related("checkout", "order")
-    moved_no_money = Q(
-        status__in=(Operation.Status.FAILED, Operation.Status.CANCELLED),
-        contradicted_by="",
-        mismatch_amount=None,
-    ) & ~Q(may_complete_late=True, error_code=SETTLED_MANUALLY)
+    moved_no_money = (
+        Q(
+            status__in=(Operation.Status.FAILED, Operation.Status.CANCELLED),
+            contradicted_by="",
+            mismatch_amount=None,
+        )
+        & ~IS_UNCONFIRMED
+    )
     by_id = {row.id: row for row in [*rows.exclude(moved_no_money), *rows.order_by("-id")[:1]]}
     return [by_id[operation_id] for operation_id in sorted(by_id)]
 

@@ -71,6 +71,11 @@ function sendContact() {
   post(body).then(() => (sentContact = ""));
 }
 
+/** A page that has come without the typed email must ask again who is paying. */
+export function resendContact() {
+  if (!addressBox()?.open) sendContact();
+}
+
 /** Send the details that the server lacks. Return false, and show why, if they are incomplete. */
 export function submitDetails() {
   const form = addressForm();
@@ -157,7 +162,7 @@ function followChoice(event) {
   const link = /** @type {Element} */ (event.target).closest("#checkout a[href^='?']");
   if (!(link instanceof HTMLAnchorElement) || isPaying()) return; // a stuck payment needs a new page
   event.preventDefault();
-  update({ url: link.href }).then(() => addressBox()?.open || sendContact());
+  update({ url: link.href }).then(resendContact);
 }
 
 /** Show only the fields of the chosen country, and never fold an edit that is not saved. */

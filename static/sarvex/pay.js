@@ -3,7 +3,7 @@
 
 import { readBilling, showBilling } from "./billing.js";
 import { applyDraft, recordDraft } from "./draft.js";
-import { hasUnappliedCode, hasUnsavedAddress, isPriced, showAddressFields, submitCode, submitDetails } from "./order_changes.js";
+import { hasUnappliedCode, hasUnsavedAddress, isPriced, resendContact, showAddressFields, submitCode, submitDetails } from "./order_changes.js";
 import { pendingUpdates, update } from "./updates.js";
 
 const LOAD_MS = 30_000;
@@ -138,6 +138,7 @@ async function follow({ url, after_challenge }, framesChallenge) {
     location.assign(url);
     return false;
   }
+  resendContact();
   return true;
 }
 
@@ -252,6 +253,7 @@ document.addEventListener("updated", () => {
 addEventListener("pageshow", (event) => event.persisted && location.reload());
 
 decorate();
+resendContact();
 if (form.dataset.module) {
   try {
     fields = await warnIfSlow(mountFields(form.dataset.module), LOAD_MS, NOT_LOADED);

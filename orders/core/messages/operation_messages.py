@@ -11,6 +11,7 @@ from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.handlers.base import (
     ADDRESS_INVALID,
     AMOUNT_NOT_ALLOWED,
+    BANK_UNANSWERED,
     NOT_CONFIRMED,
     PAYMENT_METHOD_UNKNOWN,
     PAYMENT_METHOD_UNUSABLE,
@@ -31,6 +32,7 @@ CAUSES = {
         "The payment provider rejected the shipping address. Correct the address, or ask the shop"
         " to correct it."
     ),
+    BANK_UNANSWERED: RELEASED_UNCONFIRMED,
     NOT_CONFIRMED: "The payment provider never attempted the payment.",
     "authentication_canceled": "The payment was cancelled before the bank confirmed it.",
     "authentication_expired": "The buyer did not authenticate the payment in time.",
@@ -68,21 +70,14 @@ def private_error(operation: Operation) -> str:
     """Return the details that `public_error` omits. For merchants and staff only."""
     if operation.decline_code in CONFIDENTIAL_CODES:
         return f"Decline code: {operation.decline_code}. Do not share it with the buyer."
-    if is_unanswered_by_bank(operation):
-        return "The bank never answered. If the buyer shows a debit, ask the payment provider."
     is_local_error = operation.error_code in LOCAL_ERRORS
     return operation.error_message if failure_cause(operation) and not is_local_error else ""
 
 
-def is_unanswered_by_bank(charge: Operation) -> bool:
-    """Whether a bank payment was cancelled, which may have left the bank's own page open."""
-    is_cancelled = charge.error_code in ("authentication_expired", "payment_canceled")
-    return is_cancelled and charge.bank_method is not None
-
-
 def is_released_unconfirmed(operation: Operation) -> bool:
-    """Whether a user marked the operation as failed while the provider could still complete it."""
-    return operation.may_complete_late and operation.error_code == SETTLED_MANUALLY
+    """Whether the operation was ended while its provider or a bank could still complete it."""
+    is_manual = operation.may_complete_late and operation.error_code == SETTLED_MANUALLY
+    return is_manual or operation.error_code == BANK_UNANSWERED
 
 
 def pending_message(waiting_for: str) -> str:

@@ -9,6 +9,7 @@ from uuid import uuid4
 
 import stripe
 
+from orders.base.bank_methods import BANK_METHODS
 from orders.handlers.base import KEY_SPENT, ChargeRequest, Outcome, Result
 from orders.handlers.connections import send_deadline
 from orders.handlers.look_up_request import LookUpRequest
@@ -26,7 +27,12 @@ from orders.handlers.stripe.documents import (
 )
 from orders.handlers.stripe.errors import body_of, query, sending
 from orders.handlers.stripe.look_ups import read_intent
-from orders.handlers.stripe.rejections import charge_rejection, saved_charge_rejection, unusable
+from orders.handlers.stripe.rejections import (
+    bank_rejection,
+    charge_rejection,
+    saved_charge_rejection,
+    unusable,
+)
 
 MAX_TOKEN_KEYS = 5
 
@@ -39,6 +45,8 @@ def create_payment(client: stripe.StripeClient, request: ChargeRequest) -> Outco
     operation = request.metadata.get("sarvex_operation", "")
     read = hand_off_outcome if request.return_url else charge_outcome
     classify = saved_charge_rejection if request.is_saved_method else charge_rejection
+    if request.method in BANK_METHODS:
+        classify = bank_rejection
     with send_deadline(request.begin_within):
         if token.startswith(CARD_TOKEN):
             exchange = _create_payment_method(client, request, token)

@@ -53,6 +53,7 @@ class StripeForm(CardForm):
     publishable_key: str
     simulator_url: str  # empty for Stripe itself
     get_client: Callable[[], stripe.StripeClient]
+    get_quick_client: Callable[[], stripe.StripeClient]  # for a read that the page can do without
 
     verifies_entry = True
 
@@ -83,7 +84,7 @@ class StripeForm(CardForm):
 
     def bank_methods(self, visit: Visit) -> list[str]:
         eligible = _eligible(visit)
-        enabled = lazy.page_reads.enabled_bank_methods(self.get_client()) if eligible else ()
+        enabled = lazy.page_reads.enabled_bank_methods(self.get_quick_client()) if eligible else ()
         return [kind for kind in eligible if kind in enabled]
 
     def check_token(self, token: str, visit: Visit) -> str | None:

@@ -154,7 +154,10 @@ class StripeHandler(Handler):
         if not self._key or not publishable_key.startswith(prefix):
             return None
         simulator_url = "" if self._base_url.rstrip("/") == API else self._base_url
-        return StripeForm(publishable_key, simulator_url, self.read_client)
+        return StripeForm(publishable_key, simulator_url, self.read_client, self._quick_client)
+
+    def _quick_client(self) -> stripe.StripeClient:
+        return lazy.client.cached_client(self._key, self._base_url, timedelta(seconds=3))
 
     def vault(self) -> Vault | None:
         """Return the saved cards, given a usable key."""

@@ -62,7 +62,6 @@ NOT_ACCEPTED_CODES = (
     "payment_method_currency_mismatch",
     "payment_method_unsupported_type",
 )
-# A bank payment's refusal need not be a `card_error`.
 BANK_CODE = re.compile(r"payment_method_(provider_\w+|not_available|invalid_parameter)")
 METHOD_PARAM = re.compile(r"(payment_method(_data)?|card|(confirmation_)?token|source)(\[.*)?")
 METHOD_MESSAGE = re.compile(
@@ -86,7 +85,7 @@ def unusable(message: str) -> Outcome:
 def charge_rejection(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
     """Classify the rejection of a charge, or of its token."""
     code, param, message = (str(error.get(name) or "") for name in ("code", "param", "message"))
-    if error.get("type") == "card_error" or error.get("decline_code") or BANK_CODE.fullmatch(code):
+    if error.get("type") == "card_error":
         return declined(error, facts)
     if code in SETUP_CODES or SETUP_MESSAGE.search(message):
         return _setup_error(error, facts)
@@ -102,6 +101,12 @@ def charge_rejection(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
     if code in AMOUNT_CODES or param == "amount":
         return declined({**error, "code": AMOUNT_NOT_ALLOWED}, facts)
     return _setup_error(error, facts)
+
+
+def bank_rejection(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
+    """Classify the rejection of a bank payment, whose refusal need not be a `card_error`."""
+    is_refusal = error.get("decline_code") or BANK_CODE.fullmatch(str(error.get("code")))
+    return declined(error, facts) if is_refusal else charge_rejection(error, facts)
 
 
 def saved_charge_rejection(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:

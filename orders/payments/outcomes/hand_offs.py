@@ -16,7 +16,7 @@ from django.utils.crypto import constant_time_compare, salted_hmac
 
 from audit.models import MutationAttempt
 from idempotency.responses import Claim
-from orders.handlers.base import BUYER, Outcome, Result
+from orders.handlers.base import BANK_UNANSWERED, BUYER, Outcome, Result
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
@@ -154,6 +154,9 @@ def _was_ended_early(operation: Operation) -> bool:
 
 def explain_expiry(operation: Operation, outcome: Outcome, *, now: datetime) -> Outcome:
     """Explain why an abandoned payment reached its deadline, whichever look-up cancelled it."""
+    if operation.bank_method and outcome.code == "payment_canceled":
+        message = "The payment was cancelled before the buyer's bank had answered."
+        return replace(outcome, code=BANK_UNANSWERED, decline_code=BANK_UNANSWERED, message=message)
     is_abandoned = outcome.result is Result.DECLINED and outcome.decline_code == "abandoned"
     if not (is_abandoned and operation.hand_off_url and deadline(operation) <= now):
         return outcome

@@ -30,7 +30,7 @@ from orders.models import CheckoutSession
 from orders.stores.quotes import Quote
 
 CONTACT_FIELDS = ("email", "name", "phone")
-SAME_NAME = 0.75  # a similarity: "Eva Roth" has 0.82 with "Eva Wrote", and 0.62 with "Tom Roth"
+SAME_WORD = 0.6  # a similarity: "Wrote" and "Roth" have 0.67, "John" and "Jane" 0.5
 MISSING = {
     "line1": gettext_noop("Enter your street address."),
     "city": gettext_noop("Enter your city."),
@@ -126,8 +126,10 @@ class AddressForm(forms.Form):
         # A name from this page may have been saved with a typo, and one from a manager misheard.
         if self.data.get("names_buyer") or checkout.link_creator:
             return True
-        old, new = self.initial["name"].casefold(), self.cleaned_data["name"].casefold()
-        return SequenceMatcher(None, old, new).ratio() >= SAME_NAME
+        old, new = (names["name"].casefold().split() for names in (self.initial, self.cleaned_data))
+        ratios = (SequenceMatcher(None, *words).ratio() for words in zip(old, new, strict=False))
+        # A saved address is posted without the field that would show the change.
+        return "buyer_name" in self.data and all(ratio >= SAME_WORD for ratio in ratios)
 
     def offer_countries(self, choices: list[tuple[str, str]]) -> None:
         """List only these. The store still decides about any other, as in a saved address."""

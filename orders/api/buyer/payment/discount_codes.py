@@ -7,6 +7,7 @@ from typing import Any
 from django.http import HttpRequest
 from django.utils import timezone
 from django.utils.translation import gettext as _
+from django.utils.translation import gettext_noop
 
 from idempotency.responses import ActionResponse
 from orders.api.buyer.cart_problems import problem_text
@@ -19,6 +20,8 @@ from orders.base.discount_codes import distinct_codes, fold_code
 from orders.core.responses import success_response
 from orders.models import CheckoutSession
 from orders.stores.quotes import Message, discount_code_invalid, load_messages
+
+CODE_NOT_CHECKED = gettext_noop("Your code is not applied. Apply it again, or pay without it.")
 
 
 class CodeRejected(Exception):

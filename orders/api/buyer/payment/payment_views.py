@@ -35,7 +35,12 @@ from orders.api.buyer.payment.delivery import (
     is_own_pickup,
     posted_changes,
 )
-from orders.api.buyer.payment.discount_codes import CodeRejected, apply_code, remove_code
+from orders.api.buyer.payment.discount_codes import (
+    CODE_NOT_CHECKED,
+    CodeRejected,
+    apply_code,
+    remove_code,
+)
 from orders.api.buyer.payment.guest_accounts import identify_payer, paid_by, with_session
 from orders.api.buyer.payment.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.payment.payment_page import payment_page
@@ -126,7 +131,8 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
         return payment_page(request, purchase, ticket, code_error=str(error))
     except EXPECTED_ERRORS as error:
         if "discount_code" in request.POST:  # so that the next press can pay without it
-            return payment_page(request, purchase, ticket, code_error=message_for(error))
+            code_error = f"{message_for(error)} {_(CODE_NOT_CHECKED)}"
+            return payment_page(request, purchase, ticket, code_error=code_error)
         return payment_page(request, purchase, ticket, notice=message_for(error), address_form=form)
     choices = {name: request.GET.get(name, "") for name in ("method", "assistant")}
     return redirect(page_url(ticket, **choices))

@@ -10,7 +10,7 @@ from django.db.models import F
 
 from orders.clock import database_now
 from orders.handlers.stripe.client import client_for
-from orders.handlers.stripe.rejections import charge_rejection
+from orders.handlers.stripe.rejections import bank_rejection, charge_rejection
 from orders.models import BalanceTransaction, Consent, Merchant, Operation, Order
 from orders.payments.look_up import look_up, look_up_due
 from orders.reconciliation.discrepancies import ReconciliationCounts
@@ -105,6 +105,15 @@ class TestOffer:
         assert tab.pay(tab.card())["error"] == ""
         assert len(shop.orders()) == 1
 
+    def test_a_slow_stripe_does_not_hold_up_the_page(self, shop, stripe):
+        stripe.gate(
+            shop.id, account=shop.account, path="/v1/payment_method_configurations", times=1
+        )
+        try:
+            assert offered(new_tab(shop)) == []
+        finally:
+            stripe.open_gate(shop.id)
+
     def test_manual_capture_takes_only_cards(self, shop):
         checkout = shop.checkout(currency="eur", capture="manual")
         tab = Tab(shop, checkout)
@@ -186,21 +195,20 @@ class TestAtTheBank:
 
         shop.let_time_pass(2 * 3600)
 
-        assert check(shop).decline_code == "authentication_expired"
+        assert check(shop).decline_code == "bank_unanswered"
         assert "Do not finish it at your bank" in tab.go(tab.link)
         assert "No money was taken" not in tab.text
         page = member_of(shop, "manager").see(f"/orders/{check(shop).checkout_id}")
-        assert "If the buyer shows a debit" in page
+        assert ("Not confirmed" in page, "No money was taken" in page) == (True, False)
 
     @pytest.mark.parametrize(
         "code", ["payment_method_provider_decline", "payment_method_not_available"]
     )
     def test_a_banks_refusal_is_a_decline_whatever_its_type(self, code):
-        outcome = charge_rejection(
-            {"type": "invalid_request_error", "code": code}, {"response": {}}
-        )
+        error, facts = {"type": "invalid_request_error", "code": code}, {"response": {}}
 
-        assert (outcome.result, outcome.misconfigured) == ("declined", False)
+        assert bank_rejection(error, facts).result == "declined"
+        assert charge_rejection(error, facts).misconfigured  # as before, for an agent's token
 
     def test_a_page_from_before_the_upgrade_is_told_to_reload(self, shop):
         assert "Reload the page" in new_tab(shop).pay("pm_card_visa")["error"]
