@@ -20,7 +20,7 @@ from tests.orders.api.oauth.flows import Flow, let_caches_expire
 from tests.protocols.guests import Chat, open_to_guests
 from tests.protocols.mcp import result_of
 from tests.support.buyers.budgets import SAVED
-from tests.support.buyers.buyer import EMAIL, add_public_keys
+from tests.support.buyers.buyer import EMAIL, SAVING, add_public_keys
 from tests.support.buyers.buyer_accounts import a_buyer
 from tests.support.shops.shop import new_key, open_shop
 from tests.support.shops.stores import add_product
@@ -351,7 +351,8 @@ class History:
     def _agree_to_budget(self, page, card):
         [name] = [name for name in NAMES if f"let {name}" in page.text]
         self.favourite, limit = name, self.random.choice(LIMITS)
-        self.oracle.agreements[card] = Agreement("" if self.has_one_budget else name, limit * 100)
+        agreement = Agreement("" if self.has_one_budget else name, limit * 100)
+        self.oracle.agreements[SAVING[card]()] = agreement
         fields = {"budget": str(limit)}
         if choices := page.choices("replaces"):
             default = [choice["value"] for choice in choices if "checked" in choice]

@@ -73,7 +73,7 @@ class Oracle:
         self.account, self.payments = stripe_account, []
         self.intended = Counter()  # the number of times that the buyer wants each purchase
         self.purchases = {}  # by cart
-        self.agreements = {}  # by card
+        self.agreements = {}  # by the token that saves a card
 
     def check(self):
         refunded = Counter()
@@ -101,11 +101,19 @@ class Oracle:
                 f"wrong amount: {purchase}"
             )
             if payment.is_from_budget and not payment.is_refunded:  # no order ships
-                budget, limit = self.agreements[payment.card]
+                budget, limit = self._agreement_of(payment.card)
                 month = budget, payment.began_at.month
                 spent[month] += payment.amount
                 assert spent[month] <= limit, f"over budget: {spent[month]} of {limit} in {month}"
         self._check_daily_repeats()
+
+    def _agreement_of(self, card):
+        [saving] = [each.id for each in self.payments if each.saves_card and each.card == card]
+        return next(
+            agreement
+            for token, agreement in self.agreements.items()
+            if self.account.get(f"confirmation_tokens/{token}")["payment_intent"] == saving
+        )
 
     def check_holds(self, orders):
         """`check` has shown that every order of an intended purchase is wanted."""

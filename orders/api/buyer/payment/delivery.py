@@ -92,6 +92,7 @@ class AddressForm(forms.Form):
                 label=_("Name on the receipt"), max_length=200, required=False, initial=name
             )
             form.fields["buyer_name"].show_hidden_initial = True  # it may have changed since
+            form.order_fields(["email", "name", "buyer_name"])
         return form
 
     def clean(self) -> None:

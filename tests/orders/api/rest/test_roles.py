@@ -154,7 +154,7 @@ OPEN_TO_ALL = {
     f"{CHECK}$",  # likewise
     *(f"{CHECK_STEP}/{action}$" for action in ("card", "return", "skip")),  # likewise
     f"{VISIT}/cancel$",  # likewise
-    *(f"{VISIT}{action}$" for action in ("", "/attempts", "/return")),  # likewise
+    *(f"{VISIT}{action}$" for action in ("", "/attempts", "/return", "/own-cart")),  # likewise
     r"^feeds/(?P<feed_id>[0-9]{1,18})_secret_(?P<secret>\w+)/(?P<name>[\w.]+)$",  # likewise
     "healthz",
     "readyz",

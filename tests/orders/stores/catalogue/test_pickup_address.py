@@ -174,7 +174,7 @@ class TestWithoutTheBuyersAddress:
         add_public_keys(shop)
         tab = Tab(shop, create_cart(shop, MUG, buyer={"email": EMAIL}).json()["id"])
 
-        page = tab.submit(shipping_option=shop.counter)
+        page = tab.submit(shipping_option=shop.counter, name="Ada Buyer")
 
         assert "19.00" in text(page).replace("119.00", "")
         assert "Counter<br>Markt 2, 53111 Bonn" in tab.go(tab.pay(tab.card())["url"])
