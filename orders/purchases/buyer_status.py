@@ -14,9 +14,11 @@ from django.utils.translation import gettext_noop
 from orders.base.locales import local_time
 from orders.clock import database_now
 from orders.core.buyers.buyer_links import BuyerLink
+from orders.core.pending import IS_UNCONFIRMED
 from orders.core.purchase_status import labels as words
 from orders.core.purchase_status.flags import IN_DOUBT, PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import IN_ERROR, state_of
+from orders.handlers.base import BANK_UNANSWERED
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import CAPTURE_FAILED
 from orders.payments.end_hand_off import why_cannot_end
@@ -135,7 +137,12 @@ def buyer_status(checkout: CheckoutSession, link: BuyerLink, *, now: datetime) -
     charge = Operation.ranked_charges(checkout).first()
     own_charge = charge if charge and link.is_for(charge.actor) else None
     is_held = facts.error_charge is not None and not facts.error_charge.is_returned
-    if facts.flags & IN_DOUBT or is_held:
+    doubts = facts.flags & IN_DOUBT
+    # The provider has cancelled an unanswered bank payment, so the buyer can pay another way.
+    if doubts == {StatusFlag.RELEASED_UNCONFIRMED}:
+        unconfirmed = checkout.operations.filter(IS_UNCONFIRMED)
+        doubts = doubts if unconfirmed.exclude(error_code=BANK_UNANSWERED) else frozenset()
+    if doubts or is_held:
         return _in_doubt(facts, own_charge, zone)
     if checkout.status == Status.COMPLETED or OrphanCharge.held_for(checkout).exists():
         return _translated(CONFIRMING)

@@ -6,11 +6,9 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import expect
 
-from orders.api.buyer.payment import payment_views
 from orders.api.protocols import caches
 from orders.core.buyers.address_books import read_book
 from orders.core.buyers.buyer_links import buyer_url
-from orders.errors import ServiceUnavailable
 from orders.models import AgentSettings, CheckoutSession, Merchant, Product, Store
 from tests.journeys.browser import PHONE
 from tests.journeys.test_paying import CHALLENGED, DECLINED, GOOD, at_bank, charges, enter_card
@@ -72,21 +70,6 @@ class TestCodeWithoutApply:
         buyer.examine()
         order_of(buyer, shop)
         assert charges(shop) == [1830]
-
-    def test_says_that_the_next_press_pays_without_a_code_that_was_not_checked(
-        self, buyer, monkeypatch
-    ):
-        open_addressed(buyer, roastery(buyer))
-        type_code(buyer, "TEN")
-        enter_card(buyer, GOOD)
-
-        def fail(*_):
-            raise ServiceUnavailable("The store is down.")
-
-        monkeypatch.setattr(payment_views, "apply_code", fail)
-        buyer.press(ORDER)
-
-        expect(buyer.page.locator("#code-error")).to_contain_text("or pay without it")
 
     def test_stops_one_press_if_it_is_rejected(self, buyer):
         shop = roastery(buyer)

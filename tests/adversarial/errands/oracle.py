@@ -112,7 +112,8 @@ class Oracle:
         return next(
             agreement
             for token, agreement in self.agreements.items()
-            if self.account.get(f"confirmation_tokens/{token}")["payment_intent"] == saving
+            if self.account.request("GET", f"confirmation_tokens/{token}")["payment_intent"]
+            == saving
         )
 
     def check_holds(self, orders):

@@ -74,3 +74,4 @@ def test_a_guests_guesses_count_across_checkouts(shop, monkeypatch):
     first.submit(discount_code="A")
 
     assert "too many attempts" in second.submit(discount_code="B")
+    assert "Apply it again, or pay without it." in second.text
