@@ -299,7 +299,7 @@ class Buyer(Client, Tab):
     def grant_budget(self, stripe):
         self.text = html.unescape(self.request("GET", self.cart(1)["buyer_url"]).text)
         config = json.loads(re.search(r'id="config"[^>]*>(.*?)</script>', self.text)[1])
-        card = enter_card(stripe.base_url, config, "succeed")
+        card = enter_card(stripe.base_url, config, "succeed", saves=True)
         paid = self.pay(card, budget="100.00", email=self.email)
         for payment in stripe.provider("stripe", STRIPE_KEY).payments():
             if payment.status == "pending":
