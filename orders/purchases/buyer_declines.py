@@ -24,6 +24,7 @@ _CODES_BY_REASON = CODES_BY_BUYER_MESSAGE | {
     gettext_noop("The payment was cancelled before the bank confirmed it."): (
         "authentication_canceled",
         "mandate_stopped",
+        base.BANK_UNANSWERED,
     ),
     gettext_noop("The payment was cancelled."): (
         "abandoned",
@@ -85,7 +86,7 @@ def failure_text(charge: Operation) -> str:
         is_tap = charge.uses_saved_method and not charge.is_budget_purchase
         return _(NO_TAP) if is_tap else _("The shop's payment setup is not working.")
     code = charge.error_code if charge.error_code in REASONS else charge.decline_code
-    if bank and code != base.AMOUNT_NOT_ALLOWED:
+    if bank and code not in (base.AMOUNT_NOT_ALLOWED, base.BANK_UNANSWERED):
         return _(BANK_REASONS.get(code, NOT_COMPLETED)) % {"method": bank.name}
     if code in REASONS or code == GENERIC_CODE or charge.error_code == "card_declined":
         return decline_text(code, is_card=is_card)
