@@ -9,11 +9,12 @@ from django.db import transaction
 
 from idempotency.responses import Claim
 from idempotency.rows import write
-from orders.base.actor_names import GUESTS, is_guest
+from orders.base.actor_names import GUESTS, connection_id_of, is_guest
 from orders.base.emails import is_same_email
 from orders.checkouts.seen_totals import mark_seen, seen_by
 from orders.core import audit_entries, locks
 from orders.core.buyers.buyer_links import BuyerLink
+from orders.core.order_serials import next_serial
 from orders.models import CheckoutSession
 
 OWN_CART = "agent:own-"  # begins the actor of a guest cart that no assistant has made
@@ -65,9 +66,16 @@ def is_own_cart(actor: str) -> bool:
     return is_guest(actor) and actor.startswith(OWN_CART)
 
 
-def forget_typed_details(checkout: CheckoutSession) -> None:
-    """Clear a cart that was changed on the page. The agent's email stays, for an erasure."""
+def mark_moved(checkout: CheckoutSession, *, now: datetime) -> None:
+    """Make the cart count as a possible purchase, and clear the details typed on its page."""
     pricing, email = checkout.pricing or {}, checkout.buyer.get("email")
-    if "buyer_version" in pricing:
-        checkout.buyer = {"email": email} if email and "typed_email" not in pricing else {}
+    moved = {"at": now.isoformat(), "serial": next_serial(checkout.merchant_id)}
+    checkout.pricing = pricing | {"moved": moved}
+    if "buyer_version" not in pricing:
+        return
+    # The agent's email stays, for an erasure. Its address stays if nothing else names the buyer.
+    checkout.buyer = {"email": email} if email and "typed_email" not in pricing else {}
+    if checkout.buyer or "replaced_email" in pricing or connection_id_of(pricing["agent"]):
         checkout.shipping_address = None
+    elif "before_page" in pricing:
+        checkout.shipping_address = pricing["before_page"]["shipping_address"]

@@ -20,10 +20,15 @@ from orders.models import CheckoutSession
 
 class Candidate(NamedTuple):
     checkout_id: str
-    order_id: str  # empty while the outcome is unknown
+    order_id: str | None  # empty while the outcome is unknown
     actor: str
     is_from_budget: bool
     placed_at: datetime
+
+    @property
+    def is_moved(self) -> bool:
+        """Whether this is a cart whose items went to a guest cart, which may have been paid."""
+        return self.order_id is None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

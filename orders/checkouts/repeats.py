@@ -39,6 +39,7 @@ from orders.stores.quotes import Message
 RECENT = timedelta(minutes=15)  # for a cart without any detail, which may be any buyer's
 ORDERED = "These items were already ordered on {time}: {names}."
 PENDING = "A payment for these items began on {time}, and may succeed: {names}."
+MOVED = "These items were moved to another cart on {time}, and may have been paid there: {names}."
 ANY_BUYER = "That may have been for another buyer, because one of the checkouts has no email."
 OTHER_ITEMS = "Unless the buyer wants those again, remove them and buy only the other items."
 
@@ -82,7 +83,7 @@ class Repeat(NamedTuple):
     @property
     def description(self) -> str:
         sentences = [
-            (ORDERED if earlier.order_id else PENDING).format(
+            (ORDERED if earlier.order_id else MOVED if earlier.is_moved else PENDING).format(
                 time=f"{earlier.placed_at.astimezone(UTC):%Y-%m-%d at %H:%M} UTC",
                 names=", ".join(names),
             )
@@ -191,6 +192,7 @@ def record_page_changes(
         pricing.setdefault("before_page", {"shipping_address": address})
     if email and is_new_email and not connection_id_of(pricing["agent"]):
         pricing.pop("before_page", None)  # an erasure for the old email no longer finds this cart
+        pricing["replaced_email"] = True
 
 
 def _search(
@@ -255,26 +257,30 @@ def _repeat(search: Search, purchaser: Purchaser, *, lock: bool) -> Repeat | Non
     purchases, is_over_limit = read_compared(candidates), False
     is_budget = purchaser.has_budget and not purchaser.is_on_page
     last: dict[str, Candidate] = {}  # by item
+    last_moved: dict[str, Candidate] = {}  # apart, so that they hide no real purchase
     for key, candidate in candidates.items():
         items = repeated_items(cart, purchases[key], any_item=search.any_item)
         if items and is_budget and candidate.is_from_budget and (first := purchases[key].repeat_of):
             named = (item for each in read_compared([first]).values() for item in each.items)
             is_over_limit |= bool(items & {*last, *named})  # that order may no longer count itself
-        last |= dict.fromkeys(items, candidate)
+        (last_moved if candidate.is_moved else last).update(dict.fromkeys(items, candidate))
     labels = {item_id(line): line_name(line) for line in checkout.line_items}
     names = {
-        candidate: [label for item, label in labels.items() if last.get(item) == candidate]
+        candidate: [labels[item] for item in labels if by_item.get(item) == candidate]
         for candidate in found
-        if candidate in last.values()
+        for by_item in (last, last_moved)
+        if candidate in by_item.values()
     }
     if not names:
         return None
     latest = next(iter(names))
     is_same_buyer = _is_same_buyer(search, latest)
+    has_other_items = len(last | last_moved) < len(labels)
+    is_readable = latest.actor == search.actor and not latest.is_moved
     return Repeat(
         names,
-        note=ANY_BUYER if not is_same_buyer else OTHER_ITEMS if len(last) < len(labels) else "",
-        is_own=is_same_buyer and latest.actor == search.actor and not purchaser.is_on_page,
+        note=ANY_BUYER if not is_same_buyer else OTHER_ITEMS if has_other_items else "",
+        is_own=is_same_buyer and is_readable and not purchaser.is_on_page,
         is_over_limit=is_over_limit,
     )
 

@@ -39,9 +39,9 @@ class MailContent:
 
 def buyer_language(order: Order) -> AbstractContextManager[None]:
     """Activate the checkout's locale, or else the account's or the shop's, in a `with` block."""
-    asked = order.checkout.locale
-    account = "" if supported_locale(asked) else buyer_locale_of(order.actor)
-    return use_locale(asked, account, order.merchant.locale)
+    requested = order.checkout.locale
+    account = "" if supported_locale(requested) else buyer_locale_of(order.actor)
+    return use_locale(requested, account, order.merchant.locale)
 
 
 def write_mail(

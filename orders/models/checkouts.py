@@ -158,6 +158,11 @@ class CheckoutSession(QuickTransitions, QuickInit):
             models.Index(
                 fields=["-created_at"], condition=AWAITS_INDEXING, name="checkouts_without_words"
             ),
+            models.Index(
+                fields=["merchant", "expires_at"],
+                condition=Q(pricing__has_key="moved"),
+                name="moved_checkouts",
+            ),
         ]
 
     def __str__(self) -> str:

@@ -53,7 +53,7 @@ function post(body, onAccepted = () => {}) {
   return update({
     body,
     onAccepted() {
-      forgetDraft(controls().filter((control) => control.value === body.get(control.name) && control.type !== "hidden"));
+      forgetDraft(controls().filter((control) => control.value === body.get(control.name) && !control.matches("[data-keep]")));
       if (sentAddress === String(body)) sentAddress = "";
       onAccepted();
     },
@@ -129,6 +129,8 @@ function sendAddressWhenDone(event) {
   const isInForm = (/** @type {unknown} */ control) => /** @type {HTMLInputElement | null} */ (control)?.form === form;
   if (!form || isPaying() || !isInForm(event.target)) return;
   showAddressFields();
+  // An arrow key changes a closed select, before the buyer has chosen.
+  if (event.type === "change" && byId("id_receipt_name")?.matches(":focus-visible")) return;
   const isDone = !isPriced() || (event instanceof FocusEvent && !isInForm(event.relatedTarget));
   if (isDone && hasUnsavedAddress() && form.checkValidity() && String(bodyOf(form)) !== sentAddress) post(bodyOf(form));
 }

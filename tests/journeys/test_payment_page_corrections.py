@@ -315,10 +315,19 @@ class TestWrongName:
         enter_card(buyer, GOOD)
         return shop
 
+    def choose(self, buyer, name):
+        buyer.see("Choose your own name")
+        buyer.page.get_by_label("Name on the receipt").select_option(name)
+        see_total(buyer, "19.80")
+
     def test_is_corrected_on_the_receipt(self, buyer):
         shop = self.open_as(buyer, "Eva Wrote", STORED | {"name": "Eva Wrote"})
         buyer.see("Change").click()
         buyer.fill("Full name", "Eva Roth")
+        buyer.press(ORDER)
+        buyer.see("Choose your own name")
+        buyer.examine()
+        self.choose(buyer, "Eva Roth")
 
         order_of(buyer, shop)
         buyer.follow("Print receipt")
@@ -331,7 +340,7 @@ class TestWrongName:
 
         enter_address(buyer)
         buyer.page.keyboard.press("Tab")
-        see_total(buyer, "19.80")
+        self.choose(buyer, "Eva Roth")
 
         assert order_of(buyer, shop)["buyer"]["name"] == "Eva Roth"
 
@@ -340,6 +349,8 @@ class TestWrongName:
         buyer.see("Change").click()
         buyer.fill("Full name", "Eva Roth")
         buyer.fill("Address", "Ring 1a")
+        buyer.press(ORDER)
+        self.choose(buyer, "Eva Roth")
 
         assert order_of(buyer, shop)["buyer"]["name"] == "Eva Roth"
 
@@ -350,14 +361,28 @@ class TestWrongName:
         if has_address:
             buyer.see("Change").click()
             buyer.fill("Full name", "Eva Roth")
+            buyer.press(ORDER)
         else:
             enter_address(buyer)
             buyer.page.keyboard.press("Tab")
-            see_total(buyer, "19.80")
+        self.choose(buyer, "Tom Roth")
 
-        expect(buyer.page.get_by_label("Name on the receipt")).to_have_value("Tom Roth")
         order = order_of(buyer, shop)
         assert (order["buyer"]["name"], order["shipping_address"]) == ("Tom Roth", STORED)
+
+    def test_can_be_chosen_with_the_arrow_keys(self, buyer):
+        shop = self.open_as(buyer, "Tom Roth", None)
+        enter_address(buyer)
+        buyer.page.keyboard.press("Tab")
+        buyer.see("Choose your own name")
+
+        buyer.page.get_by_label("Name on the receipt").focus()
+        for key in ("ArrowDown", "ArrowDown", "Tab"):
+            buyer.page.keyboard.press(key)
+            buyer.page.wait_for_timeout(1000)  # a buyer reads each name
+
+        see_total(buyer, "19.80")
+        assert order_of(buyer, shop)["buyer"]["name"] == "Tom Roth"
 
     def test_has_its_own_field_once_the_order_is_a_gift(self, buyer):
         shop = self.open_as(buyer, "Eva Wrote", STORED | {"name": "Eva Wrote"})
@@ -365,7 +390,8 @@ class TestWrongName:
         buyer.fill("Full name", "Ida Lang")
         buyer.fill("Address", "Weg 9")
         buyer.press("Use this address")
-        see_total(buyer, "19.80")
+        self.choose(buyer, "Eva Wrote")
+        buyer.press("Use this address")
 
         buyer.see("Change").click()
         expect(buyer.page.get_by_label("Name on the receipt")).to_have_value("Eva Wrote")

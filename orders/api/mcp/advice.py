@@ -92,8 +92,9 @@ OWN_REPEAT = (
     " items again."
 )
 OTHER_REPEAT = (
-    "There is a recent purchase of those items that you cannot see. Tell the buyer. If it is the"
-    " same errand, do not pay again: cancel this checkout. Go on only if they want the items again."
+    "Those items may have been bought recently, in a purchase that you cannot see. Tell the buyer."
+    " If that errand is done, do not pay again: cancel this checkout. Go on only if they want the"
+    " items again."
 )
 CLOSED = f"This checkout can no longer be paid. If the buyer still wants it, call {CREATE}."
 CANCELLED = (

@@ -24,7 +24,7 @@ from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.servers import text_of
 from tests.orders.mails.test_automatic import deliver_twice
 from tests.orders.merchants.test_set_merchant import run_set_merchant
-from tests.support.buyers.buyer import Tab, add_public_keys
+from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab, add_public_keys
 from tests.support.database.threads import at_once
 from tests.support.providers.modes import go_live
 from tests.support.shops.german_shop import open_roastery
@@ -385,9 +385,14 @@ def test_only_the_shops_managers_get_or_cancel_a_link(shop, anna):
 def test_the_customer_corrects_the_name_that_the_manager_heard(shop, anna):
     link = link_in(anna.do(NEW, name="Aida Bayer", **quantities(MUG=1)))
 
-    order = pay(shop, anna, re.search(r"cs_[0-9a-f]{32}", link)[0])
+    checkout_id = re.search(r"cs_[0-9a-f]{32}", link)[0]
+    tab, form = Tab(shop, checkout_id, anna.actor), ADDRESS | {"email": EMAIL}
+    form |= {"buyer_name": "Aida Bayer", "initial-buyer_name": "Aida Bayer"}
+    tab.submit(**form)
+    assert "Choose your own name" in tab.text
+    tab.submit(**form, receipt_name="Ada Buyer")
 
-    assert order.buyer["name"] == "Ada Buyer"
+    assert pay(shop, anna, checkout_id).buyer["name"] == "Ada Buyer"
 
 
 def test_an_agent_cannot_change_a_link(shop, anna):

@@ -63,14 +63,14 @@ def repeat_context(purchase: OpenPurchase) -> dict[str, Any]:
     repeat = _find(purchase, purchaser_of(purchase))
     if repeat is None:
         return {}
-    charge = repeat.earlier
+    charge = next((each for each in repeat.names if not each.is_moved), repeat.earlier)
     charges = Operation.objects.filter(checkout=charge.checkout_id)
     is_own = account_id and (
         buyer_id_of(charge.actor) == account_id
         or charges.filter(handler_request__account=account_id).exists()
     )
     path = ""
-    if is_own:
+    if is_own and not charge.is_moved:
         path = BuyerLink.of(charge.checkout_id, charge.actor, link_version(charge.checkout_id)).path
     zone = ZoneInfo(purchase.checkout.merchant.time_zone)
     repeats = [

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from difflib import SequenceMatcher
 from typing import Any
 
 from django import forms
@@ -30,7 +29,7 @@ from orders.models import CheckoutSession
 from orders.stores.quotes import Quote
 
 CONTACT_FIELDS = ("email", "name", "phone")
-SAME_WORD = 0.6  # a similarity: "Wrote" and "Roth" have 0.67, "John" and "Jane" 0.5
+WHOSE_NAME = gettext_noop("Choose your own name, also if the order is a gift.")
 MISSING = {
     "line1": gettext_noop("Enter your street address."),
     "city": gettext_noop("Enter your city."),
@@ -88,12 +87,26 @@ class AddressForm(forms.Form):
         if "phone" in form.fields and checkout.buyer.get("phone"):
             form.fields["phone"].required = False
         if name := checkout.buyer.get("name"):
-            form.fields["buyer_name"] = forms.CharField(
-                label=_("Name on the receipt"), max_length=200, required=False, initial=name
-            )
-            form.fields["buyer_name"].show_hidden_initial = True  # it may have changed since
-            form.order_fields(["email", "name", "buyer_name"])
+            form._add_buyer_name(name)
         return form
+
+    def _add_buyer_name(self, name: str) -> None:
+        """Ask for it if the buyer was the recipient, whose new name is a correction or a gift's."""
+        recipient, label = self.data.get("name", "").strip(), _("Name on the receipt")
+        field = self.fields["buyer_name"] = forms.CharField(
+            label=label, max_length=200, required=False, initial=name, show_hidden_initial=True
+        )
+        # A saved address is posted without the field. A name from this page is the only one given.
+        is_unclear = self.data.get("buyer_name") == name == self.initial["name"]
+        is_new = recipient.casefold().split() not in ([], name.casefold().split())
+        if is_unclear and is_new and not self.data.get("names_buyer"):
+            field.widget = forms.HiddenInput()
+            self.fields["receipt_name"] = forms.ChoiceField(
+                label=label,
+                choices=[("", _("Choose")), (recipient, recipient), (name, name)],
+                error_messages=dict.fromkeys(("required", "invalid_choice"), _(WHOSE_NAME)),
+            )
+        self.order_fields(["email", "name", "buyer_name", "receipt_name"])
 
     def clean(self) -> None:
         values = self.cleaned_data
@@ -115,22 +128,13 @@ class AddressForm(forms.Form):
         values = {"phone": phone} | self.cleaned_data
         address = {name: value for name, value in values.items() if value}
         buyer = {"name": address["name"]} | checkout.buyer | {"email": address.pop("email")}
-        typed_name = address.pop("buyer_name", "")
+        typed_name, chosen_name = address.pop("buyer_name", ""), address.pop("receipt_name", "")
         if typed_name and "buyer_name" in self.changed_data:
             buyer["name"] = typed_name
-        elif buyer["name"] == self.initial.get("name") and self._corrects_name(checkout):
-            buyer["name"] = address["name"]
+        elif self.data.get("names_buyer") and buyer["name"] == self.initial.get("name"):
+            buyer["name"] = address["name"]  # it may have been saved with a typo
+        buyer["name"] = chosen_name or buyer["name"]
         return {"buyer": buyer, "shipping_address": address}
-
-    def _corrects_name(self, checkout: CheckoutSession) -> bool:
-        """Whether the recipient's new name is still the buyer's, and not that for a gift."""
-        # A name from this page may have been saved with a typo, and one from a manager misheard.
-        if self.data.get("names_buyer") or checkout.link_creator:
-            return True
-        old, new = (names["name"].casefold().split() for names in (self.initial, self.cleaned_data))
-        ratios = (SequenceMatcher(None, *words).ratio() for words in zip(old, new, strict=False))
-        # A saved address is posted without the field that would show the change.
-        return "buyer_name" in self.data and all(ratio >= SAME_WORD for ratio in ratios)
 
     def offer_countries(self, choices: list[tuple[str, str]]) -> None:
         """List only these. The store still decides about any other, as in a saved address."""

@@ -72,6 +72,4 @@ def _is_chosen(request: HttpRequest, purchase: OpenPurchase) -> bool:
     """It is the default, unless the buyer's last attempt used another method."""
     if chosen := request.GET.get("method"):
         return chosen == SAVED
-    attempts = purchase.checkout.operations.filter(handler_request__has_key="browser")
-    last = attempts.order_by("created_at").last()
-    return last is None or last.uses_saved_method
+    return purchase.last_attempt is None or purchase.last_attempt.uses_saved_method

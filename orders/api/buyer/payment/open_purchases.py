@@ -33,7 +33,7 @@ from orders.errors import Invalid
 from orders.handlers.payment_forms import CardForm, PaymentForm, Visit
 from orders.handlers.registry import default_method_of
 from orders.merchants.providers import modes_of
-from orders.models import ApiKey, Buyer, CheckoutSession, Connection, Consent
+from orders.models import ApiKey, Buyer, CheckoutSession, Connection, Consent, Operation
 from orders.platforms.payment_settings import payment_forms_of
 from orders.purchases.buyer_status import BuyerStatus, buyer_status
 
@@ -101,6 +101,12 @@ class OpenPurchase:
         if consent is None or not self.forms[consent.handler].offers_tap:
             return None
         return None if is_tap_stopped(consent, self.checkout.merchant_id) else consent
+
+    @cached_property
+    def last_attempt(self) -> Operation | None:
+        """The latest payment that began on the page."""
+        attempts = self.checkout.operations.filter(handler_request__has_key="browser")
+        return attempts.order_by("created_at").last()
 
     @property
     def account_id(self) -> str:

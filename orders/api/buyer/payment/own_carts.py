@@ -19,7 +19,7 @@ from orders.api.capacity import slow_request
 from orders.api.protocols import guest_limits
 from orders.api.protocols.guest_access import guest
 from orders.checkouts.cancel_checkout import cancel_checkout
-from orders.checkouts.guest_carts import forget_typed_details, own_cart_actor
+from orders.checkouts.guest_carts import mark_moved, own_cart_actor
 from orders.checkouts.store_checkout import create_store_checkout
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.responses import success_response
@@ -54,7 +54,7 @@ def _move_items(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) ->
         try:
             _create(request, purchase.checkout)
             claim = purchase.claim(request, "cancel_checkout")
-            cancel_checkout(claim=claim, respond=_without_typed_details, now=timezone.now())
+            cancel_checkout(claim=claim, respond=_as_moved, now=timezone.now())
         except EXPECTED_ERRORS as error:
             return redirect(page_url(ticket, notice=message_for(error)))
     return redirect(ticket.path)
@@ -85,6 +85,6 @@ def _link(creation: Claim, response: ActionResponse) -> BuyerLink:
     return BuyerLink.of(orjson.loads(response.body)["id"], creation.actor)
 
 
-def _without_typed_details(checkout: CheckoutSession) -> ActionResponse:
-    forget_typed_details(checkout)  # is written with the cancellation
+def _as_moved(checkout: CheckoutSession) -> ActionResponse:
+    mark_moved(checkout, now=timezone.now())  # is written with the cancellation
     return success_response({})

@@ -75,8 +75,7 @@ def reject_unoffered_card(purchase: OpenPurchase, ticket: Ticket, attempt: dict[
 
 def _last_handler(purchase: OpenPurchase) -> str:
     """Return the handler of the page's last payment, since a bank's return names no method."""
-    attempts = purchase.checkout.operations.filter(handler_request__has_key="browser")
-    return attempts.order_by("created_at").values_list("handler", flat=True).last() or ""
+    return purchase.last_attempt.handler if purchase.last_attempt else ""
 
 
 def _labels(

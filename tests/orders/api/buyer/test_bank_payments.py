@@ -9,6 +9,8 @@ import pytest
 from django.db.models import F
 
 from orders.clock import database_now
+from orders.erasure.erase_buyer import erase_buyer
+from orders.erasure.selection import Selection
 from orders.handlers.stripe.client import client_for
 from orders.handlers.stripe.rejections import bank_rejection, charge_rejection
 from orders.models import BalanceTransaction, Consent, Merchant, Operation, Order
@@ -20,6 +22,8 @@ from orders.reports.exports import PLAIN, operation_rows, order_rows
 from orders.reports.money_movements import movement_rows
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_notices import received
+from tests.protocols.guests import tab_of
+from tests.protocols.ucp import Ucp
 from tests.support.buyers.bank_payments import CURRENCIES, NAMES, open_at_bank, sell_in
 from tests.support.buyers.budgets import Assistant, pay_at_stripe, stocked, sync_consents
 from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
@@ -330,6 +334,33 @@ class TestAfterwards:
         assert column(operation_rows(Operation.objects.filter(merchant=shop.id))) == [name] * 2
         rows = movement_rows(movements, csv_format=PLAIN, complete_until=None)
         assert set(column(rows)) == {name}
+
+    def test_a_dispute_and_an_erasure_keep_the_method(self, shop, stripe):
+        _, order = paid(shop, stripe)
+        page = partial(member_of(shop, "manager").see, f"/orders/{order.id}")
+        assert "Disputed" not in page()
+        stripe.dispute(Operation.objects.get(order=order).reference, account=shop.account)
+        shop.deliver_events()
+        assert "Disputed" in page()
+
+        selection = Selection(merchant_id=shop.id, email=EMAIL)
+        erase_buyer(selection, force=True, actor="system:test", now=database_now())
+
+        assert EMAIL not in str(list(Operation.objects.filter(order=order).values()))
+        assert column(order_rows(Order.objects.filter(id=order.id))) == ["iDEAL"]
+
+    def test_a_ucp_platform_sees_the_payment_and_cannot_add_its_own(self, shop, stripe):
+        platform = Ucp.of(shop)
+        created = platform.create().json()
+        tab = tab_of(shop, {"id": created["id"], "buyer_url": created["continue_url"]})
+        tab.pay(tab.card("ideal"))
+
+        assert platform.complete(created["id"]).json().get("status") != "completed"
+        stripe.authenticate(*open_at_bank(shop))
+        shop.deliver_events()
+
+        assert platform.get(created["id"]).json()["status"] == "completed"
+        assert len(charges(shop)) == 1
 
     def test_reconciliation_names_the_method(self, shop, stripe):
         _, payment = start(shop, "eps")

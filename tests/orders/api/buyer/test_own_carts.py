@@ -1,12 +1,16 @@
 """A second person learns who will see the order, and can move its items to a cart of their own."""
 
 import re
+from datetime import timedelta
 from functools import partial
 from urllib.parse import urlencode
 
 import pytest
+import time_machine
+from django.utils import timezone
 
 from orders.api.protocols import caches
+from orders.checkouts.repeats import AGENT, find_repeat
 from orders.models import AgentSettings, CheckoutSession, Product
 from tests.orders.api.mcp.test_guest_carts import CART, signed_in_tab
 from tests.orders.api.mcp.test_guest_carts import guest as guest
@@ -15,6 +19,8 @@ from tests.support.buyers.budgets import Assistant
 from tests.support.buyers.buyer import ADDRESS, EMAIL, Tab
 from tests.support.buyers.buyer_accounts import a_buyer
 from tests.support.database.threads import at_once
+from tests.support.shops.shop import new_key
+from tests.support.shops.stores import open_cart
 
 pytestmark = pytest.mark.slow
 
@@ -176,3 +182,86 @@ def test_the_assistant_is_not_told_to_buy_moved_items_again(assistant):
 
     for result in (assistant.call("get_checkout", checkout_id=cart), assistant.pay_saved(cart)):
         assert "may have paid for its items in another cart" in str(result)
+
+
+class TestBuyingMovedItemsAgain:
+    def move(self, tab, *, pays=True):
+        tab.go(*offer_of(tab))
+        tab.submit(email=BOB, **BOBS_HOME)
+        assert "Moved to another cart" not in tab.text
+        assert not (pays and tab.pay(tab.card(), email=BOB)["error"])
+
+    @pytest.mark.parametrize("pays", [True, False])
+    def test_needs_a_confirmation_that_reveals_no_payment(self, acme, assistant, pays):
+        assistant.grant()
+        self.move(assistant.tab(assistant.cart(), signed_in=False), pays=pays)
+        cart = assistant.cart()
+
+        refusal = assistant.pay_saved(cart)
+
+        assert code_of(refusal) == "repeated_purchase"
+        assert "may have been paid there: " in str(refusal)
+        assert "You have a recent payment" not in str(refusal)
+        assert "Moved to another cart" in assistant.tab(cart).text
+        assert len(acme.orders()) == 1 + pays
+        assert assistant.pay_again(cart)["status"] == "completed"
+
+    def test_ends_the_confirmation_of_an_earlier_order(self, assistant):
+        assistant.grant()
+        assistant.pay_saved(first := assistant.cart())
+        self.move(assistant.tab(assistant.cart(), signed_in=False))
+
+        result = assistant.pay_saved(assistant.cart(), repeat_of=first)
+
+        assert code_of(result) == "repeated_purchase"
+        assert ("already ordered" in str(result), "were moved" in str(result)) == (True, True)
+        assert "See the earlier purchase" in assistant.tab(assistant.cart()).text
+
+    def test_is_refused_at_an_address_that_was_typed_on_the_page(self, assistant):
+        assistant.grant()
+        tab = assistant.tab(assistant.cart(), signed_in=False)
+        tab.submit(email=EMAIL, **BOBS_HOME)
+        self.move(tab)
+
+        cart = assistant.call(
+            "get_checkout", checkout_id=assistant.cart(shipping_address=BOBS_HOME)
+        )
+
+        assert "were moved" in cart["next_step"]
+
+    @pytest.mark.parametrize("buyer", [{"email": EMAIL}, {"name": "Ada Buyer"}])
+    def test_is_refused_for_an_api_key_and_that_buyer_only(self, acme, assistant, buyer):
+        def complete(**details):
+            cart = open_cart(acme, **{"buyer": buyer, "shipping_address": ADDRESS} | details)
+            return acme.complete(cart, new_key())
+
+        tab = Tab(acme, open_cart(acme, buyer=buyer, shipping_address=ADDRESS))
+        tab.submit(email=EMAIL, **ADDRESS)
+        offer = f"{tab.url}/own-cart", "POST", "token=abc"
+        tab.go(*offer)
+
+        assert complete().json()["code"] == "repeated_purchase"
+        assert complete(buyer={"email": BOB}, shipping_address=BOBS_HOME).status == 200
+
+    def test_is_free_after_a_day(self, acme, assistant):
+        assistant.grant()
+        self.move(assistant.tab(assistant.cart(), signed_in=False), pays=False)
+
+        with time_machine.travel(timezone.now() + timedelta(hours=25)):
+            cart = CheckoutSession.objects.get(id=open_cart(acme, shipping_address=ADDRESS))
+            found = find_repeat(cart, AGENT, actor=assistant.connection.actor, now=timezone.now())
+
+        assert found is None
+        assert find_repeat(cart, AGENT, actor=assistant.connection.actor, now=timezone.now())
+
+
+def test_an_address_typed_under_another_email_is_not_left_behind(acme, assistant):
+    cart = open_cart(acme, buyer={"email": EMAIL}, shipping_address=ADDRESS)
+    tab = Tab(acme, cart)
+    tab.submit(email=BOB, **BOBS_HOME)
+    tab.submit(email=BOB, **BOBS_HOME | {"line1": "4 Hill Road"})
+
+    tab.go(f"{tab.url}/own-cart", "POST", "token=abc")
+
+    first = CheckoutSession.objects.get(id=cart)
+    assert (first.status, first.buyer, first.shipping_address) == ("canceled", {}, None)

@@ -1,4 +1,4 @@
-"""The buyer's name follows a corrected recipient, but never another person."""
+"""A new recipient's name reaches the receipt only if the buyer chooses it."""
 
 import pytest
 
@@ -10,28 +10,39 @@ from tests.support.shops.stores import open_cart
 pytestmark = pytest.mark.slow
 
 
-def name_after(shop, old, new, **fields):
-    buyer, address = {"name": old, "email": EMAIL}, ADDRESS | {"name": old}
+QUESTION = "Choose your own name"
+
+
+def tab_of(shop, name):
+    buyer, address = {"name": name, "email": EMAIL}, ADDRESS | {"name": name}
     cart = open_cart(stocked(shop), buyer=buyer, shipping_address=address)
-    Tab(shop, cart).submit(email=EMAIL, **ADDRESS | {"name": new}, **fields)
-    return CheckoutSession.objects.get(id=cart).buyer["name"]
+    return cart, Tab(shop, cart)
 
 
-@pytest.mark.parametrize(
-    ("old", "new", "follows"),
-    [
-        ("Jon Smyth", "John Smith", True),
-        ("Eva", "Eva Roth", True),
-        ("John Smith", "Jane Smith", False),
-        ("Anna Schneider", "Paul Schneider", False),
-        ("Jan van der Berg", "Eva van der Berg", False),
-    ],
-)
-def test_follows_only_a_correction(acme, old, new, follows):
-    untouched = {"buyer_name": old, "initial-buyer_name": old}
+def names_of(cart):
+    checkout = CheckoutSession.objects.get(id=cart)
+    return checkout.buyer["name"], checkout.shipping_address["name"]
 
-    assert name_after(acme, old, new, **untouched) == (new if follows else old)
+
+@pytest.mark.parametrize("new", ["Daniela Roth", "Daniel Wrote", "Ida Lang"])
+@pytest.mark.parametrize("is_gift", [False, True])
+def test_the_buyer_says_whose_name_it_is(acme, new, is_gift):
+    old = "Daniel Roth"
+    (cart, tab), address = tab_of(acme, old), ADDRESS | {"name": new, "email": EMAIL}
+    address |= {"buyer_name": old, "initial-buyer_name": old}
+
+    tab.submit(**address)
+    assert (QUESTION in tab.text, names_of(cart)) == (True, (old, old))
+    tab.submit(**address, receipt_name="")
+    assert (QUESTION in tab.text, names_of(cart)) == (True, (old, old))
+    tab.submit(**address, receipt_name=old if is_gift else new)
+
+    assert (QUESTION in tab.text, names_of(cart)) == (False, (old if is_gift else new, new))
 
 
 def test_never_follows_a_saved_address(acme):
-    assert name_after(acme, "Daniel Roth", "Daniela Roth") == "Daniel Roth"
+    cart, tab = tab_of(acme, "Daniel Roth")
+
+    tab.submit(email=EMAIL, **ADDRESS | {"name": "Daniela Roth"})
+
+    assert names_of(cart) == ("Daniel Roth", "Daniela Roth")
