@@ -66,16 +66,21 @@ def is_own_cart(actor: str) -> bool:
     return is_guest(actor) and actor.startswith(OWN_CART)
 
 
+def is_movable(checkout: CheckoutSession, *, actor: str) -> bool:
+    """An API key pays for many buyers, so only the email that it gave would show a repeat."""
+    return bool(connection_id_of(actor) or is_guest(actor) or _agents_contact(checkout))
+
+
 def mark_moved(checkout: CheckoutSession, *, now: datetime) -> None:
     """Make the cart count as a possible purchase, and clear the details typed on its page."""
-    pricing, email = checkout.pricing or {}, checkout.buyer.get("email")
     moved = {"at": now.isoformat(), "serial": next_serial(checkout.merchant_id)}
-    checkout.pricing = pricing | {"moved": moved}
-    if "buyer_version" not in pricing:
-        return
-    # The agent's email stays, for an erasure. Its address stays if nothing else names the buyer.
-    checkout.buyer = {"email": email} if email and "typed_email" not in pricing else {}
-    if checkout.buyer or "replaced_email" in pricing or connection_id_of(pricing["agent"]):
-        checkout.shipping_address = None
-    elif "before_page" in pricing:
-        checkout.shipping_address = pricing["before_page"]["shipping_address"]
+    checkout.pricing = (checkout.pricing or {}) | {"moved": moved}
+    if "buyer_version" in checkout.pricing:
+        checkout.buyer = _agents_contact(checkout)  # for repeats and an erasure
+        if "before_page" in checkout.pricing or not checkout.buyer:  # it may have been typed
+            checkout.shipping_address = None
+
+
+def _agents_contact(checkout: CheckoutSession) -> dict[str, str]:
+    email = checkout.buyer.get("email")
+    return {"email": email} if email and "typed_email" not in (checkout.pricing or {}) else {}

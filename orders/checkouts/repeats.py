@@ -192,7 +192,6 @@ def record_page_changes(
         pricing.setdefault("before_page", {"shipping_address": address})
     if email and is_new_email and not connection_id_of(pricing["agent"]):
         pricing.pop("before_page", None)  # an erasure for the old email no longer finds this cart
-        pricing["replaced_email"] = True
 
 
 def _search(

@@ -18,8 +18,7 @@ MOVED = f"""UNION ALL
         WHERE merchant_id = merchant AND expires_at > since AND pricing ? 'moved' OFFSET 0
     ) AS cart WHERE moved_at > since AND (
         owner = ANY (assistants) OR owner = agent AND (
-            lower(buyer ->> 'email') = agents_email OR area IS NULL AND {earlier.IS_ANONYMOUS}
-            OR {earlier.AT_STREET.format("buyer")}
+            lower(buyer ->> 'email') = agents_email OR {earlier.AT_STREET.format("buyer")}
         )
     ) AND {earlier.HAS_ITEMS}
 """

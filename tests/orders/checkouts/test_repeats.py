@@ -237,6 +237,23 @@ def test_a_platform_can_reorder_at_a_shop_without_a_payment_page(acme, protocol)
     assert (pay(third, repeats=earlier).code, charges(acme, 1500)) == (REPEAT, 2)
 
 
+@pytest.mark.parametrize("protocol", ["ucp", "acp"])
+def test_a_platform_confirms_the_items_of_a_moved_cart(acme, protocol):
+    open_to_guests(stocked(acme))
+    agent = ENTRY_POINTS[protocol](acme)
+    first, second = (buyers_cart(agent, protocol) for _ in range(2))
+    if protocol == "acp":
+        assert agent.client.update(first, buyer=BUYER).status == 200
+    tab = Tab(acme, first)
+    tab.go(f"{tab.url}/own-cart", "POST", "token=abc")
+
+    rejected = agent.complete(second, buyer=BUYER)
+
+    assert (rejected.code, acme.orders()) == (REPEAT, [])
+    earlier = re.search(r"Sarvex-Repeat-Of: (\w+)", rejected.response.content.decode())[1]
+    assert agent.complete(second, buyer=BUYER, repeats=earlier).code == "paid"
+
+
 class TestApiKeys:
     @pytest.fixture(autouse=True)
     def catalogue(self, acme):

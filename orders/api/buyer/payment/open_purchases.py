@@ -19,6 +19,7 @@ from orders.base.actor_names import connection_id_of
 from orders.base.emails import is_same_email
 from orders.checkouts.approved_payment import is_approvable
 from orders.checkouts.delivery import lacks_recipient
+from orders.checkouts.guest_carts import is_movable
 from orders.checkouts.saved_payment import Approval, read_saved_payment
 from orders.checkouts.terms import default_mandate
 from orders.core.access import Principal
@@ -65,8 +66,13 @@ class OpenPurchase:
     @property
     def offers_own_cart(self) -> bool:
         """Whether a person other than the assistant's can move the items to a guest cart."""
-        is_movable = self.is_changeable and self.principal.is_agent
-        return is_movable and shop_of(self.checkout.merchant_id).accepts_guests
+        checkout, principal = self.checkout, self.principal
+        return (
+            self.is_changeable
+            and principal.is_agent
+            and is_movable(checkout, actor=principal.actor)
+            and shop_of(checkout.merchant_id).accepts_guests
+        )
 
     @property
     def needs_recipient(self) -> bool:

@@ -229,8 +229,9 @@ class TestBuyingMovedItemsAgain:
 
         assert "were moved" in cart["next_step"]
 
-    @pytest.mark.parametrize("buyer", [{"email": EMAIL}, {"name": "Ada Buyer"}])
-    def test_is_refused_for_an_api_key_and_that_buyer_only(self, acme, assistant, buyer):
+    def test_is_refused_for_an_api_key_and_that_buyer_only(self, acme, assistant):
+        buyer = {"email": EMAIL}
+
         def complete(**details):
             cart = open_cart(acme, **{"buyer": buyer, "shipping_address": ADDRESS} | details)
             return acme.complete(cart, new_key())
@@ -242,6 +243,15 @@ class TestBuyingMovedItemsAgain:
 
         assert complete().json()["code"] == "repeated_purchase"
         assert complete(buyer={"email": BOB}, shipping_address=BOBS_HOME).status == 200
+
+    def test_is_found_by_street_if_the_new_cart_has_no_email(self, acme, assistant):
+        tab = Tab(acme, open_cart(acme, buyer={"email": EMAIL}, shipping_address=ADDRESS))
+        tab.submit(email=EMAIL, name="Ada B.")
+        tab.go(f"{tab.url}/own-cart", "POST", "token=abc")
+
+        result = acme.complete(open_cart(acme, shipping_address=ADDRESS), new_key())
+
+        assert result.json().get("code") == "repeated_purchase"
 
     def test_is_free_after_a_day(self, acme, assistant):
         assistant.grant()
@@ -255,13 +265,14 @@ class TestBuyingMovedItemsAgain:
         assert find_repeat(cart, AGENT, actor=assistant.connection.actor, now=timezone.now())
 
 
-def test_an_address_typed_under_another_email_is_not_left_behind(acme, assistant):
-    cart = open_cart(acme, buyer={"email": EMAIL}, shipping_address=ADDRESS)
-    tab = Tab(acme, cart)
-    tab.submit(email=BOB, **BOBS_HOME)
-    tab.submit(email=BOB, **BOBS_HOME | {"line1": "4 Hill Road"})
+@pytest.mark.parametrize("types_email", [True, False])
+@pytest.mark.parametrize("buyer", [{"email": EMAIL}, {"name": "Ada Buyer"}, {}])
+def test_an_api_keys_cart_moves_only_with_its_own_email(acme, assistant, buyer, types_email):
+    tab = Tab(acme, open_cart(acme, buyer=buyer, shipping_address=ADDRESS))
+    if types_email:
+        tab.submit(email=BOB, **BOBS_HOME)
 
     tab.go(f"{tab.url}/own-cart", "POST", "token=abc")
 
-    first = CheckoutSession.objects.get(id=cart)
-    assert (first.status, first.buyer, first.shipping_address) == ("canceled", {}, None)
+    is_moved = "email" in buyer and not types_email
+    assert statuses(acme) == (["canceled", "open"] if is_moved else ["open"])
