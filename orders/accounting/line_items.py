@@ -29,6 +29,11 @@ def line_name(item: Mapping[str, Any]) -> str:
     return with_options(str(item.get("name") or item.get("sku") or "item"), item.get("options"))
 
 
+def counted(items: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Name each line with its quantity."""
+    return [f"{item['quantity']} × {line_name(item)}" for item in items]
+
+
 def shop_sku(item: Mapping[str, Any]) -> str:
     """Return the SKU that the merchant picks by. Several variants can share it."""
     return str(item.get("shop_sku") or item.get("sku") or "")

@@ -13,7 +13,7 @@ from typing import Any
 
 from django.utils.translation import gettext as _
 
-from orders.accounting.line_items import line_name
+from orders.accounting.line_items import counted, line_name
 from orders.accounting.order_units import digital_lines, parcels_of, units_of
 from orders.accounting.store_changes import amount_due
 from orders.base.order_items import ItemQuantity, Parcel, StoreLine
@@ -27,8 +27,7 @@ def current_lines(order: Order) -> list[StoreLine]:
 
 def current_names(order: Order) -> list[str]:
     """Name the store's goods, or the ordered ones if its staff have left none or changed none."""
-    lines = current_lines(order) or order.line_items
-    return [f"{line['quantity']} × {line_name(line)}" for line in lines]
+    return counted(current_lines(order) or order.line_items)
 
 
 def goods_notice(order: Order) -> str:

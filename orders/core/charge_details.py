@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from orders.accounting.fees import charged, fees_of
-from orders.accounting.line_items import line_name
+from orders.accounting.line_items import counted
 from orders.base.geography.addresses import provider_address
 from orders.handlers.payment_forms import Browser, OrderDetails
 from orders.models import CheckoutSession
@@ -48,7 +48,7 @@ class Payment:
 
 def describe(checkout: CheckoutSession, order_id: str) -> str:
     """Return the payment's description for the provider's dashboard."""
-    items = ", ".join(f"{item['quantity']} × {line_name(item)}" for item in checkout.line_items)
+    items = ", ".join(counted(checkout.line_items))
     description = " ".join(f"Order {checkout.merchant_order_id or order_id}: {items}".split())
     if len(description) <= MAX_DESCRIPTION_LENGTH:
         return description

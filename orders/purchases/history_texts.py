@@ -39,6 +39,10 @@ from orders.stores.results import ACTOR as STORE
 Type = Operation.Type
 BEING_CHECKED = "Sarvex is checking with the provider and does not send it again."
 MISMATCH = re.compile(r"The payment provider has .+ instead of ")
+# A sentence that tells an API client which fields to send.
+FOR_CLIENTS = re.compile(
+    r"\b(despite_|expected_|deduct_|line_items|shipment_id|repeat_of|restock:)"
+)
 
 # The result of each operation type. See `_success_text` for a charge that only authorises.
 DONE = {
@@ -177,7 +181,7 @@ def describe_operation_entry(
         case "failed":
             return _failed(entry, operation, noun)
         case "refused":
-            return EntryText(f"{noun} not possible", entry.error_message)
+            return EntryText(f"{noun} not possible", _rejection(entry))
         case "cancelled":
             return EntryText(f"{noun} cancelled before it was sent")
         case "indeterminate" if MISMATCH.match(entry.error_message):
@@ -282,10 +286,16 @@ def describe_order_entry(line: MutationAttempt, order: Order | None) -> EntryTex
     name = line.mutation_type.replace("_", " ").capitalize()
     if line.local_status == "refused":
         attempt = ATTEMPTS.get(line.mutation_type, name)
-        return EntryText(f"{attempt} not possible", line.error_message)
+        return EntryText(f"{attempt} not possible", _rejection(line))
     if line.mutation_type == "fraud_warning":
         name = FRAUD_WARNINGS.get(line.to_status, name)
     return EntryText(OTHERS.get(line.mutation_type, name), line.message)
+
+
+def _rejection(entry: MutationAttempt) -> str:
+    """Return why a request was rejected. The audit log also has the advice to its sender."""
+    sentences = re.split(r"(?<=\.) (?=[A-Z])", entry.error_message)
+    return " ".join(sentence for sentence in sentences if not FOR_CLIENTS.search(sentence))
 
 
 def _progress_title(audit_entry: MutationAttempt, order: Order | None) -> str:

@@ -180,8 +180,8 @@ def _restock_warning(order: Order, items: ItemChoice) -> str:
     names = ", ".join(line_name(order.line_items[index]) for index in sorted(lines))
     return names and (
         f"Sarvex cannot tell which unit of {names} came back, because one was restocked or"
-        " exchanged before. Send restock: false, and name the unit in the order's restock action."
-        " A confirmation restocks the oldest unit instead."
+        " exchanged before. Send restock: false, and name the unit in the order's restock action;"
+        " a confirmation restocks the oldest unit instead."
     )
 
 

@@ -8,9 +8,10 @@ from datetime import datetime
 
 from django.utils.safestring import SafeString
 
-from orders.accounting.line_items import line_name
+from orders.accounting.line_items import counted
 from orders.accounting.shipments import paid_option
 from orders.accounting.shipping_holds import Code, Hold
+from orders.accounting.store_lines import current_names
 from orders.core.purchase_status.flags import PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import EXPLAINS, PurchaseState, state_of
 from orders.currencies import format_amount
@@ -18,6 +19,8 @@ from orders.models import CheckoutSession, Order
 from orders.purchases.purchase_facts import facts_of_checkouts, facts_with_holds
 from orders.purchases.purchase_lists import ListedPurchase
 from orders.ui.viewer import Viewer
+
+LISTED_LINES = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,11 +60,10 @@ def name_of(order: Order | None, checkout: CheckoutSession) -> str:
     return order.name if order else Order.format_number(checkout.merchant_order_id or "No order")
 
 
-def items_summary(line_items: list[dict[str, object]]) -> str:
-    """Return a short summary of the items."""
-    first, *others = line_items or [{}]
-    goods = line_name(first) if first else ""
-    return f"{goods} + {len(others)}" if others else goods
+def _items_summary(source: Order | CheckoutSession) -> str:
+    names = current_names(source) if isinstance(source, Order) else counted(source.line_items)
+    goods, others = ", ".join(names[:LISTED_LINES]), len(names[LISTED_LINES:])
+    return f"{goods} + {others} more" if others else goods
 
 
 def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> PurchaseRow:
@@ -76,7 +78,7 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
         at=viewer.clock.brief(purchase.at),
         merchant=source.merchant_id,
         buyer=source.buyer.get("name") or source.buyer.get("email") or "",
-        goods=items_summary(source.line_items),
+        goods=_items_summary(source),
         shipping_option=str(paid_option(checkout) or ""),
         state=state,
         note=_top_up(facts)

@@ -77,6 +77,24 @@ class TestATimeline:
         assert repeats[0].detail.startswith("Each of them: a retry that got the same response")
         assert len(set(repeats[0].data["requests"])) == 3
 
+    def test_explains_a_rejection_without_the_fields_of_the_api(self, acme: Shop) -> None:
+        order = Order.objects.get(id=acme.bought())
+        tee = {"line_items": [{"index": 0, "quantity": 1}]}
+        (parcel,) = acme.order_action(order.id, "ship", {"carrier": "DHL"}).json()["shipments"]
+        assert acme.order_action(order.id, "ship", tee | {"replaces": parcel["id"]}).status == 200
+        assert "despite_replacement" in acme.order_action(order.id, "refund", tee).json()["detail"]
+        acme.order_action(order.id, "refund", {"amount": 500})
+        assert (
+            "expected_" in acme.order_action(order.id, "refund", {"amount": 500}).json()["detail"]
+        )
+
+        details = [each.detail for each in timeline_of(order) if "not possible" in each.title]
+
+        assert details == [
+            "The buyer has already been sent a replacement: 1 × Black tee. Nothing was refunded.",
+            "This order already has a recent refund of 5.00 USD. Nothing was refunded.",
+        ]
+
     def test_includes_declines_and_later_actions(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout(**addressed({}))
         acme.complete(checkout, new_key(), "pm_card_chargeDeclined")

@@ -263,7 +263,7 @@ def test_the_banner_names_only_providers_in_test_mode():
 
     set_key(shop, shop.account.replace("_test_", "_live_"))
     assert banner(viewer.see("/orders/")) == (
-        "Test mode. PayPal is set up for test payments, which agents cannot make."
+        "PayPal is set up for test payments, which agents cannot make."
         " Payments through Stripe can move real money."
     )
 

@@ -271,3 +271,16 @@ def test_a_number_looks_the_same_with_and_without_an_order(acme):
     for path in ("/orders/", "/orders/search?q=zoe"):
         numbers = re.findall(r'<th scope="row"[^>]*><a [^>]*>([^<]*)', viewer.see(path))
         assert numbers == ["No order", "#77", "#1001"]
+
+
+def test_a_row_shows_the_quantities(acme: Shop) -> None:
+    names = ["Mug", "Cap", "Pen", "Bag", "Pin"]
+    lines = [
+        {"sku": name, "name": name, "quantity": quantity, "unit_amount": 100}
+        for quantity, name in enumerate(names, start=2)
+    ]
+    acme.bought(line_items=lines)
+
+    page = member_of(acme, "viewer").see("/orders/")
+
+    assert ">2 × Mug, 3 × Cap, 4 × Pen + 2 more<" in page
