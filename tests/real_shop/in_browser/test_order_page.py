@@ -59,7 +59,9 @@ def test_staff_swap_a_tee_for_a_cap(more_goods, sale, page):
     sale.sync()
     page.click("button.add-line-item")
     page.click("button.add-order-item")
-    page.click(".wc-backbone-modal .select2-selection")
+    search = page.locator(".wc-backbone-modal .select2-selection")
+    if search.get_attribute("aria-expanded") != "true":  # WooCommerce 11.4 opens it, 11.0 does not
+        search.click()
     page.locator(".select2-dropdown input").press_sequentially("Cap")
     page.click(".select2-results__option:has-text('(CAP)')")
     page.click("#btn-ok")
