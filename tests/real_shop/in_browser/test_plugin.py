@@ -75,9 +75,20 @@ def test_two_tabs_refund_once_and_a_second_refund_works(sale, staff, wp_admin, s
     press(page, "$16.50 was refunded")
     assert books(sale, stripe) == (3300, 2, 9)
 
-    profile = requests.get(f"{staff.url}/.well-known/ucp", allow_redirects=False, timeout=60)
-    assert profile.json()["keys"] == published_jwks(sale.merchant.id)
     assert "sarvex" not in [gateway["id"] for gateway in staff.rest("GET", "payment_gateways")]
+
+
+def test_serves_the_profile_only_while_it_is_chosen(merchant, staff, wp_admin):
+    def serves_profile(*, is_chosen=None):
+        if is_chosen is not None:
+            wp_admin.goto(f"{staff.url}/wp-admin/admin.php?page=wc-settings&tab=advanced")
+            wp_admin.get_by_label("Publish Sarvex's UCP profile").set_checked(is_chosen)
+            wp_admin.get_by_role("button", name="Save changes").click()
+            expect(wp_admin.get_by_text("Your settings have been saved.")).to_be_visible()
+        profile = requests.get(f"{staff.url}/.well-known/ucp", allow_redirects=False, timeout=60)
+        return published_jwks(merchant.id)[0]["kid"] in profile.text
+
+    assert [serves_profile(is_chosen=each) for each in (None, True, False)] == [False, True, False]
 
 
 def test_staff_answer_in_the_refund_form(sale, wp_admin, stripe):

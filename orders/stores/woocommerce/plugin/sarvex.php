@@ -1,8 +1,8 @@
 <?php
 /**
  * Plugin Name: Sarvex for WooCommerce
- * Description: Refunds Sarvex orders from their page in WooCommerce, and publishes your UCP profile.
- * Version: 1.1.0
+ * Description: Refunds Sarvex orders from their page in WooCommerce, and can publish your UCP profile.
+ * Version: 1.2.0
  * Author: Sarvex
  * Requires at least: 6.5
  * Requires PHP: 7.4

@@ -108,6 +108,21 @@ def test_every_file_is_valid_php(tmp_path):
         php("-l", path)
 
 
+@pytest.mark.parametrize(
+    ("is_chosen", "status", "answer"),
+    [
+        (False, 200, "left to WordPress"),
+        ("yes", 404, "left to WordPress"),
+        ("yes", 200, {"keys": []}),
+        ("yes", 500, {"code": "service_unavailable", "content": "The shop cannot reach Sarvex."}),
+    ],
+)
+def test_serves_only_a_profile_that_is_chosen_and_exists(ajax, is_chosen, status, answer):
+    site = {"sarvex_serves_profile": is_chosen, "profile": [status, '{"keys": []}']}
+
+    assert ajax("profile", {}, {}, site) == answer
+
+
 def test_an_update_moves_the_key_into_an_option(sale, ajax, press, web, tmp_path):
     def files_with_key():
         files = filter(Path.is_file, tmp_path.rglob("*"))

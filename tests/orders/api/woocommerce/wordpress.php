@@ -42,19 +42,25 @@ function wp_remote_post( $url, $request ) {
 	return array( (int) explode( ' ', $status_line )[1], stream_get_contents( $stream ) );
 }
 
+function wp_remote_get( $url ) { return $GLOBALS['input']['profile']; }
+
 function __( $text ) { return $text; }
 function add_action( $name, $callback ) { $GLOBALS['actions'][ $name ] = $callback; }
 function add_filter() {}
 function check_ajax_referer() { return $GLOBALS['input']['has_nonce']; }
 function current_user_can() { return $GLOBALS['input']['is_manager']; }
+function delete_option() {}
 function delete_site_option( $name ) { unlink( OPTIONS . "/$name" ); }
 function esc_attr( $text ) { return htmlspecialchars( $text ); }
 function esc_html( $text ) { return htmlspecialchars( $text ); }
 function get_option( $name ) { return $GLOBALS['input'][ $name ]; }
 function get_site_option( $name ) { return json_decode( @file_get_contents( OPTIONS . "/$name" ), true ); }
+function get_transient() {}
 function is_wp_error( $value ) { return $value instanceof WP_Error; }
 function map_deep( $value, $map ) { return is_array( $value ) ? array_map( fn( $each ) => map_deep( $each, $map ), $value ) : $map( $value ); }
 function sanitize_text_field( $text ) { return trim( strip_tags( $text ) ); }
+function sanitize_url( $url ) { return $url; }
+function set_transient() {}
 function update_site_option( $name, $value ) {
 	file_put_contents( $draft = tempnam( OPTIONS, '' ), json_encode( $value ) );
 	rename( $draft, OPTIONS . "/$name" );
@@ -77,5 +83,10 @@ if ( 'uninstall' === $_POST['action'] ) {
 	define( 'WP_UNINSTALL_PLUGIN', true );
 	require dirname( $argv[1] ) . '/uninstall.php';
 	wp_send_json( null );
+}
+if ( 'profile' === $_POST['action'] ) {
+	$_SERVER['REQUEST_URI'] = '/.well-known/ucp';
+	$actions['init']();
+	wp_send_json( 'left to WordPress' );
 }
 $actions[ "wp_ajax_{$_POST['action']}" ]();
