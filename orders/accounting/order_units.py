@@ -124,6 +124,12 @@ def is_fully_shipped(order: Order) -> bool:
     return not any(line.unshipped for line in goods or lines)
 
 
+def has_shipped(order: Order) -> bool:
+    """Whether everything has left. A store can ship an order that is only authorised."""
+    is_early = order.status == Order.Status.CREATED and is_fully_shipped(order)
+    return is_early or order.status == Order.Status.SHIPPED
+
+
 def is_cancelled_unshipped(order: Order) -> bool:
     """Whether a paid or free order has ended before the buyer got anything.
 

@@ -73,7 +73,7 @@ def _replacements(order: Order) -> Iterator[tuple[ParcelItem, bool]]:
         for item in parcel["line_items"]:
             product = packed[parcel["id"], item["index"]] = item.get("substitute")
             if "replaces" in parcel:
-                yield item, product != packed[parcel["replaces"], item["index"]]
+                yield item, product != packed.get((parcel["replaces"], item["index"]))
 
 
 def resendable_units(order: Order, parcel: Parcel) -> dict[int, int]:

@@ -8,7 +8,7 @@ from typing import Any
 
 from orders.accounting.line_items import line_name, product_of
 from orders.accounting.order_units import parcels_of, units_of
-from orders.accounting.store_lines import goods_in, named_lines
+from orders.accounting.store_lines import goods_in, goods_lines, is_resent, named_lines
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.base.tracking_links import with_link
 from orders.models import CheckoutSession, Order
@@ -70,9 +70,9 @@ def item_names(order: Order, items: Iterable[ItemQuantity], *, times: str = "×"
 
 def parcel_names(order: Order, parcel: Parcel, *, times: str = "×") -> list[str]:
     """Name a parcel's contents, as its store listed them."""
-    if "replaces" in parcel:
+    if is_resent(parcel):
         return item_names(order, parcel["line_items"], times=times)
-    return _names(order.store_lines or order.line_items, goods_in(parcel), times)
+    return _names(goods_lines(order), goods_in(parcel), times)
 
 
 def _names(

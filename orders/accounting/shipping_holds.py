@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from orders.accounting.order_account import account_of
-from orders.accounting.order_units import digital_lines, units_of
+from orders.accounting.order_units import digital_lines, has_shipped, units_of
 from orders.accounting.owed_units import is_only_owed
 from orders.accounting.shipments import paid_option
 from orders.accounting.store_changes import CANCELLED, is_cancelled_in_store
@@ -206,7 +206,7 @@ def shipping_holds(
     `found` maps the codes from other tables to their details. It defaults to the noted ones.
     A shipped order has none, except when `resending` a parcel.
     """
-    if order.status not in Order.UNSHIPPED and not resending:
+    if (order.status not in Order.UNSHIPPED or has_shipped(order)) and not resending:
         return []
     if found is None:
         found = dict.fromkeys(order.noted_holds or (), "")

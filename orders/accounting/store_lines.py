@@ -51,8 +51,19 @@ def is_exchanged(order: Order, index: int) -> bool:
 
 
 def named_lines(order: Order) -> list[Mapping[str, Any]]:
-    """Return the paid lines, each with the name of what the buyer gets for it."""
-    return with_store_names(order.line_items, order.store_lines or ())
+    """Return the paid lines, each with the name of what the buyer gets for it, or first got."""
+    named = with_store_names(order.line_items, order.store_lines or ())
+    firsts = (parcel for parcel in parcels_of(order) if "replaces" not in parcel)
+    sent = {item["index"] for parcel in firsts for item in goods_in(parcel)}
+    for line in units_of(order) if order.store_lines else ():
+        if not line.to_ship and sent & {line.index, *lines_for(order, line.index)} == {line.index}:
+            named[line.index] = order.line_items[line.index]
+    return named
+
+
+def goods_lines(order: Order) -> list[Mapping[str, Any]]:
+    """Return the product at each position of a parcel's goods."""
+    return [*order.line_items, *(order.store_lines or [])[len(order.line_items) :]]
 
 
 def with_store_names(
@@ -70,11 +81,13 @@ def with_store_names(
 
 
 def packed_goods(order: Order) -> Counter[int]:
-    """Return the shipped units of each of the store's lines."""
+    """Return the shipped units of each of the store's lines, less those that it exchanged."""
     packed = Counter[int]()
     for parcel in parcels_of(order):
-        for item in () if "replaces" in parcel else goods_in(parcel):
+        for item in () if is_resent(parcel) else goods_in(parcel):
             packed[item["index"]] += item["quantity"]
+        for item in parcel.get("swapped_items", ()):
+            packed[item["index"]] -= item["quantity"]
     return packed
 
 
@@ -85,6 +98,11 @@ def unpacked_goods(order: Order) -> Counter[int]:
     for units in units_of(order):
         goods[min(lines_for(order, units.index), default=units.index)] += units.returned
     return goods - packed_goods(order)
+
+
+def is_resent(parcel: Parcel) -> bool:
+    """Whether the parcel is a replacement from Sarvex, which lists only paid lines."""
+    return "replaces" in parcel and "store_items" not in parcel
 
 
 def goods_in(parcel: Parcel) -> Sequence[ItemQuantity]:

@@ -82,6 +82,10 @@ class Parcel(TypedDict):
     came_back: NotRequired[bool]
     # The contents by their positions in `Order.store_lines`, if the order had those when it left.
     store_items: NotRequired[list[ItemQuantity]]
+    # The goods that a store's replacement was sent for, by those positions. They are not shown.
+    swapped_items: NotRequired[list[ItemQuantity]]
+    # Whether the store has reopened the shipped order since this parcel. It is not shown.
+    is_reopened: NotRequired[bool]
 
 
 class PlannedParcel(TypedDict):

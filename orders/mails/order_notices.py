@@ -21,10 +21,11 @@ def new_order(order: Order) -> MailContent:
 
 def expired(order: Order) -> MailContent:
     money = format_amount(order.amount_total, order.currency)
+    advice = "Items have shipped: contact the buyer." if order.parcels else "Do not ship it."
     subject = f"Authorisation of {money} expired for order {order.name}"
     paragraphs = [
         f"{subject} before it was captured.",
-        "The order is cancelled, and the buyer has not paid for it. Do not ship it.",
+        f"The order is cancelled, and the buyer has not paid for it. {advice}",
     ]
     return order_notice(Mail.Kind.ORDER_EXPIRED, order, subject, paragraphs)
 

@@ -6,10 +6,11 @@ from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 
-from orders.accounting.order_units import units_of
+from orders.accounting.order_units import parcels_of, units_of
 from orders.accounting.refund_records import read_account
 from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.split_refunds import UNCAPTURED
+from orders.accounting.store_swaps import swapped_lines
 from orders.base.order_items import price_of
 from orders.core.request_results import PaymentAction
 from orders.core.rules.address_request_rules import address_obstacle, needs_buyer
@@ -40,6 +41,11 @@ ANOTHER_REFUND = "Another refund for these items is in progress. Wait for its re
 CAPTURE_REMAINDER = (
     "The payment is only authorised. Capture the items that the buyer keeps, which releases the"
     " others and closes this request."
+)
+CAPTURE_SHIPPED = "Items have shipped, and the payment is only authorised. Capture it first."
+SWAPPED = (
+    "Your store has swapped these items for others. Ship the exchange there, which closes a return"
+    " request. To refund them instead, undo the swap or use Refund manually there."
 )
 SHIPPED_SINCE = (
     "Items have shipped since this withdrawal. Approve it first, so that the buyer sends them back."
@@ -137,6 +143,8 @@ def _needs_capture(request: OrderRequest) -> bool:
     """A void would also cancel the items that the buyer keeps."""
     if request.order.payment_status != Order.Payment.AUTHORIZED:
         return False
+    if parcels_of(request.order) and not request.withdrawal:
+        return True
     return not (is_full_withdrawal if request.withdrawal else is_full_cancellation)(request)
 
 
@@ -211,7 +219,9 @@ def _payment_obstacle(request: OrderRequest) -> str:
     if not order.amount_captured and pending_capture_or_void(order):
         return "A capture or void of this payment is in progress. Wait for its result."
     if _needs_capture(request):
-        return CAPTURE_REMAINDER
+        return CAPTURE_SHIPPED if parcels_of(order) else CAPTURE_REMAINDER
+    if request.line_items and swapped_lines(order) & requested_units(request).keys():
+        return SWAPPED
     if order_closure(order, request.type) == Closure.DISPUTED:  # only a withdrawal is still open
         return CLOSURE_MESSAGES[Closure.DISPUTED]
     if order.amount_captured and not (order.amount_refundable and _items(request, Options())):

@@ -14,7 +14,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.line_items import line_name
 from orders.accounting.order_units import units_of
-from orders.accounting.replacements import exchanged_names, exchanged_units
+from orders.accounting.replacements import exchanged_units, held_names
 from orders.base.actor_names import connection_id_of
 from orders.base.geography.addresses import store_address, with_company
 from orders.core.api_objects.request_documents import request_document
@@ -185,7 +185,7 @@ def _replace_pending(last: OrderRequest | None, request: OrderRequest, origin: O
 def _lines(order: Order, new: NewRequest) -> list[dict[str, Any]]:
     require_lines(order, new.quantities)
     lines, exchanged, items = units_of(order), exchanged_units(order), []
-    names = {} if new.type == OrderRequest.Type.CANCEL else exchanged_names(order)
+    names = held_names(order)
     for index, quantity in sorted(new.quantities.items()):
         line = lines[index]
         before: dict[str, Any]
@@ -194,7 +194,7 @@ def _lines(order: Order, new: NewRequest) -> list[dict[str, Any]]:
         else:
             limit, before = line.returnable, {"exchanged_before": exchanged[index]}
         name = line_name(order.line_items[index])
-        if index in names:
+        if new.type != OrderRequest.Type.CANCEL:  # an exchange must not rename them
             name = before["name"] = names[index]
         if quantity > limit:
             raise TooManyUnits(order, TOO_MANY[new.type], limit=limit, name=name, quantity=quantity)

@@ -9,7 +9,7 @@ from django.utils.translation import gettext_noop
 from orders.accounting.line_items import line_name, product_of, shop_sku
 from orders.accounting.order_units import digital_lines, parcels_of
 from orders.accounting.shipments import paid_option
-from orders.accounting.store_lines import goods_for, goods_in, named_lines
+from orders.accounting.store_lines import goods_for, goods_in, goods_lines, is_resent, named_lines
 from orders.base.locales import active_locale
 from orders.base.order_items import ItemQuantity
 from orders.core.messages.destinations import destinations
@@ -33,13 +33,13 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
     unshipped = _goods(left_to_ship(order), order) if order.status in Order.UNSHIPPED else {}
     packed_at = [number for number, each in enumerate(parcels, start=1) if goods_in(each)]
     position = int(parcel) if parcel else 0 if unshipped else max(packed_at, default=0)
-    lines = order.store_lines or order.line_items
+    lines = goods_lines(order)
     if order.store_lines:
         unshipped = _goods(goods_for(order, unshipped), order)
     items: list[ItemQuantity] = [{"index": i, "quantity": n} for i, n in unshipped.items()]
     if position:
         packed = goods_in(parcels[position - 1])
-        if "replaces" in parcels[position - 1]:
+        if is_resent(parcels[position - 1]):
             lines = named_lines(order)
         items = [item for item in packed if item["index"] not in digital_lines(order)]
     option = paid_option(order.checkout)

@@ -174,7 +174,7 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
         title, tone = _(ORDER_TITLES[flag][0]), ORDER_TITLES[flag][1]
     if flag == StatusFlag.BEING_CHECKED and facts.other_amount:  # which is stored in English
         message = _("Being checked: the payment provider reported a different amount.")
-    if flag in FULFILLING and facts.progress.label:
+    if flag in {*FULFILLING, StatusFlag.AUTHORISED} and facts.progress.label:
         title = _(_PROGRESS_TITLES[facts.progress.label])
     if facts.is_cancelled_in_store and flag in ORDER_TITLES and tone != "idle":
         title, tone = _("Order cancelled by the shop"), "warn"

@@ -27,6 +27,7 @@ from django.db.models import (
     prefetch_related_objects,
 )
 
+from orders.accounting.order_units import has_shipped
 from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.shipping_holds import Code
 from orders.accounting.split_refunds import OFFLINE
@@ -188,7 +189,7 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
             amount_to_approve=requests.get(row.id, 0),
             store_notice=store_notice(row),
             is_cancelled_in_store=is_cancelled_in_store(row),
-            is_unshipped=row.status in Order.UNSHIPPED,
+            is_unshipped=row.status in Order.UNSHIPPED and not has_shipped(row),
             progress=progress_of(row),
             is_in_stock=row.stock_available,
             disputed_at=dispute.created_at if dispute else None,

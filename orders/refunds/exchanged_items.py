@@ -8,6 +8,7 @@ from orders.accounting.refund_records import read_account
 from orders.accounting.split_refunds import UNCAPTURED
 from orders.accounting.store_changes import StoreChanges, on_line, rounding_of
 from orders.accounting.store_lines import is_exchanged, lines_for
+from orders.accounting.store_swaps import swapped_lines
 from orders.base.order_items import RefundedLine
 from orders.base.shares import prorate
 from orders.core.rules.item_rules import ItemChoice, amounts_left, plan_item_refund
@@ -43,7 +44,7 @@ def _has_store_price(order: Order, refunded: RefundedLine) -> bool:
     lines = list(lines_for(order, index).values())
     if amount <= unpaid + rounding:
         return True
-    if len(lines) != 1:
+    if len(lines) != 1 or index in swapped_lines(order):
         return False
     [line], paid = lines, paid_amounts(order.checkout).lines[index]
     count = min(refunded["quantity"], line["quantity"])

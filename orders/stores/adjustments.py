@@ -6,6 +6,7 @@ from collections import Counter
 from dataclasses import replace
 
 from orders.accounting.split_refunds import RefundPart
+from orders.accounting.store_lines import is_resent
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.stores.records import OrderSnapshot, Progress, Refund, StoredOrder, StoredStatus
 
@@ -85,7 +86,7 @@ def can_restock(stored: StoredOrder) -> bool:
 
 def replacements(order: OrderSnapshot) -> list[Parcel]:
     parcels = order.shipping.parcels if order.shipping else ()
-    return [parcel for parcel in parcels if "replaces" in parcel]
+    return [parcel for parcel in parcels if is_resent(parcel)]
 
 
 def deductions(parcel: Parcel) -> dict[str, ItemQuantity]:

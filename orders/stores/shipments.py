@@ -9,11 +9,12 @@ from typing import Any, cast
 
 from idempotency.rows import Rows, write
 from orders.accounting.order_account import account_of
-from orders.accounting.order_units import digital_lines, parcels_of, units_of
+from orders.accounting.order_units import digital_lines, has_shipped, parcels_of, units_of
 from orders.accounting.owed_units import owed_units
 from orders.accounting.shipping_holds import shipping_holds
 from orders.accounting.store_changes import rounding_of
-from orders.accounting.store_lines import goods_in, unpacked_goods
+from orders.accounting.store_lines import goods_in, is_resent, unpacked_goods
+from orders.accounting.store_swaps import swaps_of
 from orders.base import storable
 from orders.base.erased import may_be_erased
 from orders.base.order_items import Parcel
@@ -26,6 +27,7 @@ from orders.models.orders import is_captured
 from orders.payments.effects import balance
 from orders.payments.effects.shipping_corrections import record_correction, set_parcel
 from orders.search.searchable_fields import shipping_search
+from orders.stores.exchanges import record_exchange
 from orders.stores.holds import packed_units
 from orders.stores.records import StoredOrder, StoredParcel, StoredStatus
 from orders.stores.refund_matching import excess_deducted
@@ -34,19 +36,36 @@ from orders.stores.staff_requests import returned_units
 
 
 def apply_shipment(order: Order, row: StoreOrder, stored: StoredOrder, *, origin: Origin) -> None:
-    """Record the store's parcels. If its order has shipped, the remaining units form one more."""
+    """Record the store's parcels. If its order has shipped, the remaining units form one more.
+
+    An order that is only authorised has its parcels too, but stays `created` until the capture.
+    """
     is_shipped = stored.status == StoredStatus.SHIPPED
-    if not (is_captured(order) and (is_shipped or stored.parcels)):
+    if order.status in (Order.Status.CANCELLED, Order.Status.REFUNDED):
         return
-    if order.status == Order.Status.CREATED:
+    can_confirm = order.status == Order.Status.CREATED and is_captured(order)
+    if can_confirm and (is_shipped or stored.parcels):
         order.stock_available = True
         write(balance.confirm(order, origin=origin))
-    if order.status not in (Order.Status.CONFIRMED, Order.Status.SHIPPED):
-        return
     for parcel in stored.parcels:
         _apply_parcel(order, parcel, {other.id for other in stored.parcels}, origin)
+        record_exchange(order, origin=origin)
     if is_shipped:
         _apply_remainder(order, row, stored, origin)
+        _apply_swaps(order, origin)
+    elif stored.status == StoredStatus.OPEN and order.parcels and has_shipped(order):
+        set_parcel(order, {**order.parcels[-1], "is_reopened": True})
+        write([order])
+
+
+def _apply_swaps(order: Order, origin: Origin) -> None:
+    """Without a new box, a swap has shipped if staff completed the order again, or do not track."""
+    record_exchange(order, origin=origin)
+    if swaps_of(order):
+        last = parcels_of(order)[-1]
+        if "is_reopened" in last or not last["tracking_number"]:
+            write(_ship(order, {}, origin, StoredParcel(id="", quantities={}), {}))
+            record_exchange(order, origin=origin)
 
 
 def _apply_parcel(
@@ -58,7 +77,7 @@ def _apply_parcel(
     if may_be_erased(order.buyer, order.shipping_address):
         stored = replace(stored, tracking_url=None)  # it can contain a postcode
     known = [parcel for parcel in parcels_of(order) if parcel.get("stored_id") == stored.id]
-    known = known or _find_unlinked(order, stored, stored_ids)
+    known = known or ([] if swaps_of(order) else _find_unlinked(order, stored, stored_ids))
     units = Counter(stored.quantities)
     for parcel in known:
         units -= Counter(quantities_of(parcel["line_items"]))
@@ -130,10 +149,11 @@ def _apply_remainder(order: Order, row: StoreOrder, stored: StoredOrder, origin:
             # The units that were left out have not shipped, even if staff delete their refund.
             set_parcel(order, {**from_store[-1], "is_final": True})
             write(events.order_updated(order, origin=origin))
-    if has_final_parcel(order) or order.status == Order.Status.SHIPPED:
+    if has_final_parcel(order) or has_shipped(order):
         for box in new:
             if box.tracking_number and _is_new(order, box.tracking_number):
                 _add_box(order, box, stored, origin)
+                record_exchange(order, origin=origin)
 
 
 def _add_box(order: Order, box: StoredParcel, stored: StoredOrder, origin: Origin) -> None:
@@ -141,13 +161,14 @@ def _add_box(order: Order, box: StoredParcel, stored: StoredOrder, origin: Origi
     parcels, listed = parcels_of(order), [each.tracking_number for each in stored.boxes]
     unlinked = (each for each in parcels if "source" in each and "stored_id" not in each)
     mistyped = next((each for each in unlinked if each["tracking_number"] not in listed), None)
-    if not (parcels[-1]["tracking_number"] or "replaces" in parcels[-1]):
+    if swaps_of(order):
+        write(_ship(order, {}, origin, box, {}))
+    elif not (parcels[-1]["tracking_number"] or is_resent(parcels[-1])):
         _add_tracking(order, box, origin)
     elif mistyped and 0 < len(listed) <= len(parcels):
         _correct(order, mistyped, box, {}, origin)
     elif listed:
-        is_shipped = order.status == Order.Status.SHIPPED
-        write(_ship(order, {}, origin, box, _further_goods(order) if is_shipped else {}))
+        write(_ship(order, {}, origin, box, _further_goods(order) if has_shipped(order) else {}))
 
 
 def _further_goods(order: Order) -> Counter[int]:

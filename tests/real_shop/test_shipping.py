@@ -1,15 +1,18 @@
 """Staff complete orders, and enter addresses and tracking numbers."""
 
 import pytest
+from django.test import Client
 from django.utils import timezone
 from django.utils.html import strip_tags
 
+from orders.api.acp import orders as acp
 from orders.core.audit_entries import Origin
+from orders.core.buyers.buyer_links import buyer_url
 from orders.models import Order
 from orders.order_requests.confirm_address import confirm_address
 from tests.orders.stores.woocommerce.samples import ADDRESS
 from tests.real_shop.sales import sell
-from tests.real_shop.test_edited_goods import subjects
+from tests.real_shop.test_edited_goods import subjects, tool
 from tests.real_shop.test_staff_changes import MUG, assert_nets, manager, refund_mug  # noqa: F401
 from tests.support.buyers import order_requests
 
@@ -33,6 +36,45 @@ class TestCompletingAnAuthorisedOrder:
         assert sum("payment is only authorised" in note for note in sale.notes()) == 1
         assert ["not captured" in subject for subject in subjects(sale, "payment_due")] == [True]
         assert sale.in_sarvex()["amount_captured"] == 0
+
+    @pytest.mark.fast
+    def test_shows_it_as_shipped_and_leads_to_the_capture(self, sale, manager):
+        shop = sale.merchant
+        cancellation = order_requests.requested(shop, sale.id)
+
+        complete_with_tracking(sale, "A")
+
+        shown = tool(sale, "get_order", order_id=sale.id)
+        assert [parcel["tracking_number"] for parcel in shown["shipments"]] == ["A"]
+        assert shown["status_message"].startswith("Shipped. Authorised: 77.00 USD is on hold")
+        assert ("return" in shown["next_step"], "to cancel" in shown["next_step"]) == (True, False)
+        order = Order.objects.get(id=sale.id)
+        page = Client().get(buyer_url(order.checkout_id, actor=order.actor, base_url="")).text
+        assert "Order shipped" in page
+        assert ("Return items" in page, "Request cancellation" in page) == (True, False)
+        assert acp.render_order(order, base_url="https://pay.example")["status"] == "shipped"
+        assert order_requests.current(shop, cancellation)["status"] == "closed"
+        assert order_requests.decide(shop, cancellation, "accept").status == 409
+        page = manager.see(f"/orders/{sale.id}")
+        assert ("Shipped, not captured" in page, "or void the order" in page) == (True, False)
+        assert "not be paid for them" in manager.see(f"/orders/{sale.id}/void")
+
+        request = order_requests.requested(shop, sale.id, 3, 1)
+        assert "Capture it first" in order_requests.decide(shop, request, "accept").json()["detail"]
+        sale.act("capture")
+
+        order = sale.in_sarvex()
+        assert (order["status"], len(order["shipments"])) == ("shipped", 1)
+        assert order_requests.decide(shop, request, "accept").status == 200
+        assert sale.in_sarvex()["amount_refunded"] == 7150
+
+    def test_a_void_still_cancels_it(self, sale, manager):
+        self.complete(sale)
+
+        sale.act("void")
+
+        assert (sale.in_sarvex()["status"], sale.staff.stock("MUG")) == ("cancelled", 7)
+        assert "voided" in manager.see(f"/orders/{sale.id}")
 
     @pytest.mark.fast("2-6050")
     @pytest.mark.parametrize(("mugs", "captured"), [(3, 7700), (2, 6050), (4, 7700)])
@@ -116,10 +158,13 @@ def test_entering_the_requested_address_ends_the_request(sale, street, request_s
     assert sale.in_shop()["status"] == shop_status
 
 
-def complete_with_tracking(sale, numbers):
+def tracking(numbers):
     entries = [{"tracking_provider": "UPS", "tracking_number": number} for number in numbers]
-    tracking = {"key": "_wc_shipment_tracking_items", "value": entries}
-    sale.edit_in_shop(status="completed", meta_data=[tracking])
+    return {"key": "_wc_shipment_tracking_items", "value": entries}
+
+
+def complete_with_tracking(sale, numbers):
+    sale.edit_in_shop(status="completed", meta_data=[tracking(numbers)])
 
 
 @pytest.mark.parametrize("saves", [["AB"], ["A", "AB"], ["", "AB"], ["XB", "BA"]])
@@ -129,14 +174,3 @@ def test_every_tracking_number_arrives(sale, saves):
 
     parcels = sale.in_sarvex()["shipments"]
     assert [(p["tracking_number"], len(p["line_items"])) for p in parcels] == [("A", 2), ("B", 0)]
-
-
-def test_an_item_that_is_exchanged_after_delivery_is_in_the_next_parcel(more_goods, sale):
-    complete_with_tracking(sale, "A")
-    sale.edit_in_shop(status="on-hold")
-    sale.set_quantities(TEE=0, POLO_L=1)
-
-    complete_with_tracking(sale, "AB")
-
-    contents = sale.in_sarvex()["shipments"][-1].get("store_line_items", [])
-    assert [line["sku"] for line in contents] == ["POLO-L"]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from orders.accounting.order_units import units_of
+from orders.accounting.order_units import has_shipped, units_of
 from orders.api.acp.contacts import render_details
 from orders.api.acp.totals import render_totals
 from orders.api.protocols.orders import (
@@ -51,9 +51,9 @@ def _references(quantities: Mapping[int, int]) -> list[dict[str, Any]]:
 def _status(placed: PlacedOrder) -> str:
     if placed.is_cancelled:
         return "canceled"
-    if placed.order.capture_failed and placed.order.status != Order.Status.SHIPPED:
-        return "manual_review"
-    return str(placed.order.status)
+    if has_shipped(placed.order):
+        return "shipped"
+    return "manual_review" if placed.order.capture_failed else str(placed.order.status)
 
 
 def _line(placed: PlacedOrder, index: int, line: QuotedLine) -> dict[str, Any]:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime
 from typing import Annotated, Any, Literal
 
+from orders.accounting.line_items import line_name
 from orders.accounting.line_stock import stock_of
 from orders.accounting.order_account import Account, account_of
 from orders.accounting.shipments import paid_option, shipments_of
 from orders.accounting.shipping_holds import Code, Hold, shipping_holds
 from orders.accounting.store_changes import amount_due, amount_unpaid
-from orders.accounting.store_lines import current_lines
+from orders.accounting.store_lines import current_lines, goods_lines
 from orders.base.json_documents import GIVEN, OPTIONAL, SAME_ROW, Document, source
-from orders.base.order_items import Parcel, StoreLine
+from orders.base.order_items import Parcel
 from orders.core.api_objects.documents import (
     Address,
     Amount,
@@ -221,18 +223,20 @@ def order_document(
     )
 
 
-def _store_item(line: StoreLine, quantity: int) -> dict[str, Any]:
-    return {"sku": line["sku"], "name": line["name"], "quantity": quantity}
+def _store_item(line: Mapping[str, Any], quantity: int) -> dict[str, Any]:
+    return {"sku": line.get("sku") or "", "name": line_name(line), "quantity": quantity}
 
 
 def _shipment(order: Order, parcel: Parcel) -> dict[str, Any]:
-    hidden = ("source", "despite_refund", "stored_id", "stored_version", "is_final", "came_back")
+    hidden = {"source", "despite_refund", "stored_id", "stored_version", "is_final", "came_back"}
+    hidden |= {"swapped_items", "is_reopened"}
     items: list[dict[str, Any]] = [dict(item) for item in parcel["line_items"]]
     for item in items:
         if product := item.pop("substitute", None):
             item.update(sku=product["sku"], name=product["name"])
     shown = {name: value for name, value in parcel.items() if name not in hidden}
-    if shown.pop("store_items", None) and (lines := order.store_lines):
+    if shown.pop("store_items", None) and order.store_lines:
+        lines = goods_lines(order)
         shown["store_line_items"] = [
             _store_item(lines[item["index"]], item["quantity"]) for item in parcel["store_items"]
         ]

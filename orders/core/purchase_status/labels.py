@@ -318,12 +318,13 @@ def fraud_warning(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
 def authorised(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
     due = f" by {_day(facts.capture_due_at, zone)}" if facts.capture_due_at else ""
     stock = "" if facts.is_in_stock else "The items are out of stock. "
-    return StatusText(
-        "Authorised",
-        _("Authorised: %(amount)s is on hold and has not been captured.")
-        % {"amount": _money(facts.amount_total, facts)},
-        f"{stock}Capture the payment{due}, or void the order to release it.",
-    )
+    headline = _("Authorised: %(amount)s is on hold and has not been captured.")
+    headline %= {"amount": _money(facts.amount_total, facts)}
+    if label := facts.progress.label:
+        advice = f"Capture the payment{due}. If the authorisation expires, you are not paid."
+        return StatusText(f"{label}, not captured", f"{facts.progress.sentence} {headline}", advice)
+    advice = f"{stock}Capture the payment{due}, or void the order to release it."
+    return StatusText("Authorised", headline, advice)
 
 
 def out_of_stock(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:

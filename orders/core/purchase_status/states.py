@@ -168,7 +168,7 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         was_never_charged=flag in UNCHARGED_FLAGS and charge is None,
         is_likely_duplicate=bool(facts.duplicate),
         holds=facts.holds,
-        export_label=_plain_label(facts) if facts.holds or facts.progress.is_pickup else text.label,
+        export_label=_export_label(facts, flag, text),
         is_test=facts.is_test,
         is_excluded=facts.is_excluded,
         is_routine=flag in ROUTINE and is_settled and text == plain and not warnings,
@@ -181,7 +181,11 @@ def _can_repeat_refund(facts: PurchaseFacts) -> bool:
     return not (may_be_paid or facts.amount_refunded or facts.progress.has_shipped_despite_refund)
 
 
-def _plain_label(facts: PurchaseFacts) -> str:
+def _export_label(facts: PurchaseFacts, flag: StatusFlag, text: StatusText) -> str:
+    if flag == StatusFlag.AUTHORISED:
+        return "Authorised"
+    if not (facts.holds or facts.progress.is_pickup):
+        return text.label
     progress = replace(facts.progress, is_pickup=False)
     return state_of(replace(facts, holds=(), progress=progress)).label
 

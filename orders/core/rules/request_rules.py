@@ -8,7 +8,7 @@ from enum import StrEnum
 
 from django.utils.translation import gettext_noop
 
-from orders.accounting.order_units import units_of
+from orders.accounting.order_units import has_shipped, units_of
 from orders.accounting.replacements import exchanged_units, last_shipped_at
 from orders.accounting.shipments import is_pickup
 from orders.core.rules.address_request_rules import address_obstacle
@@ -66,7 +66,7 @@ def order_closure(order: Order, request_type: str) -> Closure | None:
         return Closure.CANCELLED
     if order.amount_disputed and not order.amount_refundable:
         return Closure.DISPUTED
-    is_too_late = request_type != Type.RETURN and order.status == Order.Status.SHIPPED
+    is_too_late = request_type != Type.RETURN and has_shipped(order)
     return Closure.SHIPPED if is_too_late else None
 
 

@@ -64,6 +64,7 @@ def captured(
         entries.append(
             apply_transition(order, order.confirm, Order.Status.CONFIRMED, origin=origin)
         )
+        entries += _ship_confirmed(order, origin=origin)
     receipt = mail_events.payment_captured(order, traceparent=origin.traceparent)
     notice = mail_events.items_removed(order, traceparent=origin.traceparent) if items else []
     return [*entries, *_update_statuses(order, origin=origin), *receipt, *notice]
@@ -87,9 +88,18 @@ def captured_amount_corrected(order: Order, amount: int, *, origin: Origin) -> R
 
 def confirm(order: Order, *, origin: Origin) -> Rows:
     """Confirm the order on the merchant's behalf."""
-    return _manual_transition(
+    rows = _manual_transition(
         order, order.confirm, Order.Status.CONFIRMED, "confirm", origin=origin
     )
+    return [*rows, *_ship_confirmed(order, origin=origin)]
+
+
+def _ship_confirmed(order: Order, *, origin: Origin) -> Rows:
+    """Follow a store that has shipped the order. The database allows one transition per write."""
+    if not is_fully_shipped(order):
+        return []
+    write([order])
+    return complete_shipping(order, origin=origin)
 
 
 def set_stock_available(order: Order, available: bool, *, origin: Origin) -> Rows:
@@ -115,7 +125,7 @@ def ship(
 ) -> Rows:
     """Add a parcel with these units of each line, or with all that are unshipped.
 
-    The order is marked as shipped once nothing is left to ship. A parcel that `replaces` another
+    A confirmed order is shipped once nothing is left to ship. A parcel that `replaces` another
     can have `substitutes`, by line. The caller takes its units from the stock. `goods` are the
     contents by the store's lines, if the store has listed them.
     """
@@ -145,7 +155,7 @@ def ship(
         parcel["store_items"] = [{"index": i, "quantity": count} for i, count in packed]
     order.parcels = [*parcels, parcel]
     order.carrier, order.tracking_number = carrier, tracking_number
-    if order.status != Order.Status.SHIPPED and is_fully_shipped(order):
+    if order.status == Order.Status.CONFIRMED and is_fully_shipped(order):
         rows = _manual_transition(
             order, _shipping(order), Order.Status.SHIPPED, "ship", origin=origin
         )

@@ -64,6 +64,8 @@ def write_lines(shop: Shop, order: Record, params: Params) -> None:
             if removed:
                 order[kind].remove(line)
                 continue
+            if posted.get("id") and posted.get("variation_id"):
+                line.update(_new_item(shop, {"quantity": line["quantity"], **posted}))
             for name in posted.keys() & names:
                 line[name] = parse_amount(posted[name]) if name in AMOUNTS else posted[name]
             _check_line(shop, kind, line, posted)

@@ -8,6 +8,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
+from orders.accounting.order_units import has_shipped
 from orders.accounting.refunds_owed import amounts_owed
 from orders.core.messages.destinations import destinations
 from orders.core.messages.wording import (
@@ -170,6 +171,7 @@ class Capture(OrderAction):
         effect = (
             "is confirmed" if self.row.stock_available else "waits until its items are in stock"
         )
+        effect = "has already shipped" if has_shipped(self.row) else effect
         return [
             *filter(None, [why_less_is_owed(self.row)]),
             f"The buyer pays this amount, and the order {effect}.",
@@ -198,7 +200,11 @@ class Void(OrderAction):
 
     slug, route, permission = "void", "void_order", "orders.void_order"
     title, is_destructive = "Void", True
-    effects = ["The buyer is not charged. A cancelled order cannot be reopened."]
+
+    def get_effects(self) -> list[str]:
+        shipped = ["Items have shipped, and you will not be paid for them."]
+        effects = ["The buyer is not charged. A cancelled order cannot be reopened."]
+        return shipped + effects if self.row.parcels else effects
 
     @property
     def money(self) -> str:

@@ -13,6 +13,7 @@ from orders.models import Order, Store, StoreOrder
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, net_tax
+from tests.support.buyers.order_requests import send_request
 from tests.support.shops.http_store import http_store  # noqa: F401
 from tests.support.shops.shop import new_key
 from tests.support.shops.stores import items, open_cart, stop_calling
@@ -265,6 +266,18 @@ class TestAnHttpStore:
             72,
             2,
         )
+
+    def test_ships_an_order_that_is_only_authorised(self, acme, store):
+        order_id = buy(acme, items(POSTER=2), capture="manual")
+        sync(order_id)
+
+        store.ship(order_id, "UPS", "1Z1")
+        sync(order_id, "differs")
+
+        assert parcels(acme, order_id) == [([2], "1Z1")]
+        assert "has shipped" in send_request(acme, order_id).json()["detail"]
+        do(acme, order_id, "capture")
+        assert (sync(order_id).order.status, len(parcels(acme, order_id))) == ("shipped", 1)
 
     def test_gets_the_address_and_the_parcels_once(self, acme, store):
         order_id = buy(acme, items(POSTER=2))

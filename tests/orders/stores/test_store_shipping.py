@@ -3,13 +3,15 @@
 import pytest
 from django.db.models.functions import Now
 
-from orders.models import Order, ShippingCorrection, Store, StoreOrder
+from orders.core.request_results import RequestResult
+from orders.models import Order, OrderRequest, ShippingCorrection, Store, StoreOrder
 from orders.reconciliation.reconcile_store import reconcile_store
 from orders.stores.sender import sync_due
 from tests.orders.erasure.scans import erase
 from tests.orders.pages.store.rows import form_of
 from tests.orders.stores.test_following import MOVED, ONE, buy, do, parcels, shop, sync  # noqa: F401
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
+from tests.support.buyers.order_requests import current, decide, requested
 from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
@@ -25,6 +27,12 @@ def poll(row):
     Store.objects.filter(id=row.store_id).update(poll_due_at=Now())
     sync_due(), sync_due()
     return Order.objects.get(id=row.order_id)
+
+
+def swap_shirt(woo, row):
+    shirt = woo.order(row.stored_id)["line_items"][1]["id"]
+    edits = [{"id": shirt, "quantity": 0}, {"sku": "CAP", "quantity": 1}]
+    woo.edit_order(row.stored_id, status="on-hold", line_items=edits)
 
 
 def count_writes(woo):
@@ -69,6 +77,56 @@ class TestFulfilments:
         poll(row)
         assert parcels(acme, row.order_id) == [([2], "B"), ([1, 1], "D")]
         assert "stored_id" not in acme.order(row.order_id)["shipments"][0]
+
+    def test_of_an_authorised_order_stop_a_cancellation_from_voiding_it(self, shop, woo):  # noqa: F811
+        row = sync(buy(shop, capture="manual"))
+        request = requested(shop, row.order_id)
+
+        woo.fulfil(row.stored_id, {0: 3}, tracking_number="A")
+
+        assert (poll(row).status, parcels(shop, row.order_id)) == ("created", [([3], "A")])
+        assert "Capture" in decide(shop, request, "accept").json()["detail"]
+        do(shop, row.order_id, "capture", line_items=[{"index": 0, "quantity": 3}])
+        assert (poll(row).status, current(shop, request)["status"]) == ("shipped", "closed")
+
+    @pytest.mark.parametrize("number", ["A", ""])
+    def test_of_a_swapped_item_replace_its_parcel(self, acme, woo, row, number):
+        woo.add_product("CAP", "19.99")
+        woo.fulfil(row.stored_id, tracking_number="A") if number else woo.complete(row.stored_id)
+        poll(row)
+        request = requested(acme, row.order_id, 0, 1)
+        swap_shirt(woo, row)
+        poll(row)
+
+        woo.fulfil(row.stored_id, {1: 1}, tracking_number="B")
+        woo.complete(row.stored_id)
+        poll(row), sync(row.order_id)
+
+        first, second = acme.order(row.order_id)["shipments"]
+        assert (first["tracking_number"], second["tracking_number"]) == (number or None, "B")
+        assert (second["replaces"], second["line_items"][0]["sku"]) == (first["id"], "CAP")
+        assert not {"swapped_items", "is_reopened"} & {*first, *second}
+        assert current(acme, request)["status"] == "closed"
+
+    @pytest.mark.parametrize(
+        ("contents", "refusal"),
+        [([{0: 3, 1: 1}], "has swapped"), ([{0: 3}, {1: 1}], "were exchanged")],
+    )
+    def test_a_swap_that_leaves_with_paid_items_is_not_refunded(
+        self, acme, woo, row, contents, refusal
+    ):
+        woo.add_product("CAP", "19.99")
+        woo.fulfil(row.stored_id, {1: 1}, tracking_number="A")
+        poll(row)
+        request = requested(acme, row.order_id, 0, 1)
+        swap_shirt(woo, row)
+
+        for number, quantities in zip("BC", contents, strict=False):
+            woo.fulfil(row.stored_id, quantities, tracking_number=number)
+
+        assert poll(row).status == "shipped"
+        assert refusal in decide(acme, request, "accept").json()["detail"]
+        assert RequestResult(OrderRequest.objects.get(id=request["id"])).items == ["1 × TEE"]
 
     def test_entered_twice_ship_once_and_sarvex_ships_the_rest(self, acme, woo, row):
         do(acme, row.order_id, "ship", line_items=ONE, tracking_number="A")
