@@ -219,7 +219,11 @@ def _payment_obstacle(request: OrderRequest) -> str:
     if not order.amount_captured and pending_capture_or_void(order):
         return "A capture or void of this payment is in progress. Wait for its result."
     if _needs_capture(request):
-        return CAPTURE_SHIPPED if parcels_of(order) else CAPTURE_REMAINDER
+        return (
+            CAPTURE_SHIPPED
+            if parcels_of(order) and request.type == Type.RETURN
+            else CAPTURE_REMAINDER
+        )
     if request.line_items and swapped_lines(order) & requested_units(request).keys():
         return SWAPPED
     if order_closure(order, request.type) == Closure.DISPUTED:  # only a withdrawal is still open

@@ -10,6 +10,8 @@ from orders.currencies import format_amount, is_currency
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
 from orders.stores.refund_matching import Matching, listed_offline
 
+SHIPPED_UNPAID = "The order is shipped in the store, but the payment has not been captured."
+MARKED_PAID = "The order is paid in the store, but the payment has not been captured."
 SHIPPED_SHORT = (
     "The order is shipped in the store, but some of its items are in no parcel. If they were sent,"
     " ship them in Sarvex. Otherwise, refund or remove them."
@@ -169,8 +171,7 @@ def _status_discrepancy(order: OrderSnapshot, stored: StoredOrder) -> str:
     if stored.status == StoredStatus.REFUNDED and not is_repaid(order):
         return "The order is marked as refunded in the store, but the buyer is still charged."
     if not order.is_paid and (stored.is_paid or stored.status == StoredStatus.SHIPPED):
-        state = "shipped" if stored.status == StoredStatus.SHIPPED else "paid"
-        return f"The order is {state} in the store, but the payment has not been captured."
+        return SHIPPED_UNPAID if stored.status == StoredStatus.SHIPPED else MARKED_PAID
     if order.is_paid and not stored.is_paid and stored.status == StoredStatus.OPEN:
         return "The store has not marked the order as paid."
     return ""

@@ -1,5 +1,7 @@
 """Staff complete orders, and enter addresses and tracking numbers."""
 
+import re
+
 import pytest
 from django.test import Client
 from django.utils import timezone
@@ -60,6 +62,9 @@ class TestCompletingAnAuthorisedOrder:
         assert "not be paid for them" in manager.see(f"/orders/{sale.id}/void")
 
         request = order_requests.requested(shop, sale.id, 3, 1)
+        page = manager.see(f"/orders/{sale.id}")
+        assert re.search(r'primary[^>]*/capture"', page)
+        assert "Correct it in the store" not in page
         assert "Capture it first" in order_requests.decide(shop, request, "accept").json()["detail"]
         sale.act("capture")
 

@@ -160,7 +160,8 @@ def _heading(viewer: Viewer, purchase: Purchase, page: dict[str, Any]) -> dict[s
     if main is None and email and RESOLVE_DUPLICATE in state.advice:
         url = f"mailto:{quote(email, safe='@')}"
         links.insert(0, main := ActionLink(label="Email the customer", url=url, is_main=True))
-    has_request = any(card.needs_action for card in page["request_cards"])
+    must_capture = order and order.parcels and state.code == StatusFlag.AUTHORISED
+    has_request = not must_capture and any(card.needs_action for card in page["request_cards"])
     if has_request or (page["dispute_at"] and "evidence_address" in page):
         main = None
     buttons, menu = list[ActionLink](), list[ActionLink]()

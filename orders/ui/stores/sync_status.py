@@ -9,6 +9,7 @@ from django.conf import settings
 from django.db.models import QuerySet
 
 from orders.models import Store, StoreOrder
+from orders.stores.compare import SHIPPED_UNPAID
 from orders.stores.registry import connector_class
 from orders.ui.states import State
 
@@ -80,6 +81,7 @@ def sync_status(row: StoreOrder, *, now: datetime) -> SyncStatus:
         state, summary = PAYMENT_WITHHELD
     elif row.state in PROBLEMS:
         state, summary = PROBLEMS[row.state]
+        summary = "Capture the payment in Sarvex." if cause == SHIPPED_UNPAID else summary
     else:
         # While its store is paused, an order is not tried and has no error of its own.
         cause = cause or (store.last_error if store.failing_since else "")
