@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import Final, Literal
@@ -13,6 +13,7 @@ from django.db.models import F, QuerySet
 from django.utils.translation import gettext as _
 from django.utils.translation import gettext_noop
 
+from orders.accounting.order_units import units_of
 from orders.accounting.shipments import item_names
 from orders.base.inline import Inline
 from orders.base.locales import local_time, use_locale
@@ -25,6 +26,7 @@ from orders.core.rules.request_rules import (
     closure_message,
     closure_of,
     is_open,
+    replaced_units,
     requested_units,
 )
 from orders.core.rules.withdrawal_rules import units_to_send_back
@@ -149,8 +151,17 @@ class RequestResult:
     def closure_message(self) -> str:
         closure = closure_of(self.request)
         is_unshipped = self.request.withdrawal or self.request.type == Type.CANCEL
-        if closure == Closure.ITEMS_REFUNDED and is_unshipped and self.request.line_items:
+        items, lines = self.request.line_items, units_of(self.request.order)
+        if closure == Closure.ITEMS_REFUNDED and is_unshipped and items:
+            is_uncharged = all(
+                lines[item["index"]].released - item.get("removed_before", 0) >= item["quantity"]
+                for item in items
+            )
+            if is_uncharged:
+                return _("These items were cancelled, and not charged.")
             return _("These items are already cancelled or refunded.")
+        if closure == Closure.SHIPPED and not any(line.returnable for line in lines):
+            return ""  # its advice no longer applies
         return _(closure_message(closure, self.request.type, self.request.order)) if closure else ""
 
     @property
@@ -158,10 +169,33 @@ class RequestResult:
         request, received = self.request, self.request.received_items
         if not received or quantities_of(received) == quantities_of(request.line_items):
             return ""
-        named = {line["index"]: line for line in request.line_items}
-        lines = [named.get(line["index"], {}) | line for line in received]
-        items = ", ".join(item_names(request.order, lines))
+        items = self._names(quantities_of(received))
         return _("It is accepted only for %(items)s.") % {"items": items}
+
+    @property
+    def remainder_message(self) -> str:
+        """Say what is left of an open request after other refunds, shipments and replacements."""
+        request = self.request
+        if request.type == Type.ADDRESS or not is_open(request):
+            return ""
+        units = requested_units(request)
+        if not units and request.order.amount_refund_pending:
+            return _("A refund of the order is in progress. Wait for its result.")
+        if not (units and request.line_items) or units == quantities_of(request.line_items):
+            return ""
+        return _("The request is still open for %(items)s.") % {"items": self._names(units)}
+
+    @property
+    def replacement_message(self) -> str:
+        if self.status == CLOSED or not (units := replaced_units(self.request)):
+            return ""
+        items = self._names(units)
+        return _("The merchant has sent a replacement for %(items)s.") % {"items": items}
+
+    def _names(self, units: Mapping[int, int]) -> str:
+        named = {line["index"]: line for line in self.request.line_items}
+        lines = [named.get(i, {}) | {"index": i, "quantity": count} for i, count in units.items()]
+        return ", ".join(item_names(self.request.order, lines))
 
     @property
     def status_message(self) -> str:
@@ -172,7 +206,10 @@ class RequestResult:
     @property
     def buyer_message(self) -> str:
         """The status text for the buyer. It quotes none of their text, so erasure leaves it."""
-        if self.waiting_for == "items":
+        stage, remainder = self.stage_message, self.remainder_message
+        if remainder and self.waiting_for == "merchant" and not self.request.withdrawal:
+            stage = ""  # the merchant has acted on part of it
+        if self.waiting_for == "items" and requested_units(self.request):
             details = [_("Send the items back: they are refunded once they have arrived.")]
         elif self.waiting_for != "buyer":
             details = [self.closure_message, self.shortfall_message, self.payment_message]
@@ -180,7 +217,7 @@ class RequestResult:
             details = [_("Use the link in the merchant's email to confirm the address.")]
         else:
             details = [_("Contact the merchant to confirm the address.")]
-        return " ".join(filter(None, [self.stage_message, *details]))
+        return " ".join(filter(None, [stage, remainder, self.replacement_message, *details]))
 
     @property
     def stage_message(self) -> str:
@@ -260,6 +297,15 @@ def units_in_open_return(order: Order) -> Counter[int]:
         if request.withdrawal:
             units |= Counter(units_to_send_back(request))
         elif request.type == Type.RETURN:
+            units |= Counter(requested_units(request))
+    return units
+
+
+def units_to_cancel(order: Order) -> Counter[int]:
+    """Return the units, by line, that open cancellations of some items and withdrawals name."""
+    units: Counter[int] = Counter()
+    for request in filter(is_open, order.requests.filter(status=Status.PENDING)):
+        if request.withdrawal or (request.type == Type.CANCEL and request.line_items):
             units |= Counter(requested_units(request))
     return units
 

@@ -49,7 +49,7 @@ def new_request(order: Order, request: OrderRequest) -> MailContent | None:
     elif result.address:
         summary = f"The buyer has requested another address for order {order.name}."
         advice = "Accept or decline it on the order's page before you ship."
-    reasons = [f"Reason: {request.reason}"] if request.reason else []
+    reasons = [f"Reason: {request.reasons}"] if request.reasons else []
     paragraphs = [summary, *result.items, *reasons, advice]
     verb = "received" if request.withdrawal else "requested"
     subject = f"{name.capitalize()} {verb} for order {order.name}"

@@ -23,8 +23,9 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
     """A request and the merchant's decision. The request itself moves no money.
 
     `line_items` is a list of `ItemQuantity`, empty to cancel all unshipped units. Each also has the
-    line's counts by then: `returned_before`, and `exchanged_before` or `removed_before`.
-    `reason` is the buyer's text, and `message` is the merchant's reply.
+    line's counts by then: `returned_before`, and `removed_before` or else `exchanged_before` and
+    the order's `parcels_before`.
+    `reasons` is the buyer's text, and `message` is the merchant's reply.
     `orders.core.rules.request_rules` says when a request is closed.
 
     A return stays pending from `approved_at` until its items arrive. `received_items` has the units
@@ -57,6 +58,7 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
     status = FSMField(max_length=10, choices=Status, default=Status.PENDING)
     line_items = models.JSONField(default=list)
     reason = models.CharField(max_length=500, blank=True, default="")
+    long_reason = models.TextField(blank=True, default="", db_default="")
     requested_by = models.CharField(max_length=255)
     created_at = models.DateTimeField(db_default=Now())
     decided_by = models.CharField(max_length=255, blank=True, default="")
@@ -92,6 +94,15 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
     def statement(self) -> dict[str, Any]:
         """The `withdrawal`, which is empty for an ordinary request."""
         return self.withdrawal or {}
+
+    @property
+    def reasons(self) -> str:
+        """The text of all its complaints. `reason` has only the start of a long one."""
+        return self.long_reason or self.reason
+
+    @reasons.setter
+    def reasons(self, text: str) -> None:
+        self.reason, self.long_reason = text[:500], text if text[500:] else ""
 
     @transition(field=status, source=Status.PENDING, target=Status.ACCEPTED)
     def accept(self) -> None:

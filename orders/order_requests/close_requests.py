@@ -1,4 +1,4 @@
-"""Close the requests that a shipment, refund, void or dispute has made obsolete."""
+"""Close the requests that a shipment, replacement, refund, void or dispute has made obsolete."""
 
 from __future__ import annotations
 
@@ -10,13 +10,7 @@ from idempotency.rows import track_changes, write
 from orders.core import locks
 from orders.core.audit_entries import Origin
 from orders.core.request_results import obsolete_requests, pending_requests
-from orders.core.rules.request_rules import (
-    CLOSED_BY,
-    EXCHANGED_BY,
-    WITHDRAWN_BY,
-    Closure,
-    closure_of,
-)
+from orders.core.rules.request_rules import Closure, closure_of
 from orders.models import Order, OrderRequest
 from orders.order_requests.records import recorded
 
@@ -35,17 +29,16 @@ def close_if_obsolete(order: Order, *, now: datetime) -> None:
     origin = Origin(actor=ACTOR, request_id="", traceparent="", now=now)
     for request in order.requests.filter(status=OrderRequest.Status.PENDING):
         if closure := closure_of(request):
-            is_exchange = closure == Closure.EXCHANGED
-            _close(request, EXCHANGED_BY if is_exchange else f"{CLOSED_BY}{closure}", origin)
+            _close(request, closure, origin)
 
 
 def withdraw(request: OrderRequest, *, origin: Origin) -> None:
     """Close a pending request of a locked order, because it is no longer wanted."""
-    _close(request, WITHDRAWN_BY, origin)
+    _close(request, Closure.WITHDRAWN, origin)
 
 
-def _close(request: OrderRequest, decided_by: str, origin: Origin) -> None:
+def _close(request: OrderRequest, closure: Closure, origin: Origin) -> None:
     track_changes(request).decline()
     # An approval's instructions no longer apply.
-    request.decided_by, request.decided_at, request.message = decided_by, origin.now, ""
+    request.decided_by, request.decided_at, request.message = closure.decided_by, origin.now, ""
     write(recorded(request, origin=origin))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -12,8 +12,9 @@ from django.utils.translation import gettext_noop
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
+from idempotency.rows import track_changes
 from orders.accounting.line_items import line_name
-from orders.accounting.order_units import units_of
+from orders.accounting.order_units import parcels_of, units_of
 from orders.accounting.replacements import exchanged_units, held_names
 from orders.base.actor_names import connection_id_of
 from orders.base.geography.addresses import store_address, with_company
@@ -23,17 +24,20 @@ from orders.core.buyers.address_books import buyers_of, read_book
 from orders.core.request_results import RequestResult, results_of
 from orders.core.responses import created, success_response
 from orders.core.rules.address_request_rules import address_obstacle, needs_buyer, recipient_of
-from orders.core.rules.item_rules import quantities_of, require_lines
+from orders.core.rules.item_rules import require_lines
 from orders.core.rules.request_rules import is_open, request_obstacle, requested_units
 from orders.errors import Invalid
 from orders.fulfilment.corrections import require_valid_address
 from orders.models import Order, OrderRequest
 from orders.models.order_requests import new_order_request_id
 from orders.order_requests.close_requests import close_if_obsolete, withdraw
+from orders.order_requests.further_requests import Complaint, combined, is_part_of
 from orders.order_requests.records import OrderRequestError, recorded
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 
+MAX_REASON_LENGTH = 3000  # of a request's complaints together
+TOO_LONG = gettext_noop("The request cannot hold more text. Contact the merchant.")
 TOO_MANY: dict[str, str] = {
     OrderRequest.Type.RETURN: gettext_noop(
         "%(limit)s of %(name)s can be returned, not %(quantity)s."
@@ -54,7 +58,10 @@ class TooManyUnits(OrderRequestError):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NewRequest:
-    """`quantities` maps a line's index to its units. `buyer_id` is who is signed in."""
+    """`quantities` maps a line's index to its units. `buyer_id` is who is signed in.
+
+    It `is_whole_list` if the buyer has edited the pending request's items.
+    """
 
     type: str
     quantities: Mapping[int, int] = field(default_factory=dict)
@@ -62,6 +69,7 @@ class NewRequest:
     address: Mapping[str, str] | None = None
     buyer_id: str = ""
     is_from_assistant: bool = False
+    is_whole_list: bool = False
 
 
 def create_request(
@@ -69,9 +77,10 @@ def create_request(
 ) -> ActionResponse:
     """Make a request for the claim's order, which the caller must be allowed to read; 201.
 
-    Under any key, a request for the same items or address returns the earlier one with 200 if that
-    is still pending, or is younger than `retry_window`. Other items or another address replace a
-    pending request of the same type. A cancellation without items is for all that have not shipped.
+    Under any key, a repeat returns the earlier request with 200 if that is still pending, or is
+    younger than `retry_window`. So does a further reason, which is added. Other units or another
+    address replace a pending request of the same type, so that nobody accepts more than they saw.
+    A cancellation without items is for all that have not shipped.
 
     Raises:
         OrderRequestError, Invalid, NotFound, KeyReused
@@ -95,17 +104,22 @@ def create_request(
             type=new.type,
             shipping_address=_with_recipient(order, new.address) if new.address else None,
             confirmed_at=now if new.address and _is_approved(order, new, claim.actor) else None,
-            reason=new.reason,
             requested_by=claim.actor,
             created_at=now,
         )
+        require_lines(order, new.quantities)
         last = next((row for row in earlier if row.type == new.type and not row.withdrawal), None)
-        if last and _repeats(request, new.quantities, last, retry_window):
-            response = success_response(request_document(results_of([last])[0]))
-            return keys.Change(response=response, result_id=last.id)
+        if last and _repeats(request, new, last, retry_window):
+            return _with_reasons(last, last.reasons, origin)
+        whole = new
+        if last and is_open(last) and not new.address:
+            whole = _combined(last, new)
+            units = whole.quantities
+            if (units == requested_units(last)) if units else not last.line_items:
+                return _with_reasons(last, whole.reason, origin)
         if obstacle := request_obstacle(order, new.type, earlier):
             raise OrderRequestError(obstacle, order)
-        request.line_items = _lines(order, new)
+        request.line_items, request.reasons = _lines(order, whole), whole.reason
         if request.shipping_address:
             _check_address(order, request.shipping_address)
         _replace_pending(last, request, origin)
@@ -119,12 +133,27 @@ def create_request(
     return keys.respond_once(claim, change, now=now)
 
 
-def _repeats(
-    request: OrderRequest, quantities: Mapping[int, int], last: OrderRequest, window: timedelta
-) -> bool:
-    is_same = (quantities, request.shipping_address) == (
-        quantities_of(last.line_items),
-        last.shipping_address,
+def _combined(pending: OrderRequest, new: NewRequest) -> NewRequest:
+    _lines(pending.order, new)  # rejects too many units
+    complaint = Complaint(new.quantities, new.reason)
+    quantities, reason = combined(pending, complaint, is_whole_list=new.is_whole_list)
+    if len(reason) > MAX_REASON_LENGTH:
+        raise OrderRequestError(TOO_LONG, pending.order)
+    return replace(new, quantities=quantities, reason=reason)
+
+
+def _with_reasons(request: OrderRequest, reasons: str, origin: Origin) -> keys.Change:
+    is_changed = reasons != request.reasons
+    if is_changed:
+        track_changes(request).reasons = reasons
+    response = success_response(request_document(results_of([request])[0]))
+    rows = recorded(request, origin=origin) if is_changed else []
+    return keys.Change(response=response, result_id=request.id, rows=rows)
+
+
+def _repeats(request: OrderRequest, new: NewRequest, last: OrderRequest, window: timedelta) -> bool:
+    is_same = request.shipping_address == last.shipping_address and (
+        new.address or is_part_of(last, Complaint(new.quantities, new.reason))
     )
     if not is_same or (request.confirmed_at and needs_buyer(last)):
         return False
@@ -199,5 +228,7 @@ def _lines(order: Order, new: NewRequest) -> list[dict[str, Any]]:
         if quantity > limit:
             raise TooManyUnits(order, TOO_MANY[new.type], limit=limit, name=name, quantity=quantity)
         before["returned_before"] = line.shipped - line.returnable
+        if new.type == OrderRequest.Type.RETURN:
+            before["parcels_before"] = len(parcels_of(order))
         items.append({"index": index, "quantity": quantity, **before})
     return items

@@ -123,14 +123,19 @@ def order_step(order: OrderState) -> str:
         action = advice.REOPENED_SHARED if order.is_shared else advice.REOPENED
     elif order.has_ended:
         action = advice.ENDED
+    elif order.change:
+        action = advice.CHANGED
     else:
-        action = advice.CHANGED if order.change or is_waiting else advice.PAID
+        action = advice.DO_NOT_PAY if reports else advice.PAID
     email = advice.EMAILED if order.was_emailed else advice.NOT_EMAILED
-    notes = [
-        *reports,
-        number_note(order.number),
+    receipt = [
         advice.RECEIPT if order.has_receipt else "",
         email if order.has_receipt or order.was_emailed else "",
+    ]
+    notes = [
+        *reports,
+        "" if reports and order.number else number_note(order.number),
+        *([] if reports else receipt),
         advice.EDITED if order.is_edited else "",
         "" if order.is_reopened or is_waiting else advice.OFFERS.get(order.offer, ""),
     ]
@@ -145,12 +150,19 @@ def number_note(number: str) -> str:
 
 def request_step(result: RequestResult, *, is_new: bool) -> str:
     warnings = ["" if is_new else advice.REPEATED, *_request_warnings(result)]
-    return compose(_request_report(result), warnings=warnings)
+    items = ", ".join(result.items) if result.waiting_for and not result.remainder_message else ""
+    notes = [items and advice.REQUESTED_ITEMS.format(items)]
+    return compose(_request_report(result), warnings=warnings, notes=notes)
 
 
 def _request_warnings(result: RequestResult) -> list[str]:
-    action, is_address = result.payment_action, result.request.type == OrderRequest.Type.ADDRESS
-    pending = advice.SAME_ADDRESS if is_address else advice.NO_REFUND_YET
+    action, request = result.payment_action, result.request
+    if request.type == OrderRequest.Type.ADDRESS:
+        pending = advice.SAME_ADDRESS
+    elif request.approved_at or request.withdrawal or result.remainder_message:
+        pending = advice.NOT_REFUNDED
+    else:
+        pending = advice.NO_REFUND_YET
     return [
         pending if result.status == OrderRequest.Status.PENDING else "",
         advice.BUYER_CONFIRMS if result.waiting_for == "buyer" else "",

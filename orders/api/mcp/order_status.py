@@ -30,8 +30,7 @@ from orders.purchases.purchases import order_of_checkout
 COMPLETE = (StatusFlag.AUTHORISED, StatusFlag.TO_CONFIRM, StatusFlag.TO_SHIP, StatusFlag.SHIPPED)
 ENDED = (StatusFlag.CANCELLED, StatusFlag.REFUNDED)
 WITHDRAW = (
-    "If the buyer withdraws from the contract, give them `withdrawal_url` to confirm it. A request"
-    " to cancel or return is not a withdrawal, and may not refund the delivery."
+    "If the buyer withdraws, give them `withdrawal_url`: a request may not refund the delivery."
 )
 
 

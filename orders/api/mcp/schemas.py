@@ -173,7 +173,11 @@ RETURNED_ITEM = _object(
     "index",
     "quantity",
 )
-REQUESTED_ITEMS = _array(RETURNED_ITEM, minItems=1, description="Replaces a pending request.")
+REQUESTED_ITEMS = _array(
+    RETURNED_ITEM,
+    minItems=1,
+    description="With a new `reason`, added to a pending request. Otherwise they replace it.",
+)
 REQUEST_CANCELLATION = _object({**REQUEST, "line_items": REQUESTED_ITEMS}, "order_id")
 REQUEST_RETURN = _object({**REQUEST, "line_items": REQUESTED_ITEMS}, "order_id", "line_items")
 NEW_ADDRESS = _object(ADDRESS_FIELDS, "line1", "country", description="The whole new address.")

@@ -87,7 +87,8 @@ class OrderRequests(Endpoint):
         """Asks the merchant to cancel or redirect unshipped items, or to take back shipped ones.
 
         Nothing changes until the merchant accepts. The buyer must first confirm an address that
-        they have not approved. A request replaces a pending one of the same type.
+        they have not approved. A request replaces a pending one of the same type. If it has a new
+        `reason`, it keeps that one's reason and, unless it lists them too, its units.
         """
         body, key = self.body, required_key(self.http_request)
         fields = validated(OrderRequestInput, body)

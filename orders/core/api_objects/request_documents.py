@@ -42,7 +42,7 @@ class OrderRequestDocument(Document):
     status: Annotated[
         Literal["pending", "accepted", "declined", "closed"],
         "`closed` means that the order was shipped, refunded, voided or disputed first, that the"
-        " items were exchanged, or that the request was withdrawn or replaced.",
+        " items were exchanged or sent again, or that the request was withdrawn or replaced.",
     ] = GIVEN
     waiting_for: Annotated[
         str | None,
@@ -54,7 +54,7 @@ class OrderRequestDocument(Document):
         list[ItemQuantityDocument] | None, "The accepted units, if the merchant named them."
     ] = GIVEN
     shipping_address: Annotated[Address | None, "The requested address."]
-    reason: Annotated[str | None, "The buyer's text."]
+    reason: Annotated[str | None, "The buyer's text, with a line for each further complaint."]
     message: Annotated[str | None, "The merchant's reply."]
     currency: Currency = source("order.currency")
     payment_action: PaymentActionDocument | None = GIVEN
@@ -81,7 +81,7 @@ def request_document(result: RequestResult) -> dict[str, Any]:
         ],
         waiting_for=result.waiting_for,
         received_items=request.received_items,
-        reason=request.reason or None,
+        reason=request.reasons or None,
         message=request.message or None,
         payment_action=PaymentActionDocument.of(action) if action else None,
         withdrawal=withdrawal,

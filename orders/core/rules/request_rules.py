@@ -2,26 +2,24 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from datetime import datetime
 from enum import StrEnum
 
 from django.utils.translation import gettext_noop
 
-from orders.accounting.order_units import has_shipped, units_of
+from orders.accounting.order_units import has_shipped, parcels_of, units_of
 from orders.accounting.replacements import exchanged_units, last_shipped_at
 from orders.accounting.shipments import is_pickup
 from orders.core.rules.address_request_rules import address_obstacle
+from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.withdrawal_rules import delivery_owed, withdrawn_units
 from orders.models import Order, OrderRequest
 
 Type, Status = OrderRequest.Type, OrderRequest.Status
 
 MAX_REQUESTS = 5  # a message in `request_obstacle` repeats it
-# A closed request is stored as declined, with this prefix and its `Closure` in `decided_by`.
-CLOSED_BY = "system:order-"
-# These are stored without the prefix.
-WITHDRAWN_BY, EXCHANGED_BY = "system:withdrawn", "system:exchanged"
 
 
 class Closure(StrEnum):
@@ -34,8 +32,16 @@ class Closure(StrEnum):
     ITEMS_REFUNDED = "items-refunded"
     WITHDRAWN = "withdrawn"
     EXCHANGED = "exchanged"
+    REPLACED = "replaced"
+
+    @property
+    def decided_by(self) -> str:
+        """A closed request is stored as declined by this actor."""
+        is_plain = self in (Closure.WITHDRAWN, Closure.EXCHANGED, Closure.REPLACED)
+        return f"system:{self}" if is_plain else f"system:order-{self}"
 
 
+STORED_CLOSURES = {closure.decided_by: closure for closure in Closure}
 CLOSURE_MESSAGES = {
     Closure.CANCELLED: gettext_noop("The order is already cancelled."),
     # A refund from the provider's dashboard counts while it is pending.
@@ -45,6 +51,7 @@ CLOSURE_MESSAGES = {
     Closure.ITEMS_REFUNDED: gettext_noop("The items are already refunded."),
     Closure.WITHDRAWN: gettext_noop("It was withdrawn, or replaced by a newer request."),
     Closure.EXCHANGED: gettext_noop("The items were exchanged."),
+    Closure.REPLACED: gettext_noop("The merchant has sent a replacement instead."),
 }
 
 
@@ -72,12 +79,8 @@ def order_closure(order: Order, request_type: str) -> Closure | None:
 
 def closure_of(request: OrderRequest) -> Closure | None:
     """Return why a request is closed, also if that is not stored yet."""
-    if request.decided_by in (WITHDRAWN_BY, EXCHANGED_BY):
-        return Closure(request.decided_by.removeprefix("system:"))
-    if request.decided_by.startswith(CLOSED_BY):
-        return Closure(request.decided_by.removeprefix(CLOSED_BY))
     if request.status != Status.PENDING:
-        return None
+        return STORED_CLOSURES.get(request.decided_by)
     if request.withdrawal:
         return _withdrawal_closure(request)
     closure = order_closure(request.order, request.type)
@@ -110,7 +113,7 @@ def _items_closure(request: OrderRequest) -> Closure | None:
                 return Closure.SHIPPED
         elif exchanged[line.index] > item.get("exchanged_before", 0):
             return Closure.EXCHANGED
-    return Closure.ITEMS_REFUNDED
+    return Closure.REPLACED if replaced_units(request) else Closure.ITEMS_REFUNDED
 
 
 def _has_shipped_since(request: OrderRequest) -> bool:
@@ -128,7 +131,7 @@ def is_open(request: OrderRequest) -> bool:
 
 
 def requested_units(request: OrderRequest) -> dict[int, int]:
-    """Return a request's units by line, less those that refunds and exchanges have taken since.
+    """Return a request's units by line, less those that refunds and replacements have taken since.
 
     A cancellation is only for unshipped units, and for all of them if it names none.
     """
@@ -138,16 +141,32 @@ def requested_units(request: OrderRequest) -> dict[int, int]:
     is_whole = request.type == Type.CANCEL and not request.line_items
     left = {line.index: line.to_ship for line in lines if is_whole}
     cancelled = cancelled_units(request) if request.type == Type.CANCEL else {}
+    replaced = replaced_units(request)
     for item in request.line_items:
         line = lines[item["index"]]
         if request.type == Type.CANCEL:
             taken, limit = cancelled.get(line.index, 0), line.to_ship
         else:
             taken = max(line.shipped - line.returnable - item["returned_before"], 0)
-            taken += exchanged[line.index] - item.get("exchanged_before", 0)
+            exchanged_since = exchanged[line.index] - item.get("exchanged_before", 0)
+            taken += max(exchanged_since, replaced[line.index])
             limit = line.returnable
         left[line.index] = min(item["quantity"] - max(taken, 0), limit)
     return {index: quantity for index, quantity in left.items() if quantity > 0}
+
+
+def replaced_units(request: OrderRequest) -> Counter[int]:
+    """Return a return's units that were replaced since it was made. A withdrawal has none.
+
+    A replacement that is itself sent again counts once.
+    """
+    parcels, units = parcels_of(request.order), Counter[int]()
+    for item in request.line_items:
+        index, count = item["index"], item.get("parcels_before", len(parcels))
+        earlier = {parcel["id"] for parcel in parcels[:count]}
+        sent = (p["line_items"] for p in parcels[count:] if p.get("replaces") in earlier)
+        units[index] = min(sum(quantities_of(s).get(index, 0) for s in sent), item["quantity"])
+    return +units
 
 
 def cancelled_units(request: OrderRequest) -> dict[int, int]:

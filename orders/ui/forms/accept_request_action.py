@@ -15,7 +15,7 @@ from orders.accounting.order_account import account_of
 from orders.accounting.replacements import exchanged_units, resent_items
 from orders.core.request_results import latest_operations
 from orders.core.rules.item_rules import plan_item_refund, quantities_of
-from orders.core.rules.request_rules import is_open, requested_units
+from orders.core.rules.request_rules import is_open, replaced_units, requested_units
 from orders.core.rules.withdrawal_rules import units_to_send_back
 from orders.currencies import format_amount
 from orders.errors import ServiceError
@@ -213,7 +213,9 @@ class AcceptRequest(RequestAction):
         if not self.plan.action:
             return [*sentences, "Nothing is owed for these items, so no money moves for them."]
         sentences.append("The refund goes to the original payment method. It cannot be undone.")
-        if self.has_lines and self.plan.items and replacement_warning(self.row, self.plan.items):
+        if replaced_units(self.request):
+            sentences.append("The quantities leave out the units replaced since the request.")
+        elif self.has_lines and self.plan.items and replacement_warning(self.row, self.plan.items):
             sentences.append("If the replacement settles an item, clear its quantity.")
         has_goods = self.request.type == OrderRequest.Type.RETURN
         if self.request.withdrawal:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from django.utils.text import get_text_list
 
+from orders.core.request_results import units_to_cancel
 from orders.models import Order
 from orders.ui.forms.assign_action import Assign
 from orders.ui.forms.capture_items_action import CaptureItems
@@ -53,6 +54,8 @@ class ActionLink:
 def actions_for(viewer: Viewer, order: Order) -> list[ActionLink]:
     """Return the order's available actions for this viewer, the likeliest first."""
     possible = [action for cls in OFFERED if not (action := cls(viewer, order)).get_violations()]
+    if possible and isinstance(possible[0], Capture) and units_to_cancel(order):
+        possible[0] = CaptureItems(viewer, order)
     allowed = [action for action in possible if action.has_permission()]
     fulfilling = [action for action in allowed if action.slug in FULFILMENT_ACTIONS]
     main = next((action for action in fulfilling if not action.warning()), None)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any
@@ -11,6 +12,7 @@ from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.order_account import account_of
+from orders.core.request_results import units_to_cancel
 from orders.core.rules.item_rules import amount_to_capture, released_by
 from orders.currencies import decimal_text, format_amount
 from orders.errors import ServiceError
@@ -37,7 +39,7 @@ class CaptureItems(Capture):
     """Capture the price of chosen units. The amount is shown before anything is sent."""
 
     slug, title, form_class = "capture-items", "Capture items", CaptureItemsForm
-    permission = Void.permission  # it releases the rest
+    permission, phrase = Void.permission, "capture"  # it releases the rest
 
     def has_permission(self) -> bool:
         return super().has_permission() and self.viewer.has_permission(Capture.permission)
@@ -47,9 +49,11 @@ class CaptureItems(Capture):
 
     def initial(self) -> dict[str, Any]:
         account, left = account_of(self.row), left_in_store(self.row)
-        units = left.quantities if left else {line.index: line.ordered for line in account.lines}
+        ordered = Counter({line.index: line.ordered for line in account.lines})
+        units = Counter(left.quantities) if left else ordered
+        kept = units & (ordered - units_to_cancel(self.row)) or units
         return {
-            **{f"unshipped_{index}": count for index, count in units.items()},
+            **{f"unshipped_{index}": kept[index] for index in units},
             **{
                 name: decimal_text(amount, self.row.currency)
                 for name, amount in shipping_fields(account).items()

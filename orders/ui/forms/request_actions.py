@@ -84,7 +84,7 @@ class RequestAction(OrderAction):
                 ", ".join(self.result.items),
             ),
             ("Requested address", ", ".join(self.result.address)),
-            ("Reason", self.request.reason),
+            ("Reason", self.request.reasons),
         ]
         return [*super().summary_rows(), *(fact for fact in requested if fact[1])]
 

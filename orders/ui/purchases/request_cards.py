@@ -9,8 +9,10 @@ from orders.accounting.shipments import is_pickup
 from orders.core.request_results import RequestResult, results_by_order
 from orders.core.rules.request_rules import Closure, closure_of
 from orders.models import Order, OrderRequest
+from orders.order_requests.acceptance import CAPTURE_REMAINDER
 from orders.ui.forms.accept_request_action import AcceptRequest
 from orders.ui.forms.available_actions import ActionLink
+from orders.ui.forms.capture_items_action import CaptureItems
 from orders.ui.forms.request_actions import ApproveReturn, DeclineRequest
 from orders.ui.viewer import Viewer
 
@@ -89,10 +91,13 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     if accept.has_permission() and not notes:
         label = "Items arrived" if request.approved_at else "Accept"
         links.append(ActionLink(label=label, url=accept.url, is_main=True))
+    elif CAPTURE_REMAINDER in notes and CaptureItems(viewer, request.order).is_offered():
+        url = viewer.url(CaptureItems.slug, order_id=request.order_id)
+        links.append(ActionLink(label="Capture the kept items", url=url, is_main=True))
     elif not accept.has_permission():
         notes.append(f"{'Finance' if viewer.is_staff else 'A manager'} can accept it.")
     if (approve := ApproveReturn(viewer, request.order, request.id)).is_offered():
-        if links:
+        if links and CAPTURE_REMAINDER not in notes:
             notes.append("“Accept” refunds now, without waiting for the items.")
         links.append(ActionLink(label="Approve, refund on arrival", url=approve.url))
     if decline.has_permission():
@@ -100,7 +105,7 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     return RequestCard(
         result=result,
         title=_pending_title(result),
-        note=" ".join(notes),
+        note=" ".join(filter(None, [result.remainder_message, result.replacement_message, *notes])),
         needs_action=True,
         action_links=tuple(links),
     )

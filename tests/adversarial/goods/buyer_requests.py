@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from django.test import Client
 
 from orders.core.buyers.address_confirmations import confirmation_path
 from tests.adversarial.goods.model import SUCCEEDED, counts
-from tests.adversarial.goods.sale import ADDRESS, action, line_items, take
+from tests.adversarial.goods.sale import ADDRESS, action, line_items, skus_in, take
 
 MAX_REQUESTS = 5
 
@@ -22,14 +22,18 @@ class Request:
     taken_before: Counter | None = None
     exchanged_before: Counter | None = None  # only for a return
     is_approved: bool = False
+    reason: str = ""
+    parcels_before: int = 0
+    replaced: Counter = field(default_factory=Counter)  # from those parcels, since
 
     def units(self, order):
-        """Return the units to return or cancel, less those refunded or exchanged since."""
+        """Return the units to return or cancel, less those refunded or replaced since."""
         if not self.quantities:
             return order.to_ship
         if self.exchanged_before is None:
             return take(order.to_ship, self.quantities - (order.cancelled - self.taken_before))
-        taken = order.returned - self.taken_before + (order.exchanged - self.exchanged_before)
+        replaced = self.replaced | (order.exchanged - self.exchanged_before)
+        taken = order.returned - self.taken_before + replaced
         return take(order.with_buyer, self.quantities - taken)
 
     def path(self, decision):
@@ -38,7 +42,7 @@ class Request:
 
 def _request(sale, kind, body, **details):
     created = sale.expect(201, "requests", {"type": kind, **body}, role="agent")
-    sale.requests[kind] = Request(created["id"], **details)
+    sale.requests[kind] = Request(created["id"], parcels_before=sale.order.parcels, **details)
     sale.request_count += 1
 
 
@@ -70,7 +74,7 @@ def ask_to_return(sale):
     order, pending = sale.order, sale.requests.get("return")
     units = sale.some(order.with_buyer)
     body = {"type": "return", "line_items": line_items(units)}
-    if pending and pending.quantities == counts(units):
+    if pending and counts(units) in (pending.quantities, counts(pending.units(order))):
         assert sale.expect(200, "requests", body, role="agent")["id"] == pending.id
         return
     if pending and pending.is_approved and counts(pending.units(order)) - counts(units):
@@ -83,6 +87,31 @@ def ask_to_return(sale):
     if sale.chance(0.5):  # to be refunded on arrival
         sale.expect(200, sale.requests["return"].path("approve"), {"message": "Send it to us."})
         sale.requests["return"].is_approved = True
+
+
+def _units_beyond_the_return(sale):
+    pending = sale.requests.get("return")
+    if not (pending and pending.units(sale.order) and _can_request(sale, "cancel")):
+        return []
+    return take(sale.order.with_buyer, counts(sale.order.with_buyer) - pending.quantities)
+
+
+@action(5, _units_beyond_the_return)
+def complain_about_another_unit(sale):
+    """The first complaint may have had no reason, so the buyer gives that one first."""
+    order, pending = sale.order, sale.requests["return"]
+    unit, earlier = sale.random.choice(_units_beyond_the_return(sale)), pending.units(order)
+    if not pending.reason:
+        items = line_items(take(order.units, pending.quantities))
+        body = {"type": "return", "line_items": items, "reason": "Faulty"}
+        assert sale.expect(200, "requests", body, role="agent")["id"] == pending.id
+    body = {"line_items": line_items([unit]), "reason": f"Fault {len(sale.log)}"}
+    before = {"taken_before": order.returned, "exchanged_before": order.exchanged.copy()}
+    quantities = counts([*earlier, unit])
+    _request(sale, "return", body, quantities=quantities, reason=body["reason"], **before)
+    retry = sale.expect(200, "requests", {"type": "return", **body}, role="agent")
+    assert (retry["id"], skus_in(retry["line_items"])) == (sale.requests["return"].id, quantities)
+    sale.expect(409, pending.path("accept"), {})
 
 
 @action(1, lambda sale: _can_change(sale, "address"))

@@ -19,11 +19,19 @@ from tests.adversarial.goods.model import (
 )
 from tests.orders.printing.reading import refunds_on, text_of
 from tests.orders.ui.test_exports import csv_rows
+from tests.protocols.models import Model
 from tests.support.providers.journal import assert_journal_matches, journal_of
 from tests.support.shops.months import filed, month_file
 
 ALL_TIME = {"since": "2020-01-01", "until": "2100-01-01"}
 DISPUTES = ("dp_", "du_")
+REQUEST_STATES = (
+    "has not decided",
+    "is still open for",
+    "Send the items back",
+    "needs your confirmation",
+    "refund of the order is in progress",
+)
 
 
 def cents(text):
@@ -60,6 +68,39 @@ def check_requests(sale):
             assert status == "closed"
             assert order.was_all_refunded or not (is_left and order.refundable)
             sale.requests.pop(kind)
+        elif request.quantities and not order.refunds(PENDING):
+            assert request.units(order)
+
+
+def check_next_step(sale):
+    """The assistant's advice must agree with the open requests, the goods and the money."""
+    order, requests = sale.order, sale.requests
+    step = Model(sale.shop).call("get_order", order_id=sale.id)["next_step"]
+    expected = Counter()
+    for kind, request in requests.items():
+        left = counts(request.units(order))
+        if kind == "address":
+            expected["needs your confirmation"] += 1
+        elif order.refunds(PENDING) and not left:
+            expected["refund of the order is in progress"] += 1
+        else:
+            is_reduced = bool(request.quantities) and left != request.quantities
+            expected["Send the items back"] += request.is_approved
+            expected["has not decided"] += not (request.is_approved or is_reduced)
+            expected["is still open for"] += is_reduced
+            for sku, count in left.items() if is_reduced else ():
+                assert re.search(rf"still open for[^.]* {count} × (?i:[\w /]*{sku})", step), step
+    assert +Counter({text: step.count(text) for text in REQUEST_STATES}) == +expected, step
+    assert "decision" not in step or not all(each.is_approved for each in requests.values()), step
+    if "return" in requests:
+        assert ("sent a replacement for" in step) == bool(requests["return"].replaced), step
+    if "Buy again" in step:
+        assert order.is_voided or order.was_all_refunded or not order.refundable, step
+    if "purchase is complete" in step:
+        assert not any([requests, order.is_voided, order.is_all_refunded]), step
+    assert "request_return(" not in step or order.with_buyer, step
+    assert "request_cancellation(" not in step or order.to_ship, step
+    assert "Ask for a return" not in step or order.with_buyer, step
 
 
 def check_holds(sale):

@@ -99,6 +99,8 @@ class History:
             self.log.append("  the month ends")
             self.filed.append(filed(month_file(self.shop, 0, self.manager)))
             end_month(self.shop)
+            for money in (money for order in self.orders for money in order.money):
+                money.is_recent = money.status == PENDING
 
     def _buy(self):
         """Every buyer tries the code. It works until an order has it that is not cancelled."""
@@ -136,6 +138,7 @@ class History:
         checks.check_update_time(previous, sale.document)
         checks.check_order(sale.order, sale.document)
         checks.check_requests(sale)
+        checks.check_next_step(sale)
         checks.check_holds(sale)
         checks.check_owed(sale)
         checks.check_stock(self.shop, self.orders)

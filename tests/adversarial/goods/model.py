@@ -56,6 +56,7 @@ class Money:
     status: str = SUCCEEDED
     left_after: int = 0  # still refundable; with little left, goodwill limits an item's tax
     is_waived: bool = False
+    is_recent: bool = True
     follows_failure: bool = False
     may_repay: frozenset = frozenset()  # the SKUs whose refund had failed before
 
@@ -246,7 +247,7 @@ class Order:
         return shares
 
     def has_refunded(self, amount, skus):
-        """Whether this amount went back already, other than by item for other lines."""
+        """Whether this amount went back this month, other than by item for other lines."""
         others = [
             purpose.refund
             for purpose in self.purposes
@@ -258,7 +259,7 @@ class Order:
         return any(
             money.amount == amount and money.status != FAILED and money not in others
             for money in self.money
-            if money.source != "uncaptured"
+            if money.source != "uncaptured" and money.is_recent
         )
 
     def may_be_unpaid(self, units):

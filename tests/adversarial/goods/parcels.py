@@ -100,4 +100,6 @@ def send_again_or_exchange(sale):
         unit.product, unit.is_restocked = products.get(unit.sku, unit.product), False
     order.exchanged += counts(unit for unit in units if unit.sku in products)
     order.resent += counts(unit for unit in units if unit.sku not in products)
+    if (request := sale.requests.get("return")) and position < request.parcels_before:
+        request.replaced += counts(units) & request.quantities
     order.pack(units)

@@ -1,5 +1,7 @@
 """A request names items, and a newer one replaces it."""
 
+import re
+
 import pytest
 from django.test import Client
 
@@ -50,8 +52,24 @@ class TestCancellingOneItem:
         acme.order_action(order_id, "capture", {"line_items": [*line(BOOK), *line(TEE)]})
 
         [request] = requests_of(acme, order_id)
-        assert "already cancelled or refunded" in request["status_message"]
+        assert "were cancelled, and not charged" in request["status_message"]
         assert acme.order(order_id)["shipping_holds"] == []
+
+    def test_leads_to_a_capture_of_the_kept_items(self, acme):
+        order_id, manager = buy(acme, mugs=2, capture="manual"), member_of(acme, "manager")
+        request = requested(acme, order_id, line_items=line(MUG))
+        page = manager.see(f"/orders/{order_id}")
+        assert re.findall(r'button primary" href="(.*?)"', page) == [
+            f"/orders/{order_id}/capture-items"
+        ]
+        assert f'"/orders/{order_id}/capture"' not in page
+
+        page = manager.do(f"/orders/{order_id}/capture-items", restock="on")
+
+        assert "44.70 EUR captured, 9.10 EUR released" in page
+        message = current(acme, request)["status_message"]
+        assert "is closed. These items were cancelled, and not charged." in message
+        assert (acme.order(order_id)["shipping_holds"], sold(acme)["MUG"]) == ([], 1)
 
     @pytest.mark.parametrize("shipped", [[BOOK], [BOOK, TEE]])
     @pytest.mark.parametrize("way", ["rest", "page"])

@@ -227,10 +227,9 @@ class TestAfterAReplacement:
     @pytest.fixture
     def request_to_return(self, acme):
         order_id = buy(acme, ships=True)
-        request = requested(acme, order_id, 0, 1)
         body = {"replaces": f"shp_{order_id}_1", "line_items": line(MUG)}
         assert acme.order_action(order_id, "ship", body).status == 200
-        return request
+        return requested(acme, order_id, 0, 1)
 
     @pytest.mark.parametrize("page", ["accept", "refund"])
     def test_the_form_says_so_and_asks(self, acme, request_to_return, page):

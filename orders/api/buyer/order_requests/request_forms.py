@@ -71,7 +71,7 @@ class RequestForm(forms.Form):
         pending: Mapping[int, int] | None = None,
     ) -> None:
         super().__init__(data, initial={"position": position}, auto_id=f"{request_type}_%s")
-        self.type, lines = request_type, units_of(order)
+        self.order, self.type, lines = order, request_type, units_of(order)
         self.has_quantities = any(name.startswith(QUANTITY) for name in self.data)
         self.unshipped: dict[int, int] = {}
         if pending:  # a new request replaces it, so it starts with the same items
@@ -118,12 +118,14 @@ class RequestForm(forms.Form):
         values = self.cleaned_data
         address = {name: values[name] for name in POSTAL_FIELDS if values.get(name)}
         quantities = entered_quantities(self)
+        earlier = self.order.requests.filter(withdrawal__isnull=True)
         return NewRequest(
             type=self.type,
             quantities={} if quantities == self.unshipped else quantities,
             address=address,
             buyer_id=buyer_id,
             reason=values["reason"],
+            is_whole_list=values["position"] == earlier.count(),  # it showed the pending items
         )
 
 

@@ -115,7 +115,7 @@ def _add_address_errors(form: RequestForm, error: Invalid) -> None:
 
 
 def _claim(request: HttpRequest, order: Order, form: RequestForm, new: NewRequest) -> Claim:
-    # Each address has its own key: repeating a pending one does not move the position.
+    # Repeating a pending request does not move the position, so each later one has its own key.
     fields: dict[str, object] = {
         "type": new.type,
         "quantities": new.quantities,
@@ -126,7 +126,7 @@ def _claim(request: HttpRequest, order: Order, form: RequestForm, new: NewReques
     }
     text = encode(Record("NewRequest", fields))
     digest = salted_hmac(ROUTE, text, algorithm="sha256").hexdigest()[:32]
-    scope = f":{digest}" if new.address else ""
+    scope = f":{digest}" if new.address or form.cleaned_data["position"] else ""
     body = {name: value for name, value in form.cleaned_data.items() if value}
     return Claim(
         merchant=order.merchant_id,

@@ -292,7 +292,7 @@ class TestAnOrder:
         assert model.follow(model.read()) == ""
         assert model.follow(read()) == expected
         if expected:  # the request is pending now
-            assert read()["next_step"].startswith("No money has moved")
+            assert read()["next_step"].startswith("Do not promise a refund")
             assert model.follow(read()) == ""
 
     def test_after_a_wrong_request_leads_to_the_right_one(self, model):
