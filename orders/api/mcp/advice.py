@@ -138,7 +138,7 @@ CANCEL_CHALLENGE = (
 # Orders. Payments of earlier releases replay with `PAID`, so its wording cannot change.
 PAID = "The purchase is complete. Tell the buyer, and do not pay again. get_order shows its status."
 ENDED = "Buy again only if the buyer asks you to, in a new checkout. Give them `status_message`."
-CHANGED = "Do not pay again. Give the buyer `status_message`. get_order shows later changes."
+CHANGED = "Do not pay again. Give the buyer `status_message`."
 DO_NOT_PAY = "Do not pay again."
 _REOPENED = (
     "Its checkout was reopened, and may have been paid since. Do not create another checkout."
@@ -170,7 +170,7 @@ DETAILS = (
 
 # Requests to cancel, to return or to change the address
 NO_REFUND_YET = "Do not promise a refund: get_order shows the decision later."
-NOT_REFUNDED = "Do not say that the request is refunded: get_order shows that later."
+NOT_REFUNDED = "Do not say that the request is refunded."
 SAME_ADDRESS = "The address has not changed yet: get_order shows the decision later."
 BUYER_CONFIRMS = "Only the buyer can confirm it. Do not ask for their link, and do not open it."
 UNCONFIRMED = "Do not say that the money is back: get_order shows later changes."

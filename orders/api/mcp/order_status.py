@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
+from orders.accounting.order_units import units_of
 from orders.accounting.shipments import removed_names
 from orders.accounting.store_changes import store_notice
 from orders.accounting.store_lines import goods_notice
@@ -87,7 +88,8 @@ def read_status(
 def possible_request(caller: Caller, order: Order, earlier: Sequence[RequestResult]) -> str:
     """Return the type of a cancellation or return that the caller can ask for now, or ""."""
     requests = [result.request for result in earlier]
-    types = (OrderRequest.Type.CANCEL, OrderRequest.Type.RETURN)
+    types = [OrderRequest.Type.CANCEL] if any(line.to_ship for line in units_of(order)) else []
+    types.append(OrderRequest.Type.RETURN)
     possible = (name for name in types if not request_obstacle(order, name, requests))
     return "" if caller.principal.role == OPERATOR else next(possible, "")
 
