@@ -69,6 +69,8 @@ class CaptureItems(Capture):
         return amount_to_capture(self.row, chosen_items(self.row, form_data), None)
 
     def button(self, form: ActionForm) -> Button:
+        if not form.is_bound and units_to_cancel(self.row):  # the prefilled items have a price
+            form = type(form)({name: form[name].value() or "" for name in form.fields}, action=self)
         with suppress(ServiceError):  # pressing the button shows why
             if form.is_valid():
                 money = format_amount(self.amount(form.cleaned_data), self.row.currency)

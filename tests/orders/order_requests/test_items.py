@@ -63,6 +63,7 @@ class TestCancellingOneItem:
             f"/orders/{order_id}/capture-items"
         ]
         assert f'"/orders/{order_id}/capture"' not in page
+        assert "Capture 44.70 EUR" in manager.see(f"/orders/{order_id}/capture-items")
 
         page = manager.do(f"/orders/{order_id}/capture-items", restock="on")
 
