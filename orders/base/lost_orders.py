@@ -18,6 +18,7 @@ class OrderRecord:
     # The card or wallet has an email address of its own, which can be another person's.
     has_payer_email: bool = False
     shipping: dict[str, Any] = field(default_factory=dict)  # an address as the API takes it
+    note: str = ""  # the buyer's words to the shop
     # Each has `name`, `quantity` and `unit_amount`, and can have `sku`.
     line_items: list[dict[str, Any]] = field(default_factory=list)
     shipping_amount: int = 0

@@ -57,6 +57,7 @@ class Basket:
     expires_in: timedelta = timedelta(seconds=DEFAULT_LIFETIME)
     metadata: dict[str, str] = field(default_factory=dict)
     provider_customers: dict[str, str] = field(default_factory=dict)
+    note: str | None = None
     locale: str | None = None
     success_url: str = ""
 
@@ -124,6 +125,7 @@ def _open(claim: Claim, basket: Basket, *, base_url: str, now: datetime) -> Chan
         buyer=basket.buyer,
         shipping_address=basket.shipping_address,
         metadata=basket.metadata,
+        note=basket.note or "",
         provider_customers=basket.provider_customers,
         locale=requested_locale(basket.locale or ""),
         success_url=basket.success_url,

@@ -75,6 +75,7 @@ def mark_moved(checkout: CheckoutSession, *, now: datetime) -> None:
     """Make the cart count as a possible purchase, and clear the details typed on its page."""
     moved = {"at": now.isoformat(), "serial": next_serial(checkout.merchant_id)}
     checkout.pricing = (checkout.pricing or {}) | {"moved": moved}
+    checkout.note = ""
     if "buyer_version" in checkout.pricing:
         checkout.buyer = _agents_contact(checkout)  # for repeats and an erasure
         if "before_page" in checkout.pricing or not checkout.buyer:  # it may have been typed

@@ -26,8 +26,8 @@ CONTENTS = (
 
 
 def seal(checkout: CheckoutSession, buyer: dict[str, Any], *, max_length: int) -> str:
-    """Return the whole checkout if it fits, otherwise only its buyer, otherwise nothing."""
-    for names in (CONTACT + CONTENTS, ()) if max_length else ():
+    """Return the whole checkout if it fits, or else all but its note, its buyer, or nothing."""
+    for names in ((*CONTACT, *CONTENTS, "note"), CONTACT + CONTENTS, ()) if max_length else ():
         fields = {name: getattr(checkout, name) for name in names}
         data = orjson.dumps([checkout.id, fields | {"buyer": checkout.buyer | buyer}])
         if len(sealed := encrypt_bytes(zlib.compress(data, 1))) <= max_length:

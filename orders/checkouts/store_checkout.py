@@ -97,6 +97,7 @@ def create_store_checkout(
             currency=fields.get("currency", ""),
             capture=fields.get("capture", CheckoutSession.Capture.AUTOMATIC),
             metadata=fields.get("metadata", {}),
+            note=fields.get("note") or "",
             provider_customers=fields.get("provider_customers", {}),
             expires_at=now + timedelta(seconds=fields.get("expires_in", DEFAULT_LIFETIME)),
             client_data=fields.get("client_data"),
@@ -146,6 +147,7 @@ def update_checkout(
     """Replace the given fields of an open checkout and price it again; 200 with the session.
 
     Without changes it only applies the store's current prices. Nothing else changes a price.
+    A note alone keeps the price. A merchant can change it even if it has set the prices.
     After a change `by_buyer`, the claim's actor must read the checkout before it can pay.
     Pass changes that depend on the checkout as a function, which gets it under its lock.
     Without `is_seen`, the response does not count as giving the actor the new total.
@@ -157,31 +159,26 @@ def update_checkout(
         ClosedAfterRestore, CartNotOwned, StoreNotReached, KeyReused
     """
     requested, quoter = changes, _quoter()
+    is_merchant = not (by_buyer or claim.actor.startswith("agent:"))
+    is_merchants_note = is_merchant and not callable(changes) and changes.keys() == {"note"}
 
     def update(key: ClaimedKey | None) -> Change:
-        checkout = _lock_changeable(claim, now=now)
+        checkout = _lock_changeable(claim, needs_pricing=not is_merchants_note, now=now)
         changes = with_full_skus(
             claim.merchant, requested(checkout) if callable(requested) else requested
         )
-        before, previous = _terms(checkout), pricing.cart_of(checkout)
-        cart = pricing.changed_cart(previous, changes)
-        _price(checkout, cart, changes, actor=claim.actor, quoter=quoter, by_buyer=by_buyer)
-        assert checkout.pricing is not None
-        if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
-            checkout.pricing["is_shared"] = True
-        record_page_changes(
-            checkout, email=previous.email, address=previous.address, is_typed=by_buyer
-        )
-        checkout.locale = requested_locale(changes.get("locale", checkout.locale) or "")
-        if by_buyer:
-            _forget_replaced_contacts(checkout, changes)
-        elif changes.keys() - {"locale"}:  # earlier data may describe what was just replaced
-            checkout.client_data = changes.get("client_data")
+        before = _terms(checkout, claim.actor)
+        checkout.note = changes.get("note", checkout.note) or ""
+        if changes.keys() != {"note"}:
+            _change_cart(checkout, changes, actor=claim.actor, quoter=quoter, by_buyer=by_buyer)
         rows: Rows = [checkout]
-        if _terms(checkout) != before:
+        if checkout.pricing and _terms(checkout, claim.actor) != before:
             checkout.version += 1
+            if not checkout.pricing["agent"]:  # the merchant's, so all its agents can read it
+                checkout.pricing = checkout.pricing | {"is_shared": True}
             if by_buyer and changes:
-                checkout.pricing |= {"buyer_version": checkout.version, "is_shared": False}
+                typed = {"buyer_version": checkout.version, "is_shared": False}
+                checkout.pricing = checkout.pricing | typed
             _assign(checkout, claim.actor)
             checkout.queue_for_indexing()
             entry = audit_entries.of_checkout(
@@ -217,10 +214,10 @@ def _quoter(snapshot: Snapshot | None = None) -> Quoter:
     return Quoter(timeout=settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), snapshot=snapshot)
 
 
-def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
+def _lock_changeable(claim: Claim, *, needs_pricing: bool, now: datetime) -> CheckoutSession:
     """Return the locked checkout, if the claim's actor may change it now."""
     checkout = access.locked_checkout(claim)
-    if checkout.pricing is None:
+    if needs_pricing and checkout.pricing is None:
         raise Invalid(
             "The merchant set this checkout's prices, so it cannot be changed. Create a new one."
         )
@@ -238,6 +235,25 @@ def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
     return checkout
 
 
+def _change_cart(
+    checkout: CheckoutSession,
+    changes: Mapping[str, Any],
+    *,
+    actor: str,
+    quoter: Quoter,
+    by_buyer: bool,
+) -> None:
+    previous = pricing.cart_of(checkout)
+    cart = pricing.changed_cart(previous, changes)
+    _price(checkout, cart, changes, actor=actor, quoter=quoter, by_buyer=by_buyer)
+    record_page_changes(checkout, email=previous.email, address=previous.address, is_typed=by_buyer)
+    checkout.locale = requested_locale(changes.get("locale", checkout.locale) or "")
+    if by_buyer:
+        _forget_replaced_contacts(checkout, changes)
+    elif changes.keys() - {"locale", "note"}:  # earlier data may describe what was just replaced
+        checkout.client_data = changes.get("client_data")
+
+
 def _forget_replaced_contacts(checkout: CheckoutSession, changes: Mapping[str, Any]) -> None:
     if checkout.client_data and changes.keys() & {"buyer", "shipping_address"}:
         checkout.client_data = {
@@ -252,10 +268,17 @@ def _assign(checkout: CheckoutSession, actor: str) -> None:
         checkout.pricing = checkout.pricing | {"agent": actor}
 
 
-def _terms(checkout: CheckoutSession) -> list[Any]:
-    assert checkout.pricing is not None
-    choices = checkout.pricing["quote"]["shipping_option"], checkout.pricing["discount_codes"]
-    return [*choices, *(getattr(checkout, name) for name in VERSIONED)]
+def _terms(checkout: CheckoutSession, actor: str) -> list[Any]:
+    """A note counts only on a cart that agents share, so that none pays with another's note."""
+    if (cart := checkout.pricing) is None:
+        return []
+    is_shared = actor.startswith("agent:") and (cart.get("is_shared") or not cart["agent"])
+    choices = cart["quote"]["shipping_option"], cart["discount_codes"]
+    return [
+        *choices,
+        checkout.note if is_shared else "",
+        *(getattr(checkout, name) for name in VERSIONED),
+    ]
 
 
 def _price(

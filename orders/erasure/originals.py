@@ -23,7 +23,7 @@ from orders.payments.effects.payment_details import without_payer
 
 ORDER_FIELDS = ("buyer", "shipping_address", "metadata")
 REQUEST_FIELDS = ("shipping_address", "withdrawal")
-CHECKOUT_FIELDS = (*ORDER_FIELDS, "provider_customers", "success_url")
+CHECKOUT_FIELDS = (*ORDER_FIELDS, "provider_customers", "success_url", "note")
 # All other client data is erased, so a field that a protocol adds later is erased too.
 KEPT_CLIENT_DATA = ("line_ids", "seller", "unused", "uses_discounts")
 

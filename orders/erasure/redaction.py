@@ -112,6 +112,8 @@ class Redactor:
             return self._contact(name, value)
         if name == "message" and document.get("object") in ("order_request", "operation"):
             return self.note(value)
+        if name == "note" and "shipping_address" in document:  # a price's note is Sarvex's
+            return self.note(value)
         if name in MESSAGES:
             return self.text(value)
         if name == "success_url":

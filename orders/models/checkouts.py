@@ -77,6 +77,8 @@ class CheckoutSession(QuickTransitions, QuickInit):
     buyer = models.JSONField(default=dict)
     shipping_address = models.JSONField(null=True)
     metadata = models.JSONField(default=dict)
+    # The buyer's words to the shop. Its orders have no copy.
+    note = models.TextField(blank=True, default="", db_default="")
     # The buyer's customer id at each handler's provider, for saved payment methods.
     provider_customers = models.JSONField(default=dict, db_default={})
     # Set if the store prices it: the cart and its last quote (`orders.checkouts.pricing`).

@@ -34,7 +34,7 @@ ADDRESS_FIELDS = {
     "phone": 40,
 }
 MAX_SUMMARY_LENGTH = 198  # a line's name, without its brackets
-PERSONAL_FIELDS = ("buyer", "shipping_address", "metadata", "pricing")
+PERSONAL_FIELDS = ("buyer", "shipping_address", "metadata", "pricing", "note")
 # As `charge_details.describe` writes it.
 DESCRIPTION = re.compile(r"Order (.+?): (\d+ × .+)")
 ITEM = re.compile(r"(\d{1,7}) × (.+?)(?:, (?=\d+ × )|$)")
@@ -47,6 +47,7 @@ UNVERIFIED_EMAIL = (
     "{provider} shows an email address for the card or wallet. It is unverified and may be another"
     " person's, so Sarvex does not use it."
 )
+FROM_BACKUP = "Recovered from its checkout, which the backup has."
 NOT_WRITTEN = "It is not written to your store, which may have it under your own number."
 
 
@@ -101,11 +102,12 @@ def kept_contents(orphan: OrphanCharge, checkout: CheckoutSession) -> Contents:
     email = {"email": recorded["email"]} if "email" in recorded else {}
     buyer = sealed["buyer"] if sealed else recorded | checkout.buyer | email
     is_email_old = "email" in buyer and not (sealed or email)
-    buyer = _without_erased_buyer(orphan, {"buyer": buyer, "shipping_address": None})["buyer"]
+    fields = {"buyer": buyer, "shipping_address": None, "note": sealed.get("note", checkout.note)}
+    fields = _without_erased_buyer(orphan, fields)
     is_unproven = checkout.pricing is not None and not orphan.shop_order_digits
     return Contents(
-        fields={"buyer": buyer, "shipping_address": checkout.shipping_address},
-        notes=["Recovered from its checkout, which the backup has.", *_flag(orphan, paid, buyer)],
+        fields=fields | {"shipping_address": checkout.shipping_address},
+        notes=[FROM_BACKUP, *_flag(orphan, paid, fields["buyer"])],
         unknown=["whether the cart or its address changed after the backup"] * is_unproven
         + ["any change of the buyer's email address"] * is_email_old,
     )
@@ -125,6 +127,8 @@ def read_contents(
     reference, summary = described.groups() if described else (paid.reference, "")
     fields = _contact(copy, OrderRecord(buyer=sealed.get("buyer", {})), paid)
     fields["metadata"] = _metadata(orphan, storable.text(reference))
+    if "note" in sealed or copy.note:
+        fields["note"] = sealed.get("note", copy.note)
     # A checkout has no digest if the merchant priced it without a number, or if Adyen took it.
     is_plain = bool(orphan.planned_order_id) and not orphan.shop_order_digits
     source = "the store's copy" if quote else f"{label_of(orphan.handler)}'s record"

@@ -156,6 +156,7 @@ def _store_checkout(
         assert checkout is not None
     elif not (checkout.is_rebuilt or _is_as_paid(checkout, orphan)):
         _replace_cart(checkout, contents.fields)
+    checkout.note = contents.fields.get("note", checkout.note)  # no digest covers it
     if checkout.status == Status.OPEN:
         checkout.begin()
     write([checkout, orphan_audit_entry(orphan, "rebuilt", actor=actor, now=now)])

@@ -59,6 +59,7 @@ ORDER_COLUMNS = {
     "amount_tax_captured": "amount_tax_captured",
     "shipping_company": "shipping_address.company",
     "payment_method": "payment_method",
+    "note": "checkout.note",
 }
 OPERATION_COLUMNS = {
     "operation_id": "id",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
-from typing import Any
+from typing import Any, TypedDict
 
 from orders.accounting.shipping_holds import Hold
 from orders.accounting.split_refunds import RefundPart
@@ -142,6 +142,7 @@ class OrderSnapshot:
     buyer: dict[str, str] = field(default_factory=dict)
     shipping_address: dict[str, str] | None = None
     metadata: dict[str, str] = field(default_factory=dict)
+    note: str = ""  # the buyer's words, as plain text
     payment_handler: str = ""
     payment_reference: str = ""
     created_at: datetime
@@ -176,6 +177,13 @@ class OrderSnapshot:
     # These two are set only for `create_order`.
     assistant: str = ""
     is_email_verified: bool = False
+
+
+class CustomerNote(TypedDict):
+    """A store's message to the buyer, as plain text."""
+
+    text: str
+    created_at: str
 
 
 class Progress(StrEnum):

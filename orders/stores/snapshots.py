@@ -51,6 +51,7 @@ def snapshot_of(
         buyer=checkout.buyer | order.buyer,
         shipping_address=order.shipping_address,
         metadata=order.metadata,
+        note=checkout.note,
         payment_handler=order.payment_handler,
         payment_reference=order.payment_reference,
         created_at=order.created_at,

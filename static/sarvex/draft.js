@@ -4,7 +4,7 @@
 
 const STORAGE_KEY = "sarvex-draft";
 
-/** @typedef {HTMLInputElement} Control Or a select. */
+/** @typedef {HTMLInputElement} Control Or a select or a textarea. */
 
 const checkoutId = document.getElementById("checkout")?.dataset.id;
 /** @type {WeakMap<Control, string | boolean>} */
@@ -30,7 +30,7 @@ export const isEdited = (/** @type {Control} */ control) => !control.disabled &&
  * @param {Element | null} within
  */
 export function controls(within = document.getElementById("checkout")) {
-  const all = /** @type {Control[]} */ ([...(within?.querySelectorAll("input:not([name^=initial-]), select") ?? [])]);
+  const all = /** @type {Control[]} */ ([...(within?.querySelectorAll("input:not([name^=initial-]), select, textarea") ?? [])]);
   return all.filter((control) => keyOf(control) && !control.closest("#fields"));
 }
 

@@ -1,5 +1,5 @@
 // @ts-check
-// Send the buyer's changes to the order: address, delivery option, code and payment method.
+// Send the buyer's changes to the order: address, delivery option, code, note and payment method.
 
 import { showCountryFields, showField } from "./address_fields.js";
 import { controls, forgetDraft, isEdited, recordDraft } from "./draft.js";
@@ -76,6 +76,11 @@ export function resendContact() {
   if (!addressBox()?.open) sendContact();
 }
 
+function sendNote() {
+  const note = byId("note");
+  if (note && isEdited(note)) post(new URLSearchParams({ note: note.value }));
+}
+
 /** Send the details that the server lacks. Return false, and show why, if they are incomplete. */
 export function submitDetails() {
   const form = addressForm();
@@ -86,6 +91,7 @@ export function submitDetails() {
     if (!contactControls().every((control) => !control.offsetParent || control.reportValidity())) return false;
     sendContact();
   }
+  sendNote();
   return true;
 }
 
@@ -182,6 +188,7 @@ document.addEventListener("input", clearOldState);
 document.addEventListener("keydown", sendContactOnEnter);
 document.addEventListener("change", sendContactWhenDone);
 document.addEventListener("change", sendAddressWhenDone);
+document.addEventListener("change", (event) => event.target === byId("note") && !isPaying() && sendNote());
 document.addEventListener("focusout", sendAddressWhenDone);
 document.addEventListener("submit", sendForm);
 document.addEventListener("click", followChoice);

@@ -61,7 +61,7 @@ def test_is_shown_printed_exported_and_erased(acme, stripe):
     for page in ("", "/packing-slip"):
         assert COMPANY in manager.see(f"/orders/{order_id}{page}")
     [row] = csv_rows(manager.client.post("/orders/export", {}))
-    assert list(row.items())[-2] == ("shipping_company", COMPANY)
+    assert list(row.items())[-3] == ("shipping_company", COMPANY)
 
     erase(acme.id, "--email", EMAIL, "--yes", "--force")
 

@@ -15,6 +15,7 @@ class UpdateCheckout(TypedDict, total=False):
     shipping_address: Fields | None
     shipping_option: str | None
     discount_codes: Sequence[str]
+    note: str | None
     locale: str | None
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -16,6 +17,7 @@ from orders.api.protocols import checkouts, completion
 from orders.api.protocols.calls import Call
 from orders.api.protocols.sessions import Session, Status
 from orders.api.protocols.shops import Shop
+from orders.checkouts.store_checkout import update_checkout
 from orders.core import access
 from orders.core.responses import RETRY_AFTER, success_response
 from orders.core.rules.checkout_rules import CheckoutNotReady, OutOfStock
@@ -71,6 +73,7 @@ def complete(request: Request) -> ActionResponse:
     fields = inputs.complete_fields(request.body)
     if "payment" in fields:
         _check_handler(request, fields["payment"]["handler"])
+    _save_note(request)
     try:
         return completion.complete(request.call, request.checkout_id, fields)
     except completion.OutcomeUnknown as unknown:
@@ -98,6 +101,15 @@ def cancel(request: Request) -> ActionResponse:
         if error.code not in ENDED:
             raise
         raise AcpError(error.detail, code=error.code, status=405, headers={"Allow": ""}) from error
+
+
+def _save_note(request: Request) -> None:
+    """A retry must not undo a later change. The response reports a note that was not saved."""
+    call = request.call
+    if (changes := inputs.note_field(request.body)) and request.used_key() is None:
+        claim = replace(call.claim("update_checkout", request.checkout_id), key="", sent_key="")
+        with suppress(ServiceError):
+            update_checkout(claim=claim, changes=changes, is_seen=False, now=call.now)
 
 
 def _client_data(request: Request, kept: dict[str, Any]) -> dict[str, Any]:

@@ -20,6 +20,7 @@ from orders.api.protocols.sessions import Session
 from orders.api.validation.card_data import has_card_data
 from orders.api.validation.inputs import MAX_METADATA_KEYS
 from orders.base.locales import requested_locale
+from orders.base.text import MAX_NOTE_LENGTH, plain_lines
 from orders.handlers.declarations import PAYMENT_METHODS
 
 MAX_KEPT_BYTES = 16_384  # for each field
@@ -69,7 +70,6 @@ def complete_fields(body: Fields) -> Fields:
 def unused_fields(body: Fields) -> list[str]:
     """Return the paths of fields that have no effect, where the buyer would expect one."""
     values = {
-        "$.order_notes": body.get("order_notes"),
         "$.quote_id": body.get("quote_id"),
         "$.fulfillment_groups": body.get("fulfillment_groups"),
         "$.buyer.tax_exemption": body.get("buyer", {}).get("tax_exemption"),
@@ -77,8 +77,14 @@ def unused_fields(body: Fields) -> list[str]:
     return [path for path, value in values.items() if value]
 
 
+def note_field(body: Fields) -> Fields:
+    """ACP allows a longer note. That has no effect, and the response says so."""
+    note = plain_lines(body.get("order_notes") or "")
+    return {"note": note} if "order_notes" in body and len(note) <= MAX_NOTE_LENGTH else {}
+
+
 def _cart_fields(body: Fields, kept: Fields, *, buyer: Fields) -> tuple[Fields, Fields]:
-    fields: Fields = {}
+    fields = note_field(body)
     kept = kept | {"unused": sorted({*kept.get("unused", ()), *unused_fields(body)})}
     if "line_items" in body:
         quantities: Counter[str] = Counter()

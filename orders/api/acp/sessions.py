@@ -18,6 +18,7 @@ from orders.api.protocols.sessions import Session, Status
 from orders.api.protocols.shops import Shop
 from orders.base.json_documents import time_text
 from orders.base.locales import use_locale
+from orders.base.text import plain_lines
 from orders.checkouts import contact_details
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Message, Quote, QuotedLine
@@ -59,6 +60,8 @@ def render_session(
         totals = render_totals(quote, shown_at_zero=shown_at_zero)
     uses_discounts = kept.get("uses_discounts") or session.discount_codes or quote.discounts
     unused = sorted({*kept.get("unused", ()), *unused_fields(body)})
+    if (note := plain_lines(body.get("order_notes") or "")) and note != checkout.note:
+        unused.append("$.order_notes")
     is_active = session.status in (Status.OPEN, Status.COMPLETING)
     optional = {
         "buyer": render_buyer(session.buyer, body.get("buyer") or kept.get("buyer")),

@@ -14,6 +14,7 @@ EMPTY: dict[str, Any] = {
     "shipping_address": None,
     "shipping_option": None,
     "discount_codes": [],
+    "note": "",
 }
 
 

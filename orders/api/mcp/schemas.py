@@ -94,6 +94,7 @@ CART = {
     "shipping_address": ADDRESS,
     "shipping_option": _text("An `id` from `shipping_options`."),
     "discount_codes": _array(_text(), maxItems=10),
+    "note": _text("A message, as for a gift. The shop does not promise what it asks."),
     "locale": _text("The buyer's, such as de-AT."),
 }
 PAYMENT = _object(
@@ -244,6 +245,7 @@ ORDER = _result(
     _fields(OrderDocument)
     | ORDER_STATUS
     | {"checkout_id": _text(), "requests": REQUESTS, "prices": PRICES, "withdrawal_url": _text()}
+    | {"shop_notes": _array({"type": "object"}, description="The shop's words, newest first.")}
 )
 ORDER_REQUEST = _result(
     {

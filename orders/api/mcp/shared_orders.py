@@ -18,7 +18,14 @@ from orders.errors import NotFound, first_or_404
 from orders.models import Buyer, Connection, Order
 
 # These belong to the client that placed the order.
-PRIVATE_FIELDS = ("checkout_id", "checkout_session_id", "idempotency_key", "mandate_id", "metadata")
+PRIVATE_FIELDS = (
+    "checkout_id",
+    "checkout_session_id",
+    "idempotency_key",
+    "mandate_id",
+    "metadata",
+    "note",
+)
 CAN_SHARE = "To show you the other orders of their email, the buyer can share them at {url}"
 
 

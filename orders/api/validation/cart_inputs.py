@@ -9,6 +9,7 @@ from rest_framework import serializers
 from orders.api.validation.checkout_inputs import (
     Address,
     Buyer,
+    Note,
     ProviderCustomers,
     SuccessUrl,
     address_part,
@@ -73,6 +74,7 @@ class CheckoutUpdateInput(StrictSerializer):
         max_length=MAX_CODES,
         error_messages=LIST_MESSAGES,
     )
+    note = Note()
     locale = locale_field()
 
 

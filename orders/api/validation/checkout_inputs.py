@@ -25,6 +25,7 @@ from orders.api.validation.inputs import (
     Text,
 )
 from orders.base.geography.countries import UNKNOWN_COUNTRY, country_code
+from orders.base.text import MAX_NOTE_LENGTH, plain_lines
 from orders.base.typed_text import plain_contact
 from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
 from orders.core.charge_details import SAVED
@@ -194,6 +195,20 @@ def locale_field() -> Text:
     )
 
 
+class Note(Text):
+    def __init__(self) -> None:
+        super().__init__(
+            required=False,
+            allow_blank=True,
+            allow_null=True,
+            max_length=MAX_NOTE_LENGTH,
+            help_text="The buyer's words to the shop, such as a gift message. Null removes them.",
+        )
+
+    def to_internal_value(self, data: Any) -> str:
+        return plain_lines(super().to_internal_value(data))
+
+
 class SuccessUrl(ReturnUrl):
     """Stays as it was sent, because encoding it would hide its placeholder."""
 
@@ -228,6 +243,7 @@ class CheckoutInput(StrictSerializer):
     )
     metadata = Metadata(required=False, default=dict)
     provider_customers = ProviderCustomers(required=False)
+    note = Note()
     locale = locale_field()
     success_url = SuccessUrl()
 

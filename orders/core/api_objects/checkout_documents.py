@@ -122,6 +122,7 @@ class CheckoutSessionDocument(Document):
     fees: Fees = OPTIONAL
     shipping_option_amount: OptionAmount = OPTIONAL
     success_url: Annotated[str, "Present only if set. Not returned to agents."] = OPTIONAL
+    note: Annotated[str, "The buyer's words to the shop. Present only if set."] = OPTIONAL
 
 
 def checkout_document(
@@ -143,6 +144,8 @@ def checkout_document(
         document["provider_customers"] = checkout.provider_customers
     if for_merchant and checkout.success_url:
         document["success_url"] = checkout.success_url
+    if checkout.note:
+        document["note"] = checkout.note
     if checkout.locale:
         document["locale"] = checkout.locale
     if checkout.pricing is not None:

@@ -181,6 +181,7 @@ class OrderDocument(Document):
     shipping_amount: Annotated[int, "The checkout's, in minor units. Includes fees."] = OPTIONAL
     tax_amount: Annotated[int, "The checkout's, in minor units."] = OPTIONAL
     discount_amount: Annotated[int, "The checkout's, in minor units."] = OPTIONAL
+    note: Annotated[str, "The buyer's words to the shop. Present only if set."] = OPTIONAL
 
 
 def order_document(
@@ -191,6 +192,8 @@ def order_document(
         holds = [hold for hold in shipping_holds(order) if hold.is_public]
     if order.capture_failed:
         given["capture_failed"] = True
+    if order.checkout.note:
+        given["note"] = order.checkout.note
     if order.mandate_id:
         given["mandate_id"] = order.mandate_id
     if order.amount_refunded_offline:

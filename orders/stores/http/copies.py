@@ -37,6 +37,7 @@ def order_document(order: OrderSnapshot) -> dict[str, Any]:
         "buyer": order.buyer,
         "shipping_address": address_document(order.shipping_address),
         "metadata": order.metadata,
+        **({"note": order.note} if order.note else {}),
         "test": order.is_test,
         "assistant": order.assistant or None,
         "email_verified": order.is_email_verified,

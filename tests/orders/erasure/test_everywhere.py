@@ -76,6 +76,7 @@ def buy_natively(shop, stripe):
         "shipping_address": ADDRESS | {"line1": "1 Oldenmoor Road"},
         "metadata": {"merchant_order_id": "W-1047", "gift_note": "Leave it in the greenhouse"},
         "provider_customers": {"stripe": customer},
+        "note": "The key is in the greenhouse",
     }
     sent = [
         with_retry(partial(shop.call, "POST", "/checkout", body, role="merchant", key=new_key()))

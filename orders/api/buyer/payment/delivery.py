@@ -151,9 +151,7 @@ def posted_changes(
     contact = {name: text for name in CONTACT_FIELDS if (text := posted.get(name, "").strip())}
     if contact and not form:
         changes["buyer"] = checkout.buyer | contact
-    if "shipping_option" in posted:
-        changes["shipping_option"] = posted["shipping_option"]
-    return changes
+    return changes | {name: posted[name] for name in ("shipping_option", "note") if name in posted}
 
 
 def is_own_pickup(purchase: OpenPurchase) -> bool:

@@ -61,14 +61,14 @@ def _move_items(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) ->
 
 
 def _create(request: HttpRequest, first: CheckoutSession) -> None:
-    """Copy only the items: a code, a delivery option or a language can be the first person's."""
+    """Copy the items and note. A code, delivery option or language can be the first person's."""
     claim = _creation(request, first.merchant_id, first.id)
     principal = guest(claim.merchant, claim.actor)
     guest_limits.count_request(request, principal)
     with guest_limits.limited(request, principal), slow_request(claim.merchant):
         response = create_store_checkout(
             claim=claim,
-            fields={"line_items": first.line_items},
+            fields={"line_items": first.line_items, "note": first.note},
             respond=lambda checkout: success_response({"id": checkout.id}),
             now=timezone.now(),
         )

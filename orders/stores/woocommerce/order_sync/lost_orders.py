@@ -11,6 +11,7 @@ from orders.stores.woocommerce.addresses import recipient_of
 from orders.stores.woocommerce.catalogue.skus import id_sku
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.order_sync import copies
+from orders.stores.woocommerce.order_sync.customer_notes import buyers_note
 from orders.stores.woocommerce.order_sync.lines import FEES, ITEMS, SHIPPING, TAX_FEE, is_credit
 from orders.stores.woocommerce.pricing.carts import is_pickup
 from orders.stores.woocommerce.values import decimal, minor, plain_name
@@ -22,7 +23,8 @@ FIELDS = copies.DETAIL | {"_fields": f"{copies.DETAIL['_fields']},tax_lines"}
 def read(client: Client, stored: StoredOrder) -> tuple[OrderRecord, Quote]:
     record = client.get(f"orders/{stored.id}", FIELDS).body
     billing = recipient_of(record["billing"]) | {"email": plain_name(record["billing"]["email"])}
-    contact = OrderRecord(buyer=billing, shipping=recipient_of(record["shipping"]))
+    note = buyers_note(record["customer_note"])
+    contact = OrderRecord(buyer=billing, shipping=recipient_of(record["shipping"]), note=note)
     is_anonymised = copies.meta_value(record, "_anonymized")
     return OrderRecord() if is_anonymised else contact, _quote(record, stored.currency)
 

@@ -14,6 +14,7 @@ from orders.stores.woocommerce.catalogue import products
 from orders.stores.woocommerce.client import Client, Rejected
 from orders.stores.woocommerce.order_sync import copies, pickup
 from orders.stores.woocommerce.order_sync.corrections import TAX_EXEMPT
+from orders.stores.woocommerce.order_sync.customer_notes import as_customer_note
 from orders.stores.woocommerce.order_sync.lines import (
     FEES,
     ITEMS,
@@ -25,12 +26,6 @@ from orders.stores.woocommerce.order_sync.lines import (
 )
 from orders.stores.woocommerce.responses import expected_shape
 
-# The order's page and the store's emails show the customer's note prominently.
-TEST_FIELDS = {
-    "payment_method_title": "Sarvex (TEST, no money paid)",
-    "customer_note": "TEST ORDER: no real money was paid. Send no goods. Any downloads are withheld"
-    " until the shop regenerates the order's download permissions.",
-}
 # Anyone who can reach a merchant in test mode can pay with a test card, and the files are real.
 NO_DOWNLOADS = {"key": "_download_permissions_granted", "value": "yes"}
 
@@ -122,7 +117,7 @@ def _body(order: OrderSnapshot, lines: list[Line], links: list[dict[str, Any]]) 
         "created_via": copies.CREATED_VIA,
         "currency": currency.upper(),
         "payment_method": "sarvex",
-        "payment_method_title": "Sarvex",
+        "payment_method_title": "Sarvex (TEST, no money paid)" if order.is_test else "Sarvex",
         "transaction_id": order.payment_reference,
         "billing": _address(order, address) | contact_fields(order.buyer, address) | email,
         "shipping": shipping_fields(order, address) if address else {},
@@ -130,7 +125,7 @@ def _body(order: OrderSnapshot, lines: list[Line], links: list[dict[str, Any]]) 
         SHIPPING: other_lines(SHIPPING, "method_title"),
         FEES: other_lines(FEES, "name"),
         "meta_data": _meta(order),
-        **(TEST_FIELDS if order.is_test else {}),
+        "customer_note": as_customer_note(order.note, is_test=order.is_test),
     }
 
 

@@ -143,10 +143,10 @@ class TestSession:
         assert [entry["code"] for entry in discounts["rejected"]] == ["OLD", "BIG", "NONE"]
         assert (totals(cleared)["total"], cleared["discounts"]["applied"]) == (3000, [])
 
-    def test_warns_that_order_notes_have_no_effect(self, acp):
-        session_id = acp.open(order_notes="Leave it at the door.")
+    def test_warns_that_a_quote_id_has_no_effect(self, acp):
+        session_id = acp.open(quote_id="q_1")
 
-        assert state(acp.get(session_id)) == ["ready_for_payment", (None, "$.order_notes")]
+        assert state(acp.get(session_id)) == ["ready_for_payment", (None, "$.quote_id")]
 
     def test_in_a_currency_without_decimals(self, acp, acme):
         Merchant.objects.filter(id=acme.id).update(currency="jpy")
