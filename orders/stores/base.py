@@ -13,6 +13,7 @@ from orders.base.order_items import ItemQuantity
 from orders.stores.quotes import Cart, ListedProduct, ProductPage, Quote
 from orders.stores.records import (
     Changes,
+    CustomerNote,
     HoldsUpdate,
     ItemsUpdate,
     Note,
@@ -297,6 +298,15 @@ class OrderNotes(Protocol):
 
     def add_note(self, stored: StoredOrder, note: Note) -> None:
         """Add the note under its reference. The buyer must not see it."""
+        ...
+
+
+@runtime_checkable
+class CustomerNotes(Protocol):
+    """An optional method of a `Connector` whose store lets staff write to an order's buyer."""
+
+    def read_customer_notes(self, order_id: str, stored_id: str) -> list[CustomerNote]:
+        """Return them newest first, and never a private note or another order's."""
         ...
 
 

@@ -33,6 +33,7 @@ from orders.api.mcp.shared_keys import (
     serves_many,
 )
 from orders.api.mcp.shared_orders import account_url, as_shown_to, visible_order
+from orders.api.mcp.shop_notes import with_shop_notes
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.pay import mandate_of
 from orders.api.protocols.shops import shop_of
@@ -75,6 +76,8 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     state = state._replace(requests=current, offer=possible_request(caller, order, requests))
     next_step = compose(order_step(state), warnings=[warning], notes=[advice.DETAILS])
     result = with_requests(document, requests) | status | {"next_step": next_step}
+    if not caller.from_card:
+        result = with_shop_notes(order, result)
     return with_withdrawal(caller, order, as_shown_to(caller, order, result))
 
 

@@ -32,3 +32,11 @@ def create_note(shop: Shop, params: Params, order_id: int) -> Reply:
     }
     order.setdefault("notes", []).append(note)
     return Reply(note, 201)
+
+
+def delete_note(shop: Shop, params: Params, order_id: int, note_id: int) -> Reply:
+    notes = _order(shop, order_id).get("notes", [])
+    for index, note in enumerate(notes):
+        if note["id"] == note_id:
+            return Reply(notes.pop(index))
+    raise ApiError(404, "woocommerce_rest_invalid_id", "Invalid resource ID.")

@@ -35,6 +35,7 @@ ROUTES: list[tuple[str, str, Callable[..., Reply]]] = [
     ("GET", r"orders/(\d+)/fulfillments", fulfillments_api.list_fulfillments),
     ("GET", r"orders/(\d+)/notes", notes_api.list_notes),
     ("POST", r"orders/(\d+)/notes", notes_api.create_note),
+    ("DELETE", r"orders/(\d+)/notes/(\d+)", notes_api.delete_note),
     ("GET", "products/(categories|brands|tags)", products_api.list_taxonomy),
     ("GET", "products", products_api.list_products),
     ("GET", r"products/(\d+)", products_api.show_product),

@@ -17,6 +17,7 @@ from orders.stores.prefetch import Prefetcher
 from orders.stores.quotes import Cart, ListedProduct, ProductPage, Quote
 from orders.stores.records import (
     Changes,
+    CustomerNote,
     HoldsUpdate,
     Note,
     OrderSnapshot,
@@ -29,6 +30,7 @@ from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.connection_check import check
 from orders.stores.woocommerce.order_sync import (
     address_edits,
+    customer_notes,
     fulfilments,
     listing,
     lost_orders,
@@ -163,6 +165,11 @@ class WooCommerce:
 
     def return_codes(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
         return OrderWriter(self._client).return_codes(order, stored)
+
+    def read_customer_notes(self, order_id: str, stored_id: str) -> list[CustomerNote]:
+        with expected_shape():
+            notes = customer_notes.list_notes(self._client, stored_id)
+        return notes if notes and self.read_order(order_id, stored_id) else []
 
     def has_note(self, stored: StoredOrder, note: Note) -> bool:
         return OrderWriter(self._client).has_note(stored, note)
