@@ -72,7 +72,7 @@ def _result(fields: dict[str, Schema]) -> Schema:
 CHECKOUT_ID = _text()
 CURSOR = _text("The last `next_cursor`.")
 LIMIT = {"type": "integer", "minimum": 1, "maximum": MAX_LIMIT}
-KEY = _text("Unique; reuse it to retry.")
+KEY = _text("Unique; reuse to retry.")
 BUYER = _object({"email": _text(), "name": _text(), "phone": _text()})
 ADDRESS_FIELDS = {
     **{name: _text() for name in ("name", "line1", "line2", "city", "state", "postal_code")},
@@ -81,7 +81,7 @@ ADDRESS_FIELDS = {
 ADDRESS = _object(
     ADDRESS_FIELDS,
     "country",
-    description="The whole address, or a part for an estimate.",
+    description="Whole, or a part for an estimate.",
 )
 ITEM = _object(
     {"sku": _text("From find_products."), "quantity": {"type": "integer", "minimum": 1}},
@@ -94,7 +94,7 @@ CART = {
     "shipping_address": ADDRESS,
     "shipping_option": _text("An `id` from `shipping_options`."),
     "discount_codes": _array(_text(), maxItems=10),
-    "note": _text("A message, as for a gift. The shop does not promise what it asks."),
+    "note": _text("Only a message, as for a gift: the shop promises nothing."),
     "locale": _text("The buyer's, such as de-AT."),
 }
 PAYMENT = _object(
@@ -131,7 +131,8 @@ UPDATE_CHECKOUT = _object(
     {
         "checkout_id": CHECKOUT_ID,
         **CART,
-        "remove": _array(_text(enum=list(EMPTY)), description="Fields to clear, if any."),
+        "note": _text(),  # described once, to save the model's context
+        "remove": _array(_text(enum=list(EMPTY)), description="Fields to clear."),
         "idempotency_key": KEY,
     },
     "checkout_id",
@@ -145,7 +146,7 @@ COMPLETE_CHECKOUT = _object(
         "expected_amount_total": {
             "type": "integer",
             "minimum": 0,
-            "description": "The `amount_total` that you mean to pay. Always send it: nothing is"
+            "description": "The `amount_total` you mean to pay. Always send it: nothing is"
             " charged if the total differs.",
         },
         "mandate": _text("The id of the buyer's mandate. Not for saved."),
