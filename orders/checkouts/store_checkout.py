@@ -174,11 +174,11 @@ def update_checkout(
         rows: Rows = [checkout]
         if checkout.pricing and _terms(checkout, claim.actor) != before:
             checkout.version += 1
-            if not checkout.pricing["agent"]:  # the merchant's, so all its agents can read it
-                checkout.pricing = checkout.pricing | {"is_shared": True}
             if by_buyer and changes:
                 typed = {"buyer_version": checkout.version, "is_shared": False}
                 checkout.pricing = checkout.pricing | typed
+            elif not checkout.pricing["agent"]:  # the merchant's, so all its agents can read it
+                checkout.pricing = checkout.pricing | {"is_shared": True}
             _assign(checkout, claim.actor)
             checkout.queue_for_indexing()
             entry = audit_entries.of_checkout(
