@@ -6,7 +6,7 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
-    dependencies = [("orders", "0262_repeats_of_moved_carts")]
+    dependencies = [("orders", "0263_buyer_notes")]
     operations = [
         migrations.AddField(
             model_name="orderrequest",
