@@ -20,6 +20,12 @@ def tracking_warning(tracking_number: str) -> str:
     return ""
 
 
+def plain_number(tracking_number: str | None) -> str:
+    """Return a number for comparison. Saving a file in a spreadsheet drops its leading zeros."""
+    number = "".join((tracking_number or "").split()).upper()
+    return number.lstrip("0") or number
+
+
 def clean_tracking_number(typed: str | None) -> str | None:
     """Return the number as carriers read it. Raises `Invalid` if a spreadsheet has damaged it."""
     number = plain_digits(typed or "").strip()

@@ -9,6 +9,8 @@ from django.core.validators import URLValidator
 from django.utils.encoding import iri_to_uri
 
 from orders.base.tracking_links import MAX_URL_LENGTH
+from orders.base.typed_text import plain_digits
+from orders.fulfilment.shared_numbers import shared_number_warnings
 from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
 from orders.ui.forms.action_forms import ActionForm
 
@@ -45,7 +47,9 @@ class ParcelForm(ActionForm):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         raw_input = self.data.get("tracking_number", "").strip()
-        warning = tracking_warning(raw_input) if raw_input != self.stored_number() else ""
+        number, order = raw_input if raw_input != self.stored_number() else "", self.action.row
+        shared = shared_number_warnings([(order, plain_digits(number))]).get(order.id)
+        warning = shared or tracking_warning(number)
         self.fields["tracking_is_correct"].error_messages = {"required": warning}
         self.show_only_if("tracking_is_correct", condition=bool(warning))
 

@@ -211,12 +211,6 @@ def workbook_text(content: bytes, *, max_size: int) -> tuple[str, int]:
     return text, hidden_count
 
 
-def plain_number(tracking_number: str | None) -> str:
-    """Return a number for comparison. Saving a file in a spreadsheet drops its leading zeros."""
-    number = "".join((tracking_number or "").split()).upper()
-    return number.lstrip("0") or number
-
-
 def _tracking_numbers(cell: str) -> list[str]:
     """Split a cell that lists several numbers. The groups of one number are too short for that."""
     if LINK.match(cell):

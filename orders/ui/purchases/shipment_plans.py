@@ -10,8 +10,9 @@ from orders.accounting.order_units import parcels_of
 from orders.base.order_items import ItemQuantity, Parcel, PlannedParcel
 from orders.base.spreadsheets.spreadsheet_damage import restored_number
 from orders.fulfilment.parcel_contents import left_to_ship
+from orders.fulfilment.tracking_numbers import plain_number
 from orders.models import Order
-from orders.ui.purchases.shipment_lines import ParsedLine, plain_number
+from orders.ui.purchases.shipment_lines import ParsedLine
 
 MAX_PARCELS = 50
 ALREADY_SHIPPED = (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import uuid
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 
 from django.db import transaction
 
@@ -18,6 +18,8 @@ from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.states import PurchaseState
 from orders.core.rules.item_rules import quantities_of
 from orders.fulfilment.parcel_contents import left_to_ship
+from orders.fulfilment.shared_numbers import SHARED, shared_number_warnings
+from orders.fulfilment.tracking_numbers import plain_number
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.purchases.purchase_facts import states_of_orders
 from orders.search.named_orders import orders_by_name
@@ -26,7 +28,6 @@ from orders.ui.purchases.shipment_lines import (
     MAX_CARRIER_LENGTH,
     MAX_TRACKING_LENGTH,
     ParsedLine,
-    plain_number,
 )
 from orders.ui.purchases.shipment_plans import CannotShip, plan_parcels
 from orders.ui.viewer import Viewer
@@ -78,11 +79,25 @@ def save_preview(written: list[ParsedLine], viewer: Viewer, *, source: str) -> S
         matches = orders.get(row.order, [])
         groups[matches[0].id if len(matches) == 1 else row.number].append(row)
     lines = [_line(batch, rows, orders.get(rows[0].order, []), states) for rows in groups.values()]
+    shared = shared_number_warnings(_numbers(lines))
     for line in lines:
+        if not line.detail and (warning := shared.get(line.order_id or "")):
+            line.status, line.warning = Status.LEFT_OUT, f"{line.warning} {warning}".strip()
         line.detail = adapt_advice(line.detail, viewer)
         line.warning = adapt_advice(line.warning, viewer)
     ShipmentLine.objects.bulk_create(lines)
     return batch
+
+
+def _numbers(lines: Iterable[ShipmentLine]) -> list[tuple[Order, str | None]]:
+    """A skipped row counts too, because its label exists."""
+    return [
+        (line.order, number)
+        for line in lines
+        for number in [each["tracking_number"] for each in line.parcels or ()]
+        or [line.tracking_number]
+        if line.order
+    ]
 
 
 def _line(
@@ -142,6 +157,7 @@ def revalidate(batch: ShipmentBatch) -> None:
     lines = batch.lines.filter(status=Status.READY, order__status__in=Order.UNSHIPPED)
     rows = [(line, line.order) for line in lines.select_related("order") if line.order]
     states = states_of_orders(order for _, order in rows)
+    shared = shared_number_warnings(_numbers(line for line, _ in rows))
     for line, order in rows:
         state, row, seen = states[order.id], lines.filter(id=line.id), line.holds or []
         if state.code == StatusFlag.RESTORING and not state.is_excluded:
@@ -154,6 +170,8 @@ def revalidate(batch: ShipmentBatch) -> None:
                 warning=" ".join([*map(str, new), line.warning]).strip(),
                 holds=[*seen, *(hold.code for hold in new)],
             )
+        elif order.id in shared and SHARED not in line.warning:
+            row.update(status=Status.LEFT_OUT, warning=f"{shared[order.id]} {line.warning}".strip())
 
 
 def packing_notes(line: ShipmentLine) -> list[str]:
