@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from orders.accounting.line_items import product_of
 from orders.accounting.order_units import Units, parcels_of, units_of
 from orders.accounting.replacements import unreplaced_units
-from orders.base.order_items import PENDING, ItemRefund, Restock, restocked
+from orders.base.order_items import PENDING, ItemRefund, Restock, restocked, restocked_unshipped
 from orders.models import Order
 
 
@@ -99,7 +99,7 @@ def unclear_lines(order: Order, entry: ItemRefund | None = None) -> set[int]:
     unclear, lines = unclear_restocks(order), stock_of(order)
     returned = dict.fromkeys(range(len(lines)), 1)
     if entry:
-        unshipped = {line["index"]: line["unshipped"] for line in entry["lines"]}
+        unshipped = restocked_unshipped(entry)
         returned = {index: count - unshipped[index] for index, count in restocked(entry).items()}
     return {
         index
@@ -115,7 +115,7 @@ def restocks_of(order: Order, entry: ItemRefund) -> list[Restock]:
     """Return what a refund by item has put back in stock."""
     if "restocks" in entry or entry["status"] == PENDING:
         return entry.get("restocks", [])
-    unshipped = {line["index"]: line["unshipped"] for line in entry["lines"]}
+    unshipped = restocked_unshipped(entry)
     return [
         Restock(index=i, sku=_sku(order, i), quantity=count, unshipped=min(unshipped[i], count))
         for i, count in restocked(entry).items()
@@ -124,10 +124,10 @@ def restocks_of(order: Order, entry: ItemRefund) -> list[Restock]:
 
 def plan_refund_restocks(order: Order, entry: ItemRefund) -> list[Restock]:
     """Return what a refund restocks. The order must count its units, but not its restocks yet."""
-    lines, wanted, rows = stock_of(order), restocked(entry), []
-    for refunded in (line for line in entry["lines"] if line["index"] in wanted):
-        line, unshipped = lines[refunded["index"]], refunded["unshipped"]
-        given_up = line.with_buyer(counting=wanted[refunded["index"]] - unshipped)
+    lines, never_left, rows = stock_of(order), restocked_unshipped(entry), []
+    for index, wanted in restocked(entry).items():
+        line, unshipped = lines[index], never_left[index]
+        given_up = line.with_buyer(counting=wanted - unshipped)
         rows += line.rows((given_up - line.with_buyer()) & line.due, min(unshipped, line.stranded))
     return rows
 

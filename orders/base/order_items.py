@@ -123,7 +123,7 @@ class ItemRefund(TypedDict):
     lines: list[RefundedLine]
     shipping_amount: int
     restock: bool
-    # Without `restock`: the units that had not shipped still return to stock.
+    # Overrides `restock` for the units that had not shipped.
     restocks_unshipped: NotRequired[bool]
     # What returned to stock when the refund succeeded. If absent, it was all of `restocked`.
     restocks: NotRequired[list[Restock]]
@@ -163,8 +163,15 @@ def money_off(refund: ItemRefund) -> dict[int, int]:
 
 def restocked(refund: ItemRefund) -> dict[int, int]:
     """Return the units of each line that a refund is meant to put back in stock."""
-    counts = {line["index"]: line["quantity"] - line["repeated"] for line in refund["lines"]}
-    if not refund["restock"]:
-        lines = refund["lines"] if refund.get("restocks_unshipped") else []
-        counts = {line["index"]: min(line["unshipped"], counts[line["index"]]) for line in lines}
+    counts, has_unshipped = {}, refund.get("restocks_unshipped", refund["restock"])
+    for line in refund["lines"]:
+        new = line["quantity"] - line["repeated"]
+        unshipped = min(line["unshipped"], new)
+        counts[line["index"]] = unshipped * has_unshipped + (new - unshipped) * refund["restock"]
     return {index: count for index, count in counts.items() if count}
+
+
+def restocked_unshipped(refund: ItemRefund) -> dict[int, int]:
+    """Return how many of each line's `restocked` units had not shipped."""
+    has_unshipped = refund.get("restocks_unshipped", refund["restock"])
+    return {line["index"]: line["unshipped"] * has_unshipped for line in refund["lines"]}

@@ -14,9 +14,10 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.line_items import line_name
-from orders.accounting.line_stock import LineStock, stock_of
+from orders.accounting.line_stock import LineStock, first, stock_of
 from orders.accounting.refund_records import read_account
 from orders.accounting.shipping_holds import shipping_holds
+from orders.base.order_items import Restock
 from orders.core import audit_entries, mail_events
 from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_entries import Origin
@@ -72,6 +73,24 @@ def restock_items(
         return keys.Change(rows=rows, response=success_response(document), result_id=order.id)
 
     return keys.respond_once(claim, restock, now=now)
+
+
+def replaced_rows(order: Order, units: Mapping[int, int]) -> list[Restock]:
+    """Return those of the units that were replaced or refunded, and are not restocked."""
+    lines = stock_of(order)
+    return [row for i, count in units.items() for row in lines[i].rows(first(lines[i].due, count))]
+
+
+def restock_replaced(order: Order, units: Mapping[int, int], origin: Origin) -> Rows:
+    """Restock the `replaced_rows` of a locked order. Raises `InvalidTransition` for a store's."""
+    if not (rows := replaced_rows(order, units)):
+        return []
+    if is_in_store(order):
+        raise _conflict(order, IN_STORE)
+    order.restocks = [*(order.restocks or ()), *rows]
+    stock.move(order, back=rows)
+    facts = {"line_items": rows}
+    return [audit_entries.of_order(order, "restock", origin=origin, handler_response=facts)]
 
 
 def is_in_store(order: Order) -> bool:

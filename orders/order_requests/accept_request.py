@@ -23,6 +23,7 @@ from orders.core.rules.order_rules import AmountRefundedChanged, amount_to_captu
 from orders.core.rules.request_rules import cancelled_units, is_full_cancellation, requested_units
 from orders.currencies import format_amount
 from orders.errors import Invalid, first_or_404
+from orders.fulfilment.restock_items import restock_replaced
 from orders.fulfilment.update_shipping import change_address
 from orders.models import Operation, Order, OrderRequest
 from orders.order_requests.acceptance import (
@@ -166,6 +167,9 @@ class _Accept:
             elif address := request.shipping_address:
                 origin = origin_of(self.claim, now=self.now)
                 rows = change_address(request.order, address, origin=origin)
+            elif self.decision.options.chosen and self.decision.options.restock:
+                origin = origin_of(self.claim, now=self.now)
+                rows = restock_replaced(request.order, requested_units(request), origin)
             write([*rows, *self._accepted(request, None)])
         return success_response(request_document(RequestResult(request)))
 

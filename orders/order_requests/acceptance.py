@@ -64,6 +64,7 @@ class Options:
     `deduct` says whether unassigned money was for the items; None if the merchant has not chosen.
     A withdrawal that leaves the buyer nothing refunds the shipping, unless it `keeps_shipping`.
     A user's form has `chosen` items instead of these defaults, and can have a lower `amount`.
+    If it has chosen none, `restock` is for the request's units that were replaced.
     """
 
     restock: bool | None = None

@@ -16,6 +16,7 @@ from orders.accounting.order_account import Account
 from orders.accounting.refund_records import read_account
 from orders.accounting.store_changes import SURCHARGE, StoreChanges, amount_unlisted, rounding_of
 from orders.accounting.store_lines import is_exchanged
+from orders.anomalies.extra_payments import CONFIRMATION, double_charge_of
 from orders.base.digests import Record, digest_of
 from orders.base.shares import spread
 from orders.core.request_results import units_in_open_return
@@ -28,6 +29,7 @@ from orders.models import Operation, Order
 from orders.refunds.refund_command import RefundCommand, plan_refund
 from orders.refunds.send_refund import send_refund
 from orders.refunds.store_questions import (
+    Question,
     confirmation_questions,
     goodwill_questions,
     repeat_questions,
@@ -108,6 +110,8 @@ def _with_items(
             raise AmountRefundedChanged(discrepancy, order=order, preconditions=checks)
         account = read_account(order)
         questions = list(repeat_questions(order, account, refund.amount))
+        if extra := double_charge_of(order):
+            questions.append(Question(extra.text, {f"own:{refund.amount}": CONFIRMATION}))
         if entered and refund.amount < order.amount_refundable:
             _check_line_amounts(order, account, entered, refund)
             _check_charges(order, account, refund)

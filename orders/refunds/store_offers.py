@@ -12,6 +12,7 @@ from orders.accounting.order_units import parcels_of
 from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
 from orders.accounting.store_changes import amount_charged, amount_unpaid
+from orders.anomalies.extra_payments import double_charge_of
 from orders.base.digests import digest_of
 from orders.core.failed_refunds import unreplaced_failures
 from orders.core.rules.item_rules import ItemChoice
@@ -101,6 +102,8 @@ def _may_be_withdrawn(order: Order, owed: int) -> bool:
 
 def _warnings(order: Order, items: ItemChoice | None) -> list[str]:
     warnings = ["Items of this order have shipped."] if parcels_of(order) else []
+    if extra := double_charge_of(order):
+        warnings.append(extra.text)
     if (repaid := order.amount_total - amount_charged(order)) > 0:
         money = format_amount(repaid, order.currency)
         warnings.append(f"This is in addition to the {money} already returned or on its way.")

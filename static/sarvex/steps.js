@@ -11,7 +11,7 @@ for (const button of document.querySelectorAll("button[data-field]")) {
   });
 }
 
-// Ask the server for a refund's total and tax as the user fills in the form.
+// Ask the server for the form's summary as the user fills it in. `data-total` labels the button meanwhile.
 for (const total of document.querySelectorAll("[data-total]")) {
   const form = total.closest("form");
   const button = form.querySelector("button[data-main]");
@@ -29,7 +29,7 @@ for (const total of document.querySelectorAll("[data-total]")) {
   form.addEventListener("input", ({ target }) => {
     if (["reason", "note", "message"].includes(target.name)) return;
     total.textContent = "";
-    button.value = button.textContent = "Calculate refund";
+    button.value = button.textContent = total.dataset.total;
     clearTimeout(timer);
     // If this fails, pressing the button calculates the total.
     timer = setTimeout((edit) => preview(edit).catch(() => {}), 250, ++edits);

@@ -59,7 +59,7 @@ def refund_one_of_two(manager, shop, order_id):
     open_order(manager, "#1002")
     manager.follow("Refund")
     manager.fill("Not shipped (up to 2)", "1")
-    manager.page.get_by_label("Restock the items").check()
+    assert manager.page.get_by_label("Restock the items that have not shipped").is_checked()
     manager.see("1 × The tee comes to 18.00 USD")
     manager.examine()
     manager.show("week-refund")

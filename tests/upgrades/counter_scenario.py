@@ -115,5 +115,5 @@ class CounterScenario(CatalogueScenario):
         exchange = {"replaces": parcel["id"], "line_items": larger_tee}
         self.post("exchange", self.exchanges["ship-counter"].path, exchange, status=200)
         path = f"/orders/{self.orders['counter']}/paid-another-way"
-        self.submit(path, returned_1="1", restock="on", note="Cash")
+        self.submit(path, returned_1="1", restock="on", restock_returned="on", note="Cash")
         assert self.order("counter")["amount_refunded_offline"] == MUG

@@ -58,7 +58,7 @@ class ItemChoice:
     shipping_parts: list[int] = field(default_factory=list)
     adds_shipping_tax: bool = False
     restock: bool = False
-    restocks_unshipped: bool = False  # see `ItemRefund`
+    restocks_unshipped: bool | None = None  # see `ItemRefund`
     cancels: bool = False  # only in stored requests of earlier releases
     covers: Mapping[str, int] = field(default_factory=dict)
     is_goodwill: bool = False
@@ -83,7 +83,7 @@ class ItemChoice:
             shipping=refund["shipping_amount"],
             shipping_parts=refund.get("shipping_parts", []),
             restock=refund["restock"],
-            restocks_unshipped=refund.get("restocks_unshipped", False),
+            restocks_unshipped=refund.get("restocks_unshipped"),
             covers=refund.get("covers", {}),
             split=refund.get("split", ()),
             is_goodwill=not (lines or refund["shipping_amount"] or refund.get("split")),
@@ -115,11 +115,11 @@ class ItemChoice:
             "is_goodwill",
             "despite_unassigned",
             "skips_bounced",
-            "restocks_unshipped",
             "split",
             "shipping_parts",
             "extra",
         )
+        override = self.restocks_unshipped
         return {
             "quantities": sorted(map(list, self.quantities.items())),
             "returned": sorted(map(list, self.returned.items())),
@@ -130,6 +130,7 @@ class ItemChoice:
             "cancels": self.cancels,
             **({"amounts": sorted(map(list, self.amounts.items()))} if self.amounts else {}),
             **{name: value for name in newer if (value := getattr(self, name))},
+            **({} if override is None else {"restocks_unshipped": override}),
         }
 
     @classmethod
@@ -191,8 +192,8 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
         shipping_amount=_shipping(choice, paid_amounts(order.checkout).shipping, left[-1], step),
         restock=choice.restock,
     )
-    if choice.restocks_unshipped:
-        refund["restocks_unshipped"] = True
+    if choice.restocks_unshipped is not None:
+        refund["restocks_unshipped"] = choice.restocks_unshipped
     if split := list(choice.split) or _split(order, choice, lines, None if is_made else left):
         refund["split"] = split
     if parts := chosen_parts(order, choice, account.shipping_left):

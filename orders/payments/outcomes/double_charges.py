@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from django.db import transaction
 
 from idempotency.rows import write
@@ -18,19 +20,23 @@ def update_charged_twice(checkout_id: str, *, origin: Origin) -> None:
     """
     for order_id in Order.objects.filter(checkout=checkout_id).values_list("id", flat=True):
         order = locks.order_and_checkout(order_id)
-        charged_twice = _has_second_payment(order)
+        charged_twice = any(extra_payments(order))
         if charged_twice != order.charged_twice:
             order.charged_twice = charged_twice
             write(events.order_updated(order, origin=origin))
 
 
-def _has_second_payment(order: Order) -> bool:
+def extra_payments(order: Order) -> Iterator[tuple[str, str]]:
+    """Yield the handler and reference of each other payment that the buyer has not had back."""
     own_payment = ["", order.payment_reference]
     charges = order.operations.filter(type=Operation.Type.CHARGE, contradiction_ended_at=None)
-    if charges.exclude(contradicted_by__in=own_payment).exists():
-        return True
+    fields = "handler", "contradicted_by"
+    yield from charges.exclude(contradicted_by__in=own_payment).values_list(*fields)
     if order.status == Order.Status.CANCELLED:
-        return False  # Another operation's payment is then the checkout's only one.
+        return  # Another operation's payment is then the checkout's only one.
     late_charges = Operation.late_charges().filter(checkout=order.checkout)
-    has_late_charge = late_charges.exclude(contradicted_by__in=own_payment).exists()
-    return has_late_charge or OrphanCharge.holds(order.checkout)
+    yield from late_charges.exclude(contradicted_by__in=own_payment).values_list(*fields)
+    lost = OrphanCharge.held().filter(
+        merchant=order.merchant_id, checkout_session_id=order.checkout_id
+    )
+    yield from lost.values_list("handler", "reference")

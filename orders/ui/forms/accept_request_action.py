@@ -20,6 +20,7 @@ from orders.core.rules.request_rules import is_open, replaced_units, requested_u
 from orders.core.rules.withdrawal_rules import units_to_send_back
 from orders.currencies import format_amount
 from orders.errors import ServiceError
+from orders.fulfilment.restock_items import replaced_rows
 from orders.models import Operation, Order, OrderRequest
 from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import (
@@ -33,7 +34,7 @@ from orders.refunds.refund_command import REPEATED, REPLACED, replacement_warnin
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
 from orders.ui.forms.fields import AmountSnapshotField
-from orders.ui.forms.item_fields import chosen_items, initial_items
+from orders.ui.forms.item_fields import chosen_items, initial_items, restock_summary
 from orders.ui.forms.refund_action import WITHOUT_LIMIT
 from orders.ui.forms.refund_form import (
     CALCULATE,
@@ -68,7 +69,16 @@ class AcceptForm(MessageForm, RefundForm):
     seen_amount = AmountSnapshotField()
     seen_lines = forms.BooleanField(widget=forms.HiddenInput, required=False)
 
-    field_order = ("shipping", "refund_shipping", "extra", "amount", "restock", REPLACED, "deduct")
+    field_order = (
+        "shipping",
+        "refund_shipping",
+        "extra",
+        "amount",
+        "restock",
+        "restock_returned",
+        REPLACED,
+        "deduct",
+    )
 
     def __init__(self, data: Any = None, *, action: AcceptRequest, **kwargs: Any) -> None:
         super().__init__(data, action=action, **kwargs)
@@ -149,6 +159,7 @@ class AcceptRequest(RequestAction):
         received = requested & Counter(items.quantities)
         return Options(
             chosen=items,
+            restock=form_data.get("restock_returned"),
             amount=form_data["amount"],
             deduct={"yes": True, "no": False}.get(form_data.get("deduct", "")),
             received=None if received == requested else received,
@@ -247,7 +258,8 @@ class AcceptRequest(RequestAction):
         if plan.action == VOID:
             return Button(label=f"Accept and release {self.money(plan.amount)}")
         if not (plan.action and plan.items):
-            note = "" if plan.items else "Nothing is restocked. For that, use Restock on the order."
+            units = requested_units(self.request) if values.get("restock_returned") else {}
+            note = "" if plan.items else restock_summary(replaced_rows(self.row, units))
             return Button(label="Accept without a refund", explanation=note)
         warning = "" if values.get(REPLACED) else replacement_warning(self.row, plan.items)
         return Button(

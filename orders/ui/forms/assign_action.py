@@ -39,7 +39,7 @@ class AssignForm(ItemFields):
         help_text="The amount, or the rest of it, was a discount or an apology.",
     )
     seen_unassigned = AmountSnapshotField()
-    field_order = ("shipping", "restock", "goodwill")
+    field_order = ("shipping", "restock", "restock_returned", "goodwill")
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)

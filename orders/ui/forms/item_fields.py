@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from django import forms
 
 from orders.accounting.fees import fees_of, shipping_label
-from orders.accounting.line_stock import unclear_lines
 from orders.accounting.order_account import Account, account_of
 from orders.accounting.order_units import Units, digital_lines
 from orders.accounting.paid_amounts import shipping_parts
 from orders.accounting.replacements import held_names
 from orders.accounting.shipments import shipped_label
-from orders.base.order_items import money_off
+from orders.base.order_items import Restock, money_off
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.currencies import decimal_text, format_amount
 from orders.models import Order
@@ -24,6 +25,11 @@ from orders.ui.forms.fields import AmountField
 def has_stock(order: Order) -> bool:
     """Whether the order's items came from the catalogue or a connected store."""
     return order.checkout.pricing is not None or hasattr(order, "store_order")
+
+
+def restock_summary(rows: list[Restock]) -> str:
+    names = ", ".join(f"{row['quantity']} × {row['sku']}" for row in rows)
+    return f"It restocks {names}." if names else "Nothing is restocked."
 
 
 class LineFields(NamedTuple):
@@ -39,14 +45,18 @@ class ItemFields(ActionForm):
     """
 
     shipping = AmountField(label="Shipping", required=False)
-    restock = forms.BooleanField(label="Restock the items", required=False)
+    restock = forms.BooleanField(label="Restock the items that have not shipped", required=False)
+    restock_returned = forms.BooleanField(label="Restock the returned items", required=False)
     unshipped_label = ""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         order: Order = self.action.row
         self.account = account_of(order)
-        self.show_only_if("restock", condition=has_stock(order))
+        lines = self.account.lines if has_stock(order) else []
+        self.fields["restock"].initial = can_restock = any(line.to_ship for line in lines)
+        self.show_only_if("restock", condition=can_restock)
+        self.show_only_if("restock_returned", condition=any(line.returnable for line in lines))
         self._add_shipping(order)
         for field in self.fields.values():
             if isinstance(field, AmountField):
@@ -103,9 +113,14 @@ class ItemFields(ActionForm):
                 added.append(self[name])
         return added
 
+    def raw_input(self) -> dict[str, Any]:
+        """A browser does not send a cleared checkbox."""
+        boxes = self.fields.keys() & {"restock", "restock_returned"}
+        return super().raw_input() | {name: self[name].data for name in boxes}
+
     def clean(self) -> dict[str, Any]:
         """Drop empty values of the fields that depend on the order's state."""
-        optional = ("unshipped_", "returned_", "despite_", "off_", "extra")
+        optional = ("unshipped_", "returned_", "restock_", "despite_", "off_", "extra")
         values = self.cleaned_data.items()
         return {name: value for name, value in values if value or not name.startswith(optional)}
 
@@ -124,7 +139,7 @@ def chosen_items(order: Order, form_data: dict[str, Any]) -> ItemChoice:
     }
     fees = [f"fee_{index}" for index in range(len(shipping_parts(order.checkout)) - 1)]
     parts = [form_data.get(name) or 0 for name in (*fees, "shipping")]
-    return ItemChoice(
+    items = ItemChoice(
         quantities={index: sum(pair) for index, pair in counts.items() if any(pair)},
         returned={index: pair[1] for index, pair in counts.items() if pair[1]},
         unshipped={i: pair[0] for i, pair in counts.items() if pair[0] and i not in downloads},
@@ -132,10 +147,24 @@ def chosen_items(order: Order, form_data: dict[str, Any]) -> ItemChoice:
         extra=form_data.get("extra") or 0,
         shipping=sum(parts),
         shipping_parts=parts if fees and any(parts) else [],
-        restock=form_data.get("restock", False),
         is_goodwill=form_data.get("goodwill", False),
         despite_unassigned=form_data.get("despite_unassigned", False),
     )
+    return with_restock(items, form_data, counts.values())
+
+
+def with_restock(
+    items: ItemChoice, form_data: dict[str, Any], counts: Collection[tuple[int, int]]
+) -> ItemChoice:
+    """Apply each checkbox to its units. `counts` has each line's unshipped and returned ones."""
+    boxes = [
+        form_data.get(name, False)
+        for kind, name in enumerate(("restock", "restock_returned"))
+        if any(pair[kind] for pair in counts)
+    ]
+    if len(set(boxes)) > 1:
+        return replace(items, restocks_unshipped=boxes[0], restock=boxes[1])
+    return replace(items, restock=any(boxes))
 
 
 def initial_items(order: Order, items: ItemChoice) -> dict[str, Any]:
@@ -147,6 +176,5 @@ def initial_items(order: Order, items: ItemChoice) -> dict[str, Any]:
     for line in entry["lines"]:
         values[f"unshipped_{line['index']}"] = line["unshipped"] or None
         values[f"returned_{line['index']}"] = line["quantity"] - line["unshipped"] or None
-    values |= {f"off_{i}": decimal_text(n, order.currency) for i, n in money_off(entry).items()}
-    is_unclear = any(values.get(f"returned_{index}") for index in unclear_lines(order))
-    return values | {"restock": has_stock(order) and not is_unclear}
+    off = money_off(entry).items()
+    return values | {f"off_{i}": decimal_text(n, order.currency) for i, n in off}

@@ -6,10 +6,12 @@ from typing import Any, ClassVar
 
 from django import forms
 from django.utils import timezone
+from django.utils.functional import cached_property
 
 from idempotency.responses import ActionResponse, Claim
-from orders.accounting.order_units import has_shipped
+from orders.accounting.order_units import has_shipped, parcels_of
 from orders.accounting.refunds_owed import amounts_owed
+from orders.anomalies.extra_payments import DoubleCharge, double_charge_of, extra_order
 from orders.core.messages.destinations import destinations
 from orders.core.messages.wording import (
     provider_name,
@@ -46,6 +48,7 @@ class OrderAction(Action[Order]):
     slug: str
     # Replaces `verb` in "A manager can … this" where the verb does not fit.
     phrase: str = ""
+    returns_payment: ClassVar[bool] = False  # if so, its form points out a double charge
 
     @property
     def back(self) -> str:
@@ -69,6 +72,24 @@ class OrderAction(Action[Order]):
         order = self.row
         return order.fraud_warning and fraud_warning(
             order.fraud_warning, provider_name(order.payment_handler)
+        )
+
+    @cached_property
+    def double_charge(self) -> DoubleCharge | None:
+        """The payment or other order that the user may have meant instead."""
+        order = self.row
+        if not self.returns_payment:
+            return None
+        if (payment := double_charge_of(order)) or (other := extra_order(order)) == order:
+            return payment
+        reason = "has not shipped" if parcels_of(order) and not parcels_of(other) else "is newer"
+        slug = "refund-all" if other.amount_captured else "void"
+        return DoubleCharge(
+            other.payment_reference,
+            f"The buyer may have ordered twice. If so, the extra order is {other.name},"
+            f" which {reason}. Return its payment instead.",
+            f"{'Refund' if other.amount_captured else 'Void'} order {other.name}",
+            self.viewer.url(slug, order_id=other.id),
         )
 
     @property
@@ -199,7 +220,7 @@ class Void(OrderAction):
     """Release the authorisation."""
 
     slug, route, permission = "void", "void_order", "orders.void_order"
-    title, is_destructive = "Void", True
+    title, is_destructive, returns_payment = "Void", True, True
 
     def get_effects(self) -> list[str]:
         shipped = ["Items have shipped, and you will not be paid for them."]

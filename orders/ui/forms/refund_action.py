@@ -52,7 +52,7 @@ class Refund(OrderAction):
 
     slug, route, permission = "refund", "refund_order", "orders.refund_order"
     form_class: ClassVar[type[ActionForm]] = RefundForm
-    template, phrase = "people/refund.html", "refund"
+    template, phrase, returns_payment = "people/refund.html", "refund", True
     _key = ""
 
     @property
@@ -111,7 +111,9 @@ class Refund(OrderAction):
         if items is None or items.covers:
             return {}
         entry = plan_item_refund(order, items, is_made=True)
-        values = initial_items(order, items) | {"restock": items.restock}
+        values = initial_items(order, items)
+        values["restock"] = entry.get("restocks_unshipped", items.restock)
+        values["restock_returned"] = items.restock and any(items.returned.values())
         if extra := owed - price_of(entry) - sum(money_off(entry).values()):
             name, amount = ("extra", extra) if extra > 0 else ("amount", owed)
             values[name] = decimal_text(amount, order.currency)

@@ -15,10 +15,13 @@ from orders.accounting.line_stock import unclear_lines
 from orders.accounting.order_units import Units, units_of
 from orders.accounting.replacements import resent_items
 from orders.accounting.shipments import item_names
-from orders.core.rules.item_rules import ItemChoice, amounts_left
+from orders.anomalies.extra_payments import CONFIRMATION
+from orders.base.order_items import restocked
+from orders.core.rules.item_rules import ItemChoice, amounts_left, plan_item_refund
 from orders.currencies import format_amount
 from orders.errors import Invalid
 from orders.models import Order
+from orders.payments.outcomes.double_charges import extra_payments
 from orders.refunds.refund_command import (
     REPEATED,
     REPLACED,
@@ -31,15 +34,15 @@ from orders.refunds.refund_request_rules import RefundTotalsSnapshot
 from orders.refunds.repeated_refunds import recent_amounts
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.fields import AmountField, AmountSnapshotField
-from orders.ui.forms.item_fields import ItemFields, chosen_items, has_stock
+from orders.ui.forms.item_fields import ItemFields, chosen_items, has_stock, with_restock
 
-CALCULATE = "Calculate refund"
+CALCULATE, EXTRA_PAYMENT = "Calculate refund", "despite_extra_payment"
 UNCLEAR = (
     "Sarvex cannot tell which unit of {} came back, because one was restocked or exchanged before."
     " If this refund includes it, leave this unticked and then use Restock on the order."
 )
 # These do not change the total.
-TEXT_FIELDS = {"reason", "note", "message"}
+TEXT_FIELDS = {"reason", "note", "message", EXTRA_PAYMENT}
 
 
 class RefundForm(ItemFields):
@@ -56,6 +59,10 @@ class RefundForm(ItemFields):
     despite_unassigned = forms.BooleanField(required=False)
     despite_replacement = forms.BooleanField(label="Refund replaced items too", required=False)
     despite_repeat = forms.BooleanField(label="Refund the same amount again", required=False)
+    despite_extra_payment = forms.BooleanField(
+        label=CONFIRMATION,
+        error_messages={"required": "Refund the extra payment instead, or confirm this refund."},
+    )
     reason = forms.CharField(
         max_length=500,
         widget=forms.TextInput({"autocomplete": "off"}),
@@ -72,7 +79,7 @@ class RefundForm(ItemFields):
     seen_pending = AmountSnapshotField()
     seen_offline = AmountSnapshotField()
 
-    field_order: Iterable[str] = ("shipping", "extra", "amount", "restock")
+    field_order: Iterable[str] = ("shipping", "extra", "amount", "restock", "restock_returned")
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -86,8 +93,10 @@ class RefundForm(ItemFields):
         recent = [format_amount(amount, order.currency) for amount in sorted(recent_amounts(order))]
         self.fields[REPEATED].help_text = f"Recently refunded: {'; '.join(recent)}."
         self.show_only_if(REPEATED, condition=bool(recent))
+        is_paid_twice = self.action.returns_payment and any(extra_payments(order))
+        self.show_only_if(EXTRA_PAYMENT, condition=is_paid_twice)
         if names := [line_name(order.line_items[i]) for i in sorted(unclear_lines(order))]:
-            self.fields["restock"].help_text = UNCLEAR.format(", ".join(names))
+            self.fields["restock_returned"].help_text = UNCLEAR.format(", ".join(names))
         for name in ("extra", "amount"):
             self.show_only_if(name, condition=not order.is_free)
         if "reason" in self.fields:  # a request's reply does not need a refund email
@@ -132,6 +141,7 @@ class RefundForm(ItemFields):
     def body(self) -> dict[str, Any]:
         """Match the fingerprint that 0.6.0, which has neither field, gives the same form."""
         omitted = {REPEATED} if self.cleaned_data.get("message") else {REPEATED, "message"}
+        omitted.add(EXTRA_PAYMENT)
         return {name: value for name, value in super().body().items() if name not in omitted}
 
     def raw_input(self) -> dict[str, Any]:
@@ -150,8 +160,13 @@ def command_of(order: Order, values: dict[str, Any]) -> RefundCommand:
     """Return a valid form's command. An extra amount on its own is a refund by amount."""
     items = chosen_items(order, values)
     has_items = not replace(items, extra=0).is_everything
+    amount = values.get("amount") or (None if has_items else items.extra)
+    if not has_items and amount == order.amount_refundable:  # it ends the order, so it can restock
+        counts = [(line.to_ship, line.returnable) for line in units_of(order)]
+        items = with_restock(replace(items, extra=0), values, counts)
+        has_items = items.restock or bool(items.restocks_unshipped)
     return RefundCommand(
-        amount=values.get("amount") or (None if has_items else items.extra),
+        amount=amount,
         items=items if has_items else None,
         reason=values.get("reason") or values.get("note", ""),
         message=values.get("message", ""),
@@ -192,8 +207,10 @@ def explain(order: Order, amount: int, items: ItemChoice | None) -> str:
         stock = " A refund without items does not restock." if has_stock(order) else ""
         return f"The refund comes to {money}.{stock}"
     sentences = [f"The refund for {items.describe(order)} comes to {money}."]
-    if items.quantities and has_stock(order):
-        sentences.append(f"The items are {'' if items.restock else 'not '}restocked.")
+    if has_stock(order):
+        units = restocked(plan_item_refund(order, items, is_made=True))
+        names = units and ItemChoice(quantities=units).describe(order)
+        sentences.append(f"It restocks {names}." if names else "Nothing is restocked.")
     lines = units_of(order)
     if not any(line.shipped or line.to_ship > items.unshipped.get(line.index, 0) for line in lines):
         unused = min(amounts_left(order)[-1] - items.shipping, order.amount_refundable - amount)

@@ -14,6 +14,7 @@ from django.views.decorators.http import require_safe
 
 from orders.accounting.shipping_holds import Code
 from orders.anomalies.double_charge_rules import NO_MONEY, with_lost_charge
+from orders.anomalies.extra_payments import double_charge_of
 from orders.anomalies.likely_duplicates import can_be_compared, intended_repeats_of
 from orders.core.messages.destinations import destinations
 from orders.core.money import money_position
@@ -28,6 +29,7 @@ from orders.purchases.purchase_facts import full_state_of
 from orders.purchases.purchases import Purchase, purchases_of
 from orders.ui.forms.available_actions import ActionLink, actions_for
 from orders.ui.forms.offline_refund_action import RecordOfflineRefund, WaiveRefund
+from orders.ui.forms.refund_action import Refund
 from orders.ui.pictures import with_pictures
 from orders.ui.purchases.comments import comments_context
 from orders.ui.purchases.consents import consent_of_purchase
@@ -74,6 +76,7 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         found = replace(found, state=full_state_of(found.order, zone=viewer.clock.zone))
     checkout, order = found.checkout, found.order
     charge_check = was_charged_twice(found)
+    is_paid_twice = found.state.code == StatusFlag.CHARGED_TWICE
     history = history_of(checkout, viewer)
     request_entry = _platform_request(found, history["messages_between"])
     movements = transaction_rows(transactions_of(checkout, order), viewer, checkout.merchant)
@@ -90,6 +93,7 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         # One payment of the total needs no amount or date of its own.
         "is_paid_once": order and len(movements) == 1 and not movements[0]["movement"].detail,
         "answer": charge_check,
+        "double_charge": double_charge_of(order) if order and is_paid_twice else None,
         "shows_answer": viewer.is_staff or _is_in_doubt(found, charge_check),
         # Provider IDs stay beside their payments if there is a problem to investigate.
         "folds_references": not (
@@ -164,10 +168,14 @@ def _heading(viewer: Viewer, purchase: Purchase, page: dict[str, Any]) -> dict[s
     has_request = not must_capture and any(card.needs_action for card in page["request_cards"])
     if has_request or (page["dispute_at"] and "evidence_address" in page):
         main = None
+    if extra := page["double_charge"]:
+        main = refund = None  # Refund and Void return the order's own payment
+        if extra.url and viewer.has_permission(Refund.permission):
+            links.insert(0, main := ActionLink(label=extra.label, url=extra.url, is_main=True))
     buttons, menu = list[ActionLink](), list[ActionLink]()
     for link in links:
         is_named = f"“{link.label}”" in state.advice or (has_banner and not link.url)
-        is_button = link.is_main or is_named or link.url in (refund, void) or not order
+        is_button = link.is_main or is_named or (refund and link.url in (refund, void)) or not order
         (buttons if is_button else menu).append(replace(link, is_main=link is main))
     return {"has_banner": has_banner, "action_links": buttons, "menu_links": menu}
 

@@ -71,7 +71,7 @@ class StoreRequestAction(OrderAction):
 
 class SendStoreRefund(StoreRequestAction):
     slug, route = "store-refund", "approve_refund"
-    title, is_destructive = "Send the refund", True
+    title, is_destructive, returns_payment = "Send the refund", True, True
     form_class = SendForm
     effects = [
         "First check that the store's staff have not paid the buyer another way.",

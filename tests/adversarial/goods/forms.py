@@ -26,6 +26,7 @@ def fields_for(amount, purpose):
         **quantities,
         "shipping": decimal(purpose.shipping),
         "restock": "on" * purpose.restock,
+        "restock_returned": "on" * purpose.restock,
     }
     if not purpose.units:
         fields |= {f"off_{SKUS.index(sku)}": decimal(n) for sku, n in purpose.amounts.items()}

@@ -50,7 +50,7 @@ class TestExchange:
             assert restock(acme, order_id, line(TEE)).status == 200
         if way == "page":
             path = f"/orders/{order_id}/parcels/1/resend"
-            member_of(acme, "manager").do(path, sku_2="TEE-L")
+            member_of(acme, "manager").do(path, quantity_2="1", sku_2="TEE-L")
         else:
             later = {"restock": False} if way == "after" else {}
             assert replace(acme, order_id, large, **later).status == 200
@@ -206,7 +206,7 @@ class TestAnUnclearRestock:
         assert sold(acme) == {"TEE-M": 1}
 
     def test_is_confirmed_by_the_forms_checkbox(self, acme, order_id):
-        fields = {"returned_1": "1", "restock": "on", "despite_replacement": "on"}
+        fields = {"returned_1": "1", "restock_returned": "on", "despite_replacement": "on"}
         form = member_of(acme, "manager").opens(f"/orders/{order_id}/refund", **fields)
 
         form.send()
@@ -252,16 +252,17 @@ class TestItemsThatCameBack:
         page = manager.see(f"/orders/{order_id}/requests/{request['id']}/accept")
 
         assert "cannot tell which unit of Mug" in page
-        assert "The items are not restocked." in page
+        assert "Nothing is restocked." in page
 
     def test_are_restocked_by_the_form_if_they_come_back_a_second_time(self, acme):
         order_id = buy(acme, ships=True)
         replace(acme, order_id, line(MUG), restock=True)
         requested(acme, order_id, 0, 1)
+        path, manager = f"/orders/{order_id}/refund", member_of(acme, "manager")
 
-        assert "The items are restocked." in member_of(acme, "manager").see(
-            f"/orders/{order_id}/refund"
-        )
+        assert "cannot tell which unit" not in manager.see(path)
+        manager.do(path, restock_returned="on", despite_replacement="on")
+        assert "MUG" not in sold(acme)
 
     def test_leave_out_a_unit_that_was_refunded_as_missing(self, acme):
         order_id = buy(acme)

@@ -48,7 +48,7 @@ def test_a_buyer_returns_an_item(acme, stripe):
     page = manager.see(f"/orders/{order_id}")
     assert decision_path(request, "accept") in page
     assert "&lt;b&gt;Chipped" in page
-    accept = manager.opens(decision_path(request, "accept"), restock="on", shipping="4.95")
+    accept = manager.opens(decision_path(request, "accept"), restock_returned="on", shipping="4.95")
     assert "14.94 USD refunded" in accept.send().text
     assert "Nothing was done twice" in accept.send().text
 
@@ -153,4 +153,4 @@ def test_a_store_restocks_a_return_without_a_refund_only_if_the_form_asked(acme,
 
     form = member_of(acme, "manager").see(decision_path(requested(acme, order_id, 0, 1), "accept"))
 
-    assert "Restock the items" in form
+    assert "Restock the returned items" in form

@@ -423,7 +423,7 @@ class TestCashAtTheCounter:
         path = f"/orders/{order_id}/paid-another-way"
         assert path in manager.see(f"/orders/{order_id}/refund")
 
-        page = manager.do(path, returned_0="1", restock="on", note="Cash")
+        page = manager.do(path, returned_0="1", restock_returned="on", note="Cash")
 
         assert "10.70 EUR marked as paid another way" in page
         order = acme.order(order_id)
@@ -507,12 +507,10 @@ def test_the_manuals_worked_order_adds_up(acme):
     path = f"/orders/{order_id}"
 
     manager.do(f"{path}/refund", off_0="5.00")
-    manager.do(
-        f"{path}/parcels/1/resend", quantity_0="0", quantity_1="0", sku_2="TEE-L", restock="on"
-    )
+    manager.do(f"{path}/parcels/1/resend", quantity_2="1", sku_2="TEE-L", restock="on")
     manager.do(f"{path}/restock", returned_0_0="1")
-    manager.do(accept_path(requested(acme, order_id, 1)), restock="on")
-    manager.do(f"{path}/paid-another-way", returned_1="1", restock="on", note="Cash")
+    manager.do(accept_path(requested(acme, order_id, 1)), restock_returned="on")
+    manager.do(f"{path}/paid-another-way", returned_1="1", restock_returned="on", note="Cash")
 
     assert refunds(order_id) == [(500, 33), (570, 37), (910, 145)]
     assert cash_refunds(order_id) == [(910, 145)]

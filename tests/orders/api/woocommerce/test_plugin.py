@@ -19,6 +19,7 @@ from orders.core.rules.request_rules import is_open
 from orders.models import Merchant, Order, StoreOrder
 from orders.reconciliation.after_restore import reconcile_merchant
 from orders.stores.woocommerce.plugin_archive import plugin_archive
+from tests.orders.api.intents import make_intent
 from tests.orders.api.woocommerce.downloads import download, released_download
 from tests.orders.erasure.scans import erase
 from tests.real_shop.sales import sell
@@ -141,6 +142,22 @@ def test_an_update_moves_the_key_into_an_option(sale, ajax, press, web, tmp_path
     ajax("uninstall", {}, {})
     assert files_with_key() == []
     assert "has no key" in press(sale.in_shop(), "3")
+
+
+def test_an_order_that_was_charged_twice_names_the_extra_payment(sale, ajax, press, stripe):
+    extra = make_intent(stripe, sale.merchant, sale.merchant.operations()[0]["id"])
+    sale.merchant.post_events(stripe)
+    page = sale.in_shop()
+
+    result = press(page, "16.50", MUG=MUG)
+
+    assert re.match(f"needs_answers: .*The extra payment is {extra}", result)
+    assert books(sale, stripe)[0] == 0
+    assert "was refunded" in press(page, "16.50", "Refund the order's own payment too", MUG=MUG)
+    sale.sync()
+    sale.staff.rest("POST", f"{sale.route}/refunds", {"amount": "5.00", "api_refund": False})
+    sale.sync()
+    assert f"The extra payment is {extra}" in ajax("sarvex_status", sale.in_shop(), {})["html"]
 
 
 def test_the_box_sends_the_amount_on_its_button(merchant, staff, ajax, stripe, woo):

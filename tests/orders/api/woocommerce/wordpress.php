@@ -53,6 +53,7 @@ function delete_option() {}
 function delete_site_option( $name ) { unlink( OPTIONS . "/$name" ); }
 function esc_attr( $text ) { return htmlspecialchars( $text ); }
 function esc_html( $text ) { return htmlspecialchars( $text ); }
+function esc_html__( $text ) { return esc_html( $text ); }
 function get_option( $name ) { return $GLOBALS['input'][ $name ]; }
 function get_site_option( $name ) { return json_decode( @file_get_contents( OPTIONS . "/$name" ), true ); }
 function get_transient() {}

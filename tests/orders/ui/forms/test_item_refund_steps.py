@@ -117,8 +117,8 @@ def test_says_whether_the_refund_restocks(acme):
     preview = partial(manager.do, path, preview="")
 
     assert "does not restock" in preview(extra="5", restock="on")
-    assert "The items are restocked." in preview(unshipped_0="1", restock="on")
-    assert "The items are not restocked." in preview(unshipped_0="1")
+    assert "It restocks 1 × The mug." in preview(unshipped_0="1", restock="on")
+    assert "Nothing is restocked." in preview(unshipped_0="1")
     assert acme.orders()[0]["amount_refunded"] == 0
 
 
