@@ -15,7 +15,7 @@ from orders.accounting.price_rows import price_rows
 from orders.base.order_items import Parcel, Restock, Substitute
 from orders.errors import Invalid
 from orders.fulfilment.restock_items import is_in_store
-from orders.models import Order, Product
+from orders.models import Order, Product, StockHold
 from orders.payments.effects import stock
 from orders.stores.catalogue.sales import current_price, current_price_sql
 
@@ -52,8 +52,32 @@ def substitutes(
     return products
 
 
-def move_stock(order: Order, *, restock: bool | None) -> None:
-    """Deduct the newest parcel, a replacement.
+def move_stock(order: Order, *, restock: bool | None, despite_stock: bool) -> None:
+    """Deduct the newest parcel, a replacement. Raises `Invalid` unless the stock covers it."""
+    back, sent = stock_moves(order, restock=restock)
+    if back and is_in_store(order):
+        order.parcels = [*parcels_of(order)[:-1], {**parcels_of(order)[-1], "came_back": True}]
+    elif back:
+        order.restocks = [*(order.restocks or ()), *back]
+    stock.move(order, back=back, sent=sent)
+    if not despite_stock and (warning := stock_warning(order, back, sent, is_moved=True)):
+        raise Invalid(warning, errors={"despite_stock": [warning]})
+
+
+def stock_warning(
+    order: Order, back: list[Restock], sent: list[Restock], *, is_moved: bool = False
+) -> str:
+    """Name the products that a replacement takes below zero, counting units held for payments."""
+    taken = -stock.changes(order, back=back, sent=sent)
+    products = Product.objects.filter(merchant=order.merchant_id, sku__in=taken)
+    counts = {each.sku: each.stock for each in products if each.stock is not None}
+    left = Counter(StockHold.available(order.merchant, counts, counted_at=None))
+    left.subtract({} if is_moved else {sku: taken[sku] for sku in counts})
+    return " ".join(f"The stock of {sku} would go to {n}." for sku, n in left.items() if n < 0)
+
+
+def stock_moves(order: Order, *, restock: bool | None) -> tuple[list[Restock], list[Restock]]:
+    """Return the units that the newest parcel, a replacement, puts back and takes.
 
     By default, `restock` only exchanged units, and none that may be restocked already.
     """
@@ -71,11 +95,7 @@ def move_stock(order: Order, *, restock: bool | None) -> None:
         due = line.due - unclear.get(item["index"], Counter()) if restock is None else line.due
         if new != old if restock is None else restock:
             back += line.rows(first(Counter({old: due[old]}), count))
-    if back and is_in_store(order):
-        order.parcels = [*parcels_of(order)[:-1], {**parcel, "came_back": True}]
-    elif back:
-        order.restocks = [*(order.restocks or ()), *back]
-    stock.move(order, back=back, sent=sent)
+    return back, sent
 
 
 def _substitute(order: Order, index: int, sku: str, *, now: datetime) -> Substitute:

@@ -61,6 +61,7 @@ def ship_order(
     despite_failed_capture: bool = False,
     despite_cancellation: bool = False,
     despite_holds: Collection[str] = (),
+    despite_stock: bool = True,
     is_by_user: bool = False,
     now: datetime,
 ) -> ActionResponse:
@@ -72,7 +73,8 @@ def ship_order(
     in place of the single one. A shipped order still takes replacements and additional boxes.
 
     A replacement sends the products in `skus` instead, by line. `restock` says whether the units
-    that it replaces have come back, and by default only exchanged ones have.
+    that it replaces have come back, and by default only exchanged ones have. Without
+    `despite_stock`, it cannot take the catalogue's stock below zero.
 
     `expected_amount_disputed` is the disputed amount that the caller saw, in minor units; None
     skips the check. `despite_refund` ships the items even if they are being refunded. Either of
@@ -132,7 +134,7 @@ def ship_order(
                 origin=origin,
             )
         if replaces:
-            exchanges.move_stock(order, restock=restock)
+            exchanges.move_stock(order, restock=restock, despite_stock=despite_stock)
         document = order_document(order, holds=shipping_holds(order))
         return Change(rows=rows, response=success_response(document), result_id=order.id)
 

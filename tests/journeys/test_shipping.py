@@ -89,5 +89,6 @@ def test_a_shipper_prints_slips_ships_two_boxes_and_sends_one_again(
     visitor.follow("Send again or exchange")
     check_page("The buyer pays nothing.", "resend")
     visitor.fill("The mug", "1")
-    visitor.press("Send replacement")
+    check_page("This sends 1 × The mug. Nothing is restocked.", "resend-summary")
+    visitor.press("Send 1 item")
     check_page("Partly replaced by parcel 3", "replaced")

@@ -101,19 +101,23 @@ def release(checkout: CheckoutSession, *, is_test: bool = False) -> None:
 
 
 def move(order: Order, *, back: Iterable[Restock] = (), sent: Iterable[Restock] = ()) -> None:
-    """Put units `back` in the catalogue and take the `sent` ones, which can leave it negative.
+    """Put units `back` in the catalogue and take the `sent` ones, which can leave it negative."""
+    for sku, quantity in sorted(changes(order, back=back, sent=sent).items()):
+        _add(order.checkout, sku, quantity, is_test=order.livemode is False)
+
+
+def changes(order: Order, *, back: Iterable[Restock], sent: Iterable[Restock]) -> Counter[str]:
+    """Return what `move` adds to the catalogue's stock of each SKU.
 
     A remote store counts its own stock, and going live has returned a test order's.
     """
-    checkout = order.checkout
+    checkout, counts = order.checkout, Counter[str]()
     if checkout.pricing is None or checkout.pricing_store_id is not None or order.is_excluded:
-        return
-    counts: Counter[str] = Counter()
+        return counts
     for sign, rows in ((1, back), (-1, sent)):
         for row in rows:
             counts[row["sku"]] += sign * row["quantity"]
-    for sku, quantity in sorted(counts.items()):
-        _add(checkout, sku, quantity, is_test=order.livemode is False)
+    return counts
 
 
 def _in_lock_order(wanted: Mapping[str, int]) -> tuple[list[str], list[int]]:

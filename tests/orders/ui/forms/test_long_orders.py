@@ -39,7 +39,8 @@ class Forms(HTMLParser):
         elif tag == "select":
             self.select = name
         elif tag == "option" and self.select:
-            self.forms[-1][1].setdefault(self.select, value)
+            if "selected" in attributes or self.select not in self.forms[-1][1]:
+                self.forms[-1][1][self.select] = value
         elif attributes.get("type") == "checkbox":
             if name and "checked" in attributes:
                 self.forms[-1][1][name] = "on"
@@ -107,7 +108,7 @@ def test_capture_and_ship(acme, send):
 def test_send_again(acme, send):
     ship_half(acme, order_id := buy(acme))
 
-    send(f"{order_id}/parcels/1/resend", "quantity_")
+    send(f"{order_id}/parcels/1/resend", "quantity_", "1")
 
     assert [len(parcel["line_items"]) for parcel in Order.objects.get(id=order_id).parcels] == [
         LINES
@@ -164,6 +165,6 @@ def test_exchange_every_line_of_a_catalogue_order(acme, send):
     acme.order_action(order_id, "ship")
     others = {f"sku_{index}": SKUS[index ^ 1] for index in range(MAX_ITEMS)}
 
-    send(f"{order_id}/parcels/1/resend", "quantity_", **others)
+    send(f"{order_id}/parcels/1/resend", "quantity_", "1", **others)
 
     assert len(Order.objects.get(id=order_id).parcels) == 2
