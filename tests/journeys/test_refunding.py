@@ -12,6 +12,7 @@ from tests.journeys.conftest import Visit
 from tests.journeys.double_click import double_click_refund
 from tests.journeys.goods import SampleOrder
 from tests.orders.admin.conftest import set_support_limit
+from tests.orders.api.intents import make_intent
 from tests.support.buyers.order_requests import requested
 from tests.support.shops import bookshop
 from tests.support.shops.shop import Shop
@@ -80,6 +81,17 @@ class TestRefunding:
 
         manager.see("35.00 USD refunded.")
         assert refunds(stripe, acme) == 1
+
+    def test_opens_at_the_extra_payment_of_a_double_charge(self, acme, stripe, visit):
+        order_id, manager = bookshop.buy(acme), visit(size=PHONE)
+        extra = make_intent(stripe, acme, acme.operations()[0]["id"])
+        acme.post_events(stripe)
+        manager.act_as(member_of(acme, "manager"))
+
+        manager.go(f"/orders/{order_id}/refund-all")
+
+        assert extra in manager.page.locator(".notice:focus").inner_text()
+        manager.examine()
 
     def test_within_the_support_limit_takes_one_press(
         self, acme: Shop, order: SampleOrder, stripe: SandboxControl, visitor: Visitor

@@ -85,6 +85,7 @@ def accept_a_return(manager, shop, order_id):
     manager.examine()
     manager.show("week-request")
     manager.follow("Accept")
+    manager.page.get_by_label("Restock the returned items").check()
     manager.press("Accept and refund 9.99 USD")
     manager.see("9.99 USD refunded")
     [request] = agent.call("get_order", order_id=order_id)["requests"]
