@@ -11,7 +11,6 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
-from orders.accounting.line_stock import unclear_lines
 from orders.accounting.order_account import account_of
 from orders.accounting.replacements import exchanged_units, resent_items
 from orders.core.request_results import latest_operations
@@ -49,7 +48,6 @@ from orders.ui.viewer import Viewer
 
 REFUND, VOID = Operation.Type.REFUND, Operation.Type.VOID
 CHOOSE = "Choose whether to deduct the amount."
-NO_ITEMS = "No item is chosen. Untick this, and use Restock on the order."
 ONLY_SOME = "This was filled in for all of the items. Clear it, or confirm that you refund it."
 
 
@@ -111,8 +109,6 @@ class AcceptForm(MessageForm, RefundForm):
                 raise forms.ValidationError("To accept none of the items, decline the request.")
         if not items.is_everything or values["amount"] is not None:
             super().check_choice(values)
-        elif values.get("restock_returned"):
-            self.add_error("restock_returned", NO_ITEMS)
         is_partial = bool(Counter(requested) - Counter(items.quantities))
         if (
             is_partial
@@ -194,8 +190,6 @@ class AcceptRequest(RequestAction):
 
     def initial(self) -> dict[str, Any]:
         items = initial_items(self.row, self.plan.items) if self.plan.items else {}
-        is_unclear = any(items.get(f"returned_{index}") for index in unclear_lines(self.row))
-        items["restock_returned"] = bool(self.request.approved_at) and not is_unclear
         shown = {"seen_type": self.plan.action, "seen_amount": self.plan.amount}
         return initial_totals(self.row) | items | shown | {"seen_lines": self.has_lines}
 

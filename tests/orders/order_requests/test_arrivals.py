@@ -1,11 +1,9 @@
 """A return is approved first, and refunded when its items arrive."""
 
-import re
 from functools import partial
 
 import pytest
 
-from tests.orders.order_requests.test_pages import decision_path
 from tests.support.buyers.order_requests import (
     current,
     decide,
@@ -15,7 +13,6 @@ from tests.support.buyers.order_requests import (
 )
 from tests.support.database.threads import at_once
 from tests.support.shops.stores import stock_of
-from tests.support.shops.users import member_of
 from tests.support.shops.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
@@ -39,16 +36,6 @@ def test_only_the_units_that_arrive_are_refunded_and_only_once(acme, stripe):
     assert current(acme, request)["received_items"] == units(1)
     assert "only for 1 ×" in current(acme, request)["status_message"]
     assert send_request(acme, request["order_id"], 1, 1).status == 201
-
-
-def test_the_form_restocks_shipped_units_by_default_only_once_they_arrive(acme):
-    request, manager = requested(acme, shipped_items(acme), 1), member_of(acme, "manager")
-    path, ticked = decision_path(request, "accept"), r'name="restock_returned"[^>]* checked'
-    assert not re.search(ticked, manager.see(path))
-
-    decide(acme, request, "approve")
-
-    assert re.search(ticked, manager.see(path))
 
 
 def test_a_refund_that_was_not_sent_keeps_its_units(acme, stripe):

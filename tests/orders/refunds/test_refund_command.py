@@ -244,9 +244,7 @@ class TestAfterAReplacement:
         assert refunds(order_id) == [(910, 145)]
 
     def test_the_return_can_be_accepted_without_a_refund(self, acme, request_to_return):
-        manager, path = member_of(acme, "manager"), accept_path(request_to_return)
-        assert "No item is chosen" in manager.do(path, returned_1="", restock_returned="on")
-        form = manager.opens(path, returned_1="")
+        form = member_of(acme, "manager").opens(accept_path(request_to_return), returned_1="")
 
         assert [form.send().status_code for _ in range(2)] == [200, 200]
         assert current(acme, request_to_return)["status"] == "accepted"
