@@ -28,7 +28,7 @@ from orders.fulfilment.corrections import (
     parcel_values,
     require_valid_address,
 )
-from orders.models import Order, ShippingCorrection
+from orders.models import Order, OrderRequest, ShippingCorrection
 from orders.payments.effects.shipping_corrections import (
     PARCEL_FIELDS,
     record_correction,
@@ -105,14 +105,15 @@ def update_shipping(
     return keys.finish(claim, response, now=now)
 
 
-def change_address(order: Order, address: dict[str, str], *, origin: Origin) -> Rows:
-    """Correct a locked order's address, and return the rows to write. Raises as above."""
+def change_address(request: OrderRequest, *, origin: Origin) -> Rows:
+    """Give a locked order the requested address, and return the rows to write. Raises as above."""
+    order, address = request.order, request.shipping_address or {}
     if address == order.shipping_address:
         return []
     _raise_violations(order, "status", shipping_violations(order))
     previous = {"shipping_address": order.shipping_address}
     require_valid_address(order, address)
-    redirect_address(order, address, now=origin.now)
+    redirect_address(request, now=origin.now)
     order.shipping_address = address
     return record_correction(order, previous, {"shipping_address": address}, origin=origin)
 

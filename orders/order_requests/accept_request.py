@@ -164,9 +164,9 @@ class _Accept:
                 rows = balance.items_changed(
                     request.order, origin=origin_of(self.claim, now=self.now)
                 )
-            elif address := request.shipping_address:
+            elif request.shipping_address:
                 origin = origin_of(self.claim, now=self.now)
-                rows = change_address(request.order, address, origin=origin)
+                rows = change_address(request, origin=origin)
             elif self.decision.options.chosen and self.decision.options.restock:
                 origin = origin_of(self.claim, now=self.now)
                 rows = restock_replaced(request.order, requested_units(request), origin)

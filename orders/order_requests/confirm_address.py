@@ -7,6 +7,7 @@ from django.db import transaction
 from idempotency.rows import write
 from orders.core import locks
 from orders.core.audit_entries import Origin
+from orders.core.buyers.address_books import keep_default
 from orders.core.rules.address_request_rules import needs_buyer
 from orders.core.rules.request_rules import is_open
 from orders.order_requests.close_requests import withdraw
@@ -14,8 +15,10 @@ from orders.order_requests.records import recorded, request_of
 
 
 @transaction.atomic(durable=True)
-def confirm_address(*, order_id: str, request_id: str, is_confirmed: bool, origin: Origin) -> None:
-    """Safe to repeat. It applies to this order only, and approves no address for a budget."""
+def confirm_address(
+    *, order_id: str, request_id: str, is_confirmed: bool, is_once: bool = False, origin: Origin
+) -> None:
+    """Safe to repeat. With `is_once`, the new address does not become the buyer's default."""
     request = request_of(locks.order(order_id), request_id)
     if not is_open(request):
         return
@@ -24,3 +27,5 @@ def confirm_address(*, order_id: str, request_id: str, is_confirmed: bool, origi
     elif needs_buyer(request):
         request.confirmed_at = origin.now
         write(recorded(request, mutation_type="confirm_address", origin=origin))
+        if is_once:
+            keep_default(request.order, now=origin.now)

@@ -6,12 +6,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
 
+from django.db import transaction
+
 from orders.base.actor_names import connection_id_of
 from orders.base.erased import is_known_address
 from orders.base.geography.countries import fold
 from orders.base.geography.places import is_reformatted
 from orders.core.buyers.connection_buyers import buyer_id_of
-from orders.models import AddressBook, Buyer, Operation, Order
+from orders.core.rules.address_request_rules import recipient_of
+from orders.models import AddressBook, Buyer, Operation, Order, OrderRequest
 
 
 def read_book(buyer_id: str) -> AddressBook:
@@ -46,15 +49,50 @@ def correct_address(order: Order, address: dict[str, str] | None, *, now: dateti
             book.correct(order.shipping_address, address, at=now)
 
 
-def redirect_address(order: Order, address: dict[str, str], *, now: datetime) -> None:
-    """Apply a buyer's request to send the locked order elsewhere.
+def redirect_address(request: OrderRequest, *, now: datetime) -> None:
+    """Apply a request to send its locked order elsewhere, before the order's address changes.
 
-    An unknown address can mean a move or a typing error, so budgets stop using the old one.
+    An unknown address can mean a move or a typing error, so budgets stop using the old one. The
+    default survives a gift to another person, and a change for this order only.
     """
-    for buyer_id in buyers_of(order):
+    order, address = request.order, request.shipping_address or {}
+    is_merchants = request.requested_by.startswith("merchant:")
+    is_confirmed = request.confirmed_at != request.created_at or not is_merchants
+    for buyer_id in (buyers := buyers_of(order)):
         with changing_book(buyer_id) as book:
-            if book.id_of(address) not in book.entries:
-                book.remove(book.id_of(order.shipping_address), at=now)
+            old_id = book.id_of(order.shipping_address)
+            if book.id_of(address) in book.entries:
+                continue
+            # With two buyers, it is not known which of them confirmed.
+            if not (is_confirmed and old_id == book.default_id and len(buyers) == 1):
+                book.remove(old_id, at=now)
+            elif is_move(request):
+                book.remove(old_id, at=now)
+                book.approve(address, is_default=True, at=now)
+
+
+def is_move(request: OrderRequest) -> bool:
+    """Whether the address becomes the default, once the buyer and the merchant have agreed."""
+    order, address = request.order, request.shipping_address
+    if not (book := book_of_default(order)) or book.id_of(address) in book.entries:
+        return False
+    resident = recipient_of(order, book.entries[book.default_id]["address"])
+    is_kept = book.chosen_at and book.chosen_at >= request.created_at
+    return recipient_of(order, address) == resident and not is_kept
+
+
+def book_of_default(order: Order) -> AddressBook | None:
+    """Return the book of the order's only buyer, if the order goes to their default address."""
+    books = list(map(read_book, buyers_of(order)))
+    is_default = len(books) == 1 and books[0].id_of(order.shipping_address) == books[0].default_id
+    return books[0] if is_default else None
+
+
+def keep_default(order: Order, *, now: datetime) -> None:
+    """Choose the default again, so that a pending request changes only this order."""
+    if current := book_of_default(order):
+        with transaction.atomic(), changing_book(current.buyer_id) as book:
+            book.choose(book.default_id, at=now)
 
 
 def sync_stored_address(order: Order, stored: dict[str, str], *, now: datetime) -> None:

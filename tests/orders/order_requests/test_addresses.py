@@ -98,7 +98,7 @@ def test_the_order_page_confirms_an_address_only_in_its_buyers_session(acme):
     sign_in(browser, buyer)
     assert send(sec_fetch_site="same-site")["waiting_for"] == "buyer"
     assert decide(acme, send(), "accept").status == 200
-    assert address_id_of(new) not in read_book(buyer.id).entries
+    assert read_book(buyer.id).default_id == address_id_of(new)
 
 
 @pytest.mark.fast

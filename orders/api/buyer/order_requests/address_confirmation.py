@@ -9,6 +9,7 @@ from orders.api.buyer.buyer_responses import failure_page, page, redirect, shop_
 from orders.api.buyer.languages import choose_language
 from orders.api.buyer.order_requests.request_forms import FORM_POLICY
 from orders.api.buyer.order_requests.request_view import buyer_origin
+from orders.core.buyers.address_books import is_move
 from orders.core.buyers.address_confirmations import is_confirmation_secret, was_misdirected
 from orders.core.messages.wording import address_lines
 from orders.core.request_results import RequestResult
@@ -27,17 +28,19 @@ def address_confirmation(request: HttpRequest, request_id: str, secret: str) -> 
         if was_misdirected(row.order, secret):
             return page("not_found", status=404)
         choose_language(request, row.merchant, row.order.checkout)
-        if (action := request.POST.get("action")) in ("confirm", "reject"):
+        if (action := request.POST.get("action")) in ("confirm", "confirm_once", "reject"):
             confirm_address(
                 order_id=row.order_id,
                 request_id=row.id,
-                is_confirmed=action == "confirm",
+                is_confirmed=action != "reject",
+                is_once=action == "confirm_once",
                 origin=buyer_origin(request),
             )
             return redirect(request.path)
         context = {
             **shop_context(row.merchant),
             "result": RequestResult(row),
+            "is_move": is_move(row),
             "current_address": address_lines(row.order.shipping_address),
         }
         return page("address_confirmation", context, policies=[FORM_POLICY])

@@ -15,6 +15,7 @@ from orders.accounting.shipments import is_pickup
 from orders.api.buyer.payment.delivery import AddressForm
 from orders.api.protocols.shops import shop_of
 from orders.base.geography.addresses import POSTAL_FIELDS
+from orders.core.buyers.address_books import book_of_default
 from orders.core.buyers.buyer_links import BuyerLink
 from orders.core.buyers.eu_purchases import withdrawal_path
 from orders.core.request_results import results_by_order
@@ -85,6 +86,12 @@ class RequestForm(forms.Form):
             self.fields |= {name: fields[name] for name in POSTAL_FIELDS}
             current = order.buyer | (order.shipping_address or {})
             self.initial.update({name: current.get(name) for name in POSTAL_FIELDS})
+            if book_of_default(order):
+                self.fields["once"] = forms.BooleanField(
+                    label=_("For this order only"),
+                    help_text=_("Otherwise, your new address becomes your default address."),
+                    required=False,
+                )
         elif request_type == Type.CANCEL:
             self.title, self.button = _("Cancel this order"), _("Request cancellation")
             if any(line.shipped for line in lines):

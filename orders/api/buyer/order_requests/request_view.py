@@ -26,6 +26,7 @@ from orders.api.problems import request_id_of
 from orders.base.digests import Record, encode
 from orders.base.locales import active_formats
 from orders.core.audit_entries import Origin
+from orders.core.buyers.address_books import buyers_of, keep_default
 from orders.core.buyers.buyer_links import BuyerLink, read_link
 from orders.errors import Invalid
 from orders.models import CheckoutSession, Order, OrderRequest
@@ -86,6 +87,8 @@ def _send(request: HttpRequest, order: Order, link: BuyerLink) -> HttpResponse:
         claim = _claim(request, order, form, new)
         try:
             create_request(claim=claim, new=new, now=timezone.now())
+            if form.cleaned_data.get("once") and new.buyer_id in buyers_of(order):
+                keep_default(order, now=timezone.now())
         except Invalid as error:
             _add_address_errors(form, error)
         except TooManyUnits as error:
