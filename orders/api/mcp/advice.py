@@ -223,10 +223,15 @@ CHANGE_TOTAL = "Tell the buyer. Change the items or codes, or use another of `pa
 ASK_OWNER = (
     f"Call {call('get_mandate')} to see what is allowed, and tell the person you are acting for."
 )
-CORRECT = "Correct the arguments as the tool's input schema describes, and call the tool again."
+_NO_PLACE = "If that leaves out something that the buyer wants, tell them first."
+CORRECT = f"Correct the arguments in `errors` to fit the input schema, and call again. {_NO_PLACE}"
 CORRECT_ITEMS = (
     "Call the tool again with `line_items` that have only `sku` and `quantity`. find_products shows"
-    " the SKUs that are for sale."
+    f" the SKU of each variant that is for sale. {_NO_PLACE}"
+)
+NO_OTHER_OPTIONS = (
+    "The shop has no options beyond the arguments (no VAT number, delivery date or gift wrap): if"
+    " asked for one, tell the buyer first."
 )
 OPEN_LINK = (
     "You cannot open this link with a tool, which does not mean that nothing was paid. Tell the"

@@ -18,6 +18,7 @@ from orders.api.mcp.next_steps import OrderState, amended, error_document, order
 from orders.api.mcp.order_details import with_indexes, with_requests
 from orders.api.mcp.order_status import order_urls, read_status
 from orders.api.mcp.prices import with_paid_prices
+from orders.api.mcp.schemas import PAYMENT
 from orders.api.problems import response_for
 from orders.api.protocols.buyer_advice import (
     DECLINES,
@@ -59,7 +60,8 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     if uses_budget:
         # A token or mandate does not apply, so it must not make a retry look like a new attempt.
         arguments.pop("mandate", None)
-        arguments["payment"] = {"handler": SAVED}
+        unknown = arguments["payment"].keys() - PAYMENT["properties"].keys()  # to be rejected
+        arguments |= {"payment": {"handler": SAVED}} | {f"payment.{name}": "" for name in unknown}
     try:
         fields = validated(CompleteInput, arguments)
     except ValidationError as error:

@@ -16,7 +16,7 @@ These tools buy from the merchant {name}. Call find_products, then create_checko
 update_checkout for the address, shipping option and discount codes. Amounts are integers in minor \
 units: 1500 usd is $15.00. Quote a cart or an order from its `prices`. Send the buyer's language \
 to create_checkout as `locale`, such as de-AT. While the buyer has an unpaid cart, send its id to \
-find_products as `open_checkout_id`."""
+find_products as `open_checkout_id`. {limits}"""
 ORDERS = "To find an order, or to buy the same again, start with list_orders."
 WITH_TOKEN = (
     "If you have a payment token, call complete_checkout when the buyer agrees to the total."  # noqa: S105
@@ -37,7 +37,8 @@ instructions."""
 
 def instructions_for(request: HttpRequest, shop: Shop, *, actor: str) -> str:
     has_orders = not is_guest(actor) or is_sign_in_enabled(shop.id)
-    start = START.format(name=shop.name) + (f" {ORDERS}" if has_orders else "")
+    start = START.format(name=shop.name, limits=advice.NO_OTHER_OPTIONS)
+    start += f" {ORDERS}" if has_orders else ""
     has_page = shop.accepts_buyer_payments and optional_public_url(request)
     if not can_complete(shop, actor):
         return "\n\n".join([start, advice.GIVE_LINK if has_page else advice.CANNOT_PAY, END])

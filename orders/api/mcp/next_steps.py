@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from orders.api.mcp import advice, budgets
+from orders.api.mcp.unknown_arguments import wish_step
 from orders.api.mcp_server.jsonrpc import HTTP_ADVICE
 from orders.base.order_numbers import format_number
 from orders.checkouts.saved_payment import REPEAT_LIMIT
@@ -201,6 +202,7 @@ def error_step(error: dict[str, Any], *, tool: str) -> str:
 def error_document(problem: dict[str, Any], *, tool: str = "") -> dict[str, Any]:
     """Turn one of the REST API's problem documents into a tool's error."""
     error = {name: value for name, value in problem.items() if name not in HTTP_FIELDS}
-    next_step = error.pop("next_step", "") or error_step(error, tool=tool)
+    next_step = error.pop("next_step", "") or wish_step(error.get("errors", {}))
+    next_step = next_step or error_step(error, tool=tool)
     message = HTTP_ADVICE.sub("", problem["detail"])
     return {"error": {"code": error["code"], "message": message, **error}, "next_step": next_step}

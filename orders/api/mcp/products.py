@@ -8,6 +8,7 @@ from typing import Any
 from orders.api.mcp.advice import CREATE
 from orders.api.mcp.arguments import Arguments, Caller, ProductQuery
 from orders.api.mcp.cards.picture_hosts import cache_origins
+from orders.api.mcp.next_steps import compose
 from orders.api.protocols.products import product_page
 from orders.api.validation.inputs import Text, validated
 from orders.currencies import format_amount, read_amount
@@ -16,6 +17,12 @@ from orders.models import Merchant
 PRICES = ("min_price", "max_price")
 PRICE_PHRASE = re.compile(r"[$€£¥]|\b(under|below|over|above|than|up to) \d", re.IGNORECASE)
 BUY = f"To buy, call {CREATE}."
+SOLD_OUT = (
+    "All of these are sold out. Tell the buyer. For alternatives, repeat this call with a wider `q`"
+    " and `in_stock` true, and ask before you substitute one."
+)
+SOME_SOLD_OUT = "`stock` 0 means sold out. Ask before you substitute."
+NOTHING_IN_STOCK = "Nothing in stock matches. It may be sold out: repeat this without `in_stock`."
 NEAR = "These products only resemble `q`. Check with the buyer that one is what they meant."
 NOTHING = "Nothing matches. Repeat this call with fewer words, or without arguments."
 NOTHING_FILTERED = "Nothing matches. Keep the buyer's limits, and use fewer words or no `q`."
@@ -32,14 +39,23 @@ def find_products(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     parameters = {name: str(value) for name, value in fields.items()}
     result = product_page(caller.principal, parameters, group=fields.get("group", ""))
     cache_origins(caller.principal.merchant_id, result["data"])
-    if result["data"]:
-        outcome = f"{NEAR} {BUY}" if result["near"] else BUY
-    elif result["next_cursor"]:  # a connected store is searched in batches
-        outcome = "Nothing on this page matches."
-    else:
-        outcome = NOTHING_FILTERED if "q" in fields and fields.keys() & PRICES else NOTHING
-    steps = [outcome, *_price_steps(caller, fields, result)]
+    steps = [_outcome(fields, result), *_price_steps(caller, fields, result)]
     return result | {"next_step": " ".join([*steps, MORE] if result["next_cursor"] else steps)}
+
+
+def _outcome(fields: Arguments, result: dict[str, Any]) -> str:
+    sold_out = [product["stock"] == 0 for product in result["data"]]
+    if sold_out and all(sold_out):
+        outcome = "All on this page are sold out." if result["next_cursor"] else SOLD_OUT
+        return compose(outcome, notes=[NEAR if result["near"] else ""])
+    if sold_out:
+        warnings = [NEAR if result["near"] else "", SOME_SOLD_OUT if any(sold_out) else ""]
+        return compose(BUY, warnings=warnings)
+    if result["next_cursor"]:  # a connected store is searched in batches
+        return "Nothing on this page matches."
+    if fields.get("in_stock"):
+        return NOTHING_IN_STOCK
+    return NOTHING_FILTERED if "q" in fields and fields.keys() & PRICES else NOTHING
 
 
 def _price_steps(caller: Caller, fields: Arguments, result: dict[str, Any]) -> list[str]:

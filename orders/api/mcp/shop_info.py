@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from orders.api.mcp.arguments import Arguments, Caller
+from orders.api.validation.inputs import EmptyInput, validated
 from orders.base.legal_links import local_links
 from orders.models import AgentSettings, Merchant
 
@@ -16,8 +17,10 @@ ANSWER = (
 
 def get_shop_info(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     """Return the text on `topic` and the FAQ, or every text if the topic has none."""
+    topic = str(arguments.pop("topic", ""))
+    validated(EmptyInput, arguments)
     merchant = Merchant.objects.get(id=caller.principal.merchant_id)
-    stored, topic = AgentSettings.of(merchant.id), str(arguments.get("topic"))
+    stored = AgentSettings.of(merchant.id)
     topics = (topic, "faq") if topic in stored.texts and topic != "faq" else stored.texts
     return {
         "name": merchant.name,

@@ -6,6 +6,7 @@ from functools import partial
 from typing import Any
 
 from orders.api.mcp import (
+    advice,
     checkouts,
     completion,
     lookups,
@@ -46,9 +47,10 @@ TOOLS = (
     _tool(
         checkouts.create_checkout,
         "Create a checkout",
-        "Start a purchase and get its total and shipping options. Nothing is charged yet."
-        " Create one checkout per purchase, and never another to retry a payment. Quote it from"
-        " `prices`. For a signed-in buyer, omit the email, and the address unless they name one.",
+        "Start a purchase and get its `prices`. Nothing is charged yet."
+        " Create one per purchase, and never another to retry a payment."
+        " For a signed-in buyer, omit the email, and the address unless they name one."
+        f" {advice.NO_OTHER_OPTIONS}",
         schemas.CREATE_CHECKOUT,
         schemas.CHECKOUT,
         idempotent=False,
@@ -57,17 +59,16 @@ TOOLS = (
     _tool(
         checkouts.update_checkout,
         "Update a checkout",
-        "Change an open checkout and get its total. Each field sent replaces the"
-        " old value, so `line_items` must list every item. Leave out the others.",
+        "Change an open checkout. Each field sent replaces the old value, so `line_items` must"
+        " list every item.",
         schemas.UPDATE_CHECKOUT,
         schemas.CHECKOUT,
     ),
     _tool(
         checkouts.get_checkout,
         "Get a checkout",
-        "Read a checkout's total and status, and its `order_id` once it is paid. Call it after the"
-        " buyer has used `buyer_url`: only `completed` means paid. `completing` means that a"
-        " payment's outcome is not known yet: wait, and do not create another checkout.",
+        "Read a checkout. Call it after the buyer has used `buyer_url`: only `completed` means"
+        " paid. `completing` means not known yet: wait, and do not create another checkout.",
         schemas.GET_CHECKOUT,
         schemas.CHECKOUT,
         read_only=True,
@@ -95,8 +96,7 @@ TOOLS = (
     _tool(
         order_list.list_orders,
         "List orders",
-        "List orders, newest first. Start here when the buyer asks where an order is, or wants"
-        " the same again.",
+        "List orders, newest first. Start here to track an order or to buy the same again.",
         schemas.LIST_ORDERS,
         schemas.ORDERS,
         read_only=True,

@@ -21,6 +21,7 @@ from orders.base.emails import validate_email
 from orders.currencies import MAX_AMOUNT, is_currency
 
 MAX_METADATA_KEYS = 50
+UNKNOWN_FIELD = "Unknown field."
 NOT_AN_OBJECT = {"non_field_errors": ["Must be an object."]}
 
 
@@ -210,7 +211,7 @@ class StrictSerializer(Messages, serializers.Serializer[Any]):
             raise serializers.ValidationError(NOT_AN_OBJECT)
         known = self._input_fields
         if unknown := [name for name in data if name not in known]:
-            raise serializers.ValidationError({name: ["Unknown field."] for name in unknown})
+            raise serializers.ValidationError({name: [UNKNOWN_FIELD] for name in unknown})
         if "" in data.values():
             data = {name: value for name, value in data.items() if not self._is_absent(name, value)}
         values: dict[str, Any] = {}
