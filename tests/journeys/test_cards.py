@@ -97,7 +97,7 @@ def test_the_title_follows_the_chosen_size(acme, phone, open_chat):
 def test_a_card_offers_no_checkout_that_cannot_be_paid(acme, phone, open_chat, stripe):
     chat = open_chat(phone, token=acme.keys["agent"])
     cards = [chat.card("create_checkout", line_items=items(TOTE=n), **DELIVERY) for n in (1, 2, 3)]
-    paid, cancelled, paying = (card.result["structuredContent"]["id"] for card in cards)
+    paid, cancelled, paying = (card.result["structuredContent"]["checkout_id"] for card in cards)
     cards[0].wait_for_calls()
     chat.call("complete_checkout", checkout_id=paid, payment=CARD)
     chat.call("cancel_checkout", checkout_id=cancelled)
@@ -122,7 +122,7 @@ def test_an_order_shows_its_address_and_pending_requests(acme, phone, open_chat)
     cart = chat.card("create_checkout", line_items=items(TOTE=2, MUG=1), **DELIVERY)
     assert "Lieferadresse: Mia Weber, Torstraße 1, 10119 Berlin, Deutschland" in cart.text
     cart.examine()
-    checkout_id = cart.result["structuredContent"]["id"]
+    checkout_id = cart.result["structuredContent"]["checkout_id"]
     order_id = chat.call("complete_checkout", checkout_id=checkout_id, payment=CARD)["order_id"]
     moved = ADDRESS | {"line1": "Ringweg 2"}
     chat.call("request_address_change", order_id=order_id, shipping_address=moved)
@@ -159,7 +159,11 @@ def test_a_pickup_shows_its_place_instead_of_the_address(acme, phone, open_chat)
     cart = chat.card("create_checkout", **fields)
     texts = [cart.text]
 
-    chat.card("complete_checkout", checkout_id=cart.result["structuredContent"]["id"], payment=CARD)
+    chat.card(
+        "complete_checkout",
+        checkout_id=cart.result["structuredContent"]["checkout_id"],
+        payment=CARD,
+    )
     cart.see("Order confirmed")
 
     for text in (*texts, cart.text):

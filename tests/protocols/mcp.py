@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Any
@@ -27,13 +28,18 @@ def tool_request(name: str, arguments: dict[str, Any]) -> tuple[dict[str, Any], 
 
 
 def result_of(response: Reply) -> dict[str, Any]:
-    """Return a tool's structured result, which its text must repeat."""
+    """Return a tool's full result, and check the compact one that a model reads."""
     assert response.status == 200, response.content
     result = response.json()["result"]
     document = result["structuredContent"]
     assert json.loads(result["content"][0]["text"]) == document
     assert result["isError"] == ("error" in document)
-    return document
+    full = result.get("_meta", {}).get("sarvex/full", document)
+    assert document.get("next_step") == full.get("next_step")
+    named = set(re.findall(r"`(\w+)[`.]", full.get("next_step", "")))
+    lost = {name for name in named if full.get(name) and name not in document}
+    assert not lost - {"line_items", "id"}, f"`next_step` names {lost}, which a model cannot see"
+    return full
 
 
 @dataclass

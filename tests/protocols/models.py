@@ -7,7 +7,7 @@ from typing import NamedTuple
 import jsonschema_rs
 
 from orders.api.mcp.tools import TOOLS
-from tests.protocols.mcp import Mcp
+from tests.protocols.mcp import Mcp, result_of
 from tests.support.buyers.buyer import EMAIL
 
 INPUT = {tool.name: tool.input_schema for tool in TOOLS}
@@ -34,8 +34,9 @@ class Model(Mcp):
     """Checks that each result matches its schema, and advises in terms of tools."""
 
     def call(self, tool, /, **arguments):
-        result = super().call(tool, **arguments)
-        OUTPUT[tool].validate(result)
+        response = self.send(tool, **arguments)
+        result = result_of(response)
+        OUTPUT[tool].validate(response.json()["result"]["structuredContent"])
         assert result["next_step"]
         suggested_call(result)
         if "error" in result:

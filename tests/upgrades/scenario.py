@@ -40,6 +40,21 @@ class Exchange:
         return sarvex.request("POST", self.path, **self.options)
 
 
+def assert_same_purchase(first, retry):
+    """MCP renders the stored order anew. Its full result keeps every field of the first one."""
+    old, new = (json.loads(response.content)["result"] for response in (first, retry))
+    old = old.get("_meta", {}).get("sarvex/full", old["structuredContent"])
+    assert is_within(old | {"next_step": ""}, new["_meta"]["sarvex/full"] | {"next_step": ""})
+
+
+def is_within(old, new):
+    if isinstance(old, dict):
+        return all(name in new and is_within(old[name], new[name]) for name in old)
+    if isinstance(old, list):
+        return len(old) == len(new) and all(map(is_within, old, new, strict=True))
+    return old == new
+
+
 class Scenario:
     """Creates a merchant. Exchanges, checkouts and orders are kept by name."""
 
@@ -200,8 +215,11 @@ class Scenario:
             first = exchange.response
             if first.status in (200, 201, 402):
                 retry = exchange.retry(sarvex)
+                if exchange.path == "/mcp":
+                    assert_same_purchase(first, retry)
+                    continue
                 assert (retry.status, retry.content) == (first.status, first.content), name
-                assert retry.replayed or exchange.path == "/mcp", name  # MCP marks no replay
+                assert retry.replayed, name
         assert self.money_requests() == sent
 
     def money_requests(self):

@@ -50,10 +50,10 @@ READY = (
 FREE = f"The total is zero, so it needs no payment. Call {pay()}."
 SECOND_ORDER = "Only once the buyer has asked for a second order,"
 _LINK = (
-    "the buyer `buyer_url` exactly as it is. That page asks for any missing email and address, and"
-    " takes the payment. Never ask for a card number."
+    "the buyer `buyer_url` unchanged, to add any missing details and pay."
+    " Never ask for a card number."
 )
-GIVE_LINK = f"Give {_LINK} When they say that they have paid, call {GET_CHECKOUT} for the order."
+GIVE_LINK = f"Give {_LINK} Once they have paid, call {GET_CHECKOUT}."
 NO_TOKEN_ADVICE = f"If you have no payment token, give {_LINK}"
 OR_LINK = f"Or give {_LINK}"
 CANNOT_PAY = "Tell the buyer that this checkout cannot be paid from this chat at the moment."
@@ -62,10 +62,9 @@ NEEDS_PAYMENT = (
     " that you cannot pay this merchant."
 )
 CHECK_STATUS = f"Call {GET_CHECKOUT} to see whether this checkout needs a payment."
-NOT_READY = "It cannot be paid yet, and its total is not final: see the errors in `messages`."
+NOT_READY = "It cannot be paid yet, and its total is not final: see `messages`."
 NO_ADDRESS = (
-    "Ask the buyer where to send it, unless they have told you. Do not guess from an earlier order,"
-    " which may have been a gift."
+    "Ask the buyer where to send it, unless they said. An earlier order may have been a gift."
 )
 # What to send for an error about each field.
 CORRECTIONS = {
@@ -80,12 +79,8 @@ INVALID_CODE = (
     f" {update(discount_codes='the codes to keep, or []')}."
 )
 LAST_FAILED = "The last payment failed: see the checkout's `operation.error`."
-KEEP_ID = "Keep `checkout_id` whole, because nothing else finds a guest's cart."
-FEES = (
-    "Show the buyer each of `fees` by name, and `shipping_option_amount` as the shipping."
-    " `shipping_amount` already includes the fees, and `discount_amount` the negative ones."
-)
-FEES_WITH_TAX = "Show the buyer each of `fees` by name, with its amount from `prices`."
+KEEP_ID = "Keep `checkout_id` whole: nothing else finds this cart."
+FEES = "Show the buyer each fee in `prices` by name."
 OWN_REPEAT = (
     "You have a recent payment for those items in checkout {}. If you are retrying that purchase,"
     " do not pay again: cancel this checkout and read that one. Go on only if the buyer wants the"
@@ -135,8 +130,8 @@ CANCEL_CHALLENGE = (
     f" checkout. {END_CHALLENGE} For that link, call {GET_CHECKOUT}."
 )
 
-# Orders. Payments of earlier releases replay with `PAID`, so its wording cannot change.
-PAID = "The purchase is complete. Tell the buyer, and do not pay again. get_order shows its status."
+# Orders
+PAID = "The purchase is complete. Tell the buyer, and do not pay again."
 ENDED = "Buy again only if the buyer asks you to, in a new checkout. Give them `status_message`."
 CHANGED = "Do not pay again. Give the buyer `status_message`."
 DO_NOT_PAY = "Do not pay again."
@@ -163,10 +158,7 @@ EDITED = (
     "The buyer gets an order's or parcel's `store_line_items`; `line_items` and `prices` then only"
     " say what was paid for. For an item without an `index`, the buyer must contact the shop."
 )
-DETAILS = (
-    "A line's `amount_total` is what the buyer paid for it, with tax. `shipments` has each parcel"
-    " and its `tracking_url`; one with `replaces` is a free replacement."
-)
+DETAILS = "`shipments` has each parcel; one with `replaces` is a free replacement."
 
 # Requests to cancel, to return or to change the address
 NO_REFUND_YET = "Do not promise a refund: get_order shows the decision later."

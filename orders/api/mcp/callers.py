@@ -18,8 +18,8 @@ from orders.api.mcp.authentication import authenticate
 from orders.api.mcp.blanks import given_arguments
 from orders.api.mcp.cards.cart_meta import with_cart_meta
 from orders.api.mcp.checkout_results import current_checkout
+from orders.api.mcp.compact import compact
 from orders.api.mcp.next_steps import error_document
-from orders.api.mcp.prices import with_price_advice
 from orders.api.mcp.shared_keys import serves_many
 from orders.api.mcp_server.servers import ToolCall, ToolResult
 from orders.api.problems import response_for
@@ -98,7 +98,7 @@ def run_tool(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
         if tool == COMPLETE and (caller.guest or not is_listed):
             action = _reject_payment
         with guest_limits.limited(call.request, principal):
-            document = with_cart_meta(with_price_advice(action(caller, arguments)))
+            document = with_cart_meta(action(caller, arguments))
         if caller.guest:
             document = guests.with_secret(document, sent, actor=caller.guest)
     except Exception as error:  # noqa: BLE001 (`response_for` logs it)
@@ -141,7 +141,8 @@ def _error(error: Exception, request: HttpRequest, *, tool: str = "") -> dict[st
 
 def _result(document: dict[str, Any]) -> ToolResult:
     code = document["error"]["code"] if "error" in document else ""
-    meta = document.pop("_meta", None)
-    return ToolResult(
-        document=orjson.dumps(document), is_error=bool(code), error_code=code, meta=meta
-    )
+    # Clients differ in whether a model reads the text or the structured result. `_meta` is for
+    # the cards and for programs.
+    meta = document.pop("_meta", {}) | {"sarvex/full": document}
+    shown = orjson.dumps(compact(document))
+    return ToolResult(document=shown, is_error=bool(code), error_code=code, meta=meta)

@@ -101,7 +101,6 @@ def _open_cart(caller: Caller, checkout: dict[str, Any], shop: Shop) -> OpenCart
     can_change = principal.role != OPERATOR and caller.guest in ("", principal.actor)
     fields = [message["field"] for message in messages if message["type"] == "error"]
     is_free = not (fields or checkout["amount_total"])
-    fees = advice.FEES_WITH_TAX if checkout.get("prices", {}).get("includes_tax") else advice.FEES
     return OpenCart(
         can_change=can_change,
         can_complete=can_change and can_complete(shop, principal.actor),
@@ -111,7 +110,7 @@ def _open_cart(caller: Caller, checkout: dict[str, Any], shop: Shop) -> OpenCart
         lacks_address="shipping_address" in fields and not checkout["shipping_address"],
         has_invalid_code=any(message["code"] == "discount_code_invalid" for message in messages),
         has_failed=_has_failed(checkout),
-        notes=[fees if "fees" in checkout else "", advice.KEEP_ID if caller.guest else ""],
+        notes=[advice.FEES if "fees" in checkout else "", advice.KEEP_ID if caller.guest else ""],
     )
 
 

@@ -120,8 +120,7 @@ def _result(
     document, checkout_id = orjson.loads(response.body), checkout.id
     if document.get("object") == "order":
         if response.replayed:
-            result = _earlier_order(caller, checkout_id, document["order_id"])
-            return _as_first_returned(result, document)
+            return _earlier_order(caller, checkout_id, document["order_id"])
         return _completed(caller, checkout, document | {"number": shop.public_number(document)})
     if response.status == ACCEPTED:
         return pending(checkout_id, next_action=document.get("next_action"))
@@ -154,23 +153,6 @@ def _earlier_order(caller: Caller, checkout_id: str, order_id: str) -> dict[str,
         return pending(checkout_id)
     has_changed = state.change or state.is_edited
     return result | status | {"next_step": order_step(state)} if has_changed else result
-
-
-def _as_first_returned(result: dict[str, Any], stored: dict[str, Any]) -> dict[str, Any]:
-    """Replay an earlier release's result without the fields and advice that were added since."""
-    if "order" not in result:
-        return result
-    added = {"livemode", "number", "shipments", "shipping_option", "shipping_holds", "fees"}
-    added |= {"shipping_option_amount", "shipping_amount", "tax_amount", "discount_amount"}
-    missing = added - stored.keys()
-    order = {name: value for name, value in result["order"].items() if name not in missing}
-    if "number" not in stored:
-        order["line_items"] = stored["line_items"]
-    if "tax_amount" in stored or "status_detail" in result:
-        return result | {"order": order}
-    next_step = order_step(OrderState(order["number"])) if "number" in stored else advice.PAID
-    result.pop("receipt_url", None)
-    return result | {"order": order, "next_step": next_step}
 
 
 def _completed(caller: Caller, checkout: CheckoutSession, order: dict[str, Any]) -> dict[str, Any]:

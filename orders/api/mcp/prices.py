@@ -6,15 +6,9 @@ from typing import Any
 
 from orders.accounting.charged_prices import charged_prices
 from orders.accounting.price_rows import PriceRows, PriceSum, price_rows
-from orders.api.mcp.next_steps import amended
 from orders.api.protocols.option_amounts import option_amount
 from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Quote
-
-AS_PAID = (
-    "Give the buyer the rows of `prices` and each shipping option's `price`, which include tax. The"
-    " other unit prices and shipping amounts are before tax: do not quote them."
-)
 
 
 def with_prices(document: dict[str, Any], checkout: CheckoutSession) -> dict[str, Any]:
@@ -66,14 +60,6 @@ def prices_document(rows: PriceRows) -> dict[str, Any]:
         "total": rows.total.amount,
         "included": list(map(_sum, rows.included)),
     }
-
-
-def with_price_advice(result: dict[str, Any]) -> dict[str, Any]:
-    """Point the model to `prices` where the other fields differ from them."""
-    purchases = result.get("data", [result.get("checkout", result)])
-    if any(purchase.get("prices", {}).get("includes_tax") for purchase in purchases):
-        return amended(result, note=AS_PAID)
-    return result
 
 
 def _sum(row: PriceSum) -> dict[str, Any]:

@@ -204,9 +204,10 @@ PAYMENT_HANDLERS = _array(
     {"type": "object"},
     description="The merchant's handlers and methods. `saved` is the buyer's saved method.",
 )
+VARIANTS = {"variants": _array({"type": "object"}, description="Each has its `sku` and `stock`.")}
 PRODUCTS = _result(
     {
-        "data": _array({"type": "object", "properties": _fields(ListedProductDocument)}),
+        "data": _array({"type": "object", "properties": _fields(ListedProductDocument) | VARIANTS}),
         "near": {"type": "boolean"},
         "next_cursor": NEXT_CURSOR,
     }

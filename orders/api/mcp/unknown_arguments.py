@@ -9,10 +9,11 @@ from orders.api.validation.inputs import UNKNOWN_FIELD
 
 SCHEMAS = (schemas.UPDATE_CHECKOUT, schemas.COMPLETE_CHECKOUT, schemas.FIND_PRODUCTS)
 PARTS = (schemas.REQUEST_RETURN, schemas.RETURNED_ITEM, schemas.ADDRESS, schemas.PAYMENT)
-# The names that models guess for things that the tools do have.
+# The names that models guess for things that the tools do have, or copy from a result.
 SYNONYMS = """id query search category color size variant options items qty price unit_amount
     address street zip postcode region province first_name last_name full_name phone_number coupon
-    promo_code shipping_method language order_number message gift_message comment"""
+    promo_code shipping_method language order_number message gift_message comment currency amount
+    amount_total amount_subtotal amount_tax quantity_shipped quantity_refunded shop_sku"""
 KNOWN = set(SYNONYMS.split()).union(*(schema["properties"] for schema in SCHEMAS + PARTS))
 NO_OPTION = (
     "The shop has no such option: {}. Tell the buyer before you go on, and ask whether to continue"

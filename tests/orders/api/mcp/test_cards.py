@@ -12,7 +12,6 @@ from orders.api.mcp import prices
 from orders.api.mcp.cards.labels import BUYER_ERROR_MESSAGES, LABELS
 from orders.api.mcp.cards.picture_hosts import origins_of
 from orders.api.mcp.cards.resource import SCRIPT, URI
-from orders.api.mcp.prices import AS_PAID
 from orders.api.protocols import caches
 from orders.models import MerchantHost, Product
 from orders.stores.connect import set_store
@@ -183,7 +182,7 @@ def test_the_locale_argument_precedes_the_chats_hint(guest):
     def locale(hint, **arguments):
         call = {"arguments": {"line_items": SHIRT, **arguments}, "_meta": {"openai/locale": hint}}
         response = guest.rpc("tools/call", name="create_checkout", **call)
-        return response.json()["result"]["structuredContent"].get("locale")
+        return response.json()["result"]["_meta"]["sarvex/full"].get("locale")
 
     assert [locale("de-AT"), locale("de", locale="fr"), locale([])] == ["de-AT", "fr", None]
 
@@ -201,7 +200,6 @@ def test_carts_and_orders_have_the_prices_as_paid(acme, guest):
     for result in (cart, *carts, paid, order, listed | listed["data"][0]):
         [line], [postage] = result["prices"]["lines"], result["prices"]["adjustments"]
         assert (line["unit_amount"], postage["amount"]) == (1500, 400)
-        assert AS_PAID in result["next_step"]
 
 
 def test_a_payments_prices_need_no_query(acme, guest, monkeypatch, django_assert_num_queries):

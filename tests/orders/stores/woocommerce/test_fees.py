@@ -145,8 +145,9 @@ def test_an_assistant_is_told_how_to_show_them(acme, sell):
     response = acme.call("POST", "/mcp", body, role="agent", headers=headers)
 
     result = response.json()["result"]["structuredContent"]
-    assert (result["shipping_option_amount"], result["fees"][0]["name"]) == (500, "Cool box")
-    assert "each of `fees` by name" in result["next_step"]
+    rows = {row["label"]: row["amount"] for row in result["prices"]["adjustments"]}
+    assert (rows["Shipping"], rows["Cool box"]) == (500, 400)
+    assert "each fee in `prices` by name" in result["next_step"]
 
 
 @pytest.mark.fast

@@ -27,7 +27,8 @@ function request(method, params) {
 }
 
 function documentOf(result) {
-  return { ...result.structuredContent, ...result._meta?.["sarvex/cart"], ...result._meta?.["sarvex/order"] };
+  const meta = result._meta ?? {};
+  return { ...(meta["sarvex/full"] ?? result.structuredContent), ...meta["sarvex/cart"], ...meta["sarvex/order"] };
 }
 
 /** `from_card` keeps the server from assuming that the model has seen the result. */
