@@ -218,12 +218,12 @@ def test_a_refused_payment_leads_to_the_checkout(acme, phone, open_chat):
     cart = chat.call("create_checkout", line_items=items(TOTE=1), **DELIVERY)
     declined = CARD | {"token": "pm_card_chargeDeclined"}
 
-    card = chat.card("complete_checkout", checkout_id=cart["id"], payment=declined)
+    card = chat.card("complete_checkout", checkout_id=cart["checkout_id"], payment=declined)
 
     assert "Ihr Assistent konnte sie nicht bezahlen" in card.text
     assert card.link("Zur Kasse") == card.result["structuredContent"]["buyer_url"]
     card.examine()
-    chat.call("complete_checkout", checkout_id=cart["id"], payment=CARD)
+    chat.call("complete_checkout", checkout_id=cart["checkout_id"], payment=CARD)
     card.press("Aktualisieren")
     card.see("Bestellung bestätigt")
 
@@ -231,7 +231,7 @@ def test_a_refused_payment_leads_to_the_checkout(acme, phone, open_chat):
 def test_an_unknown_payment_is_neither_paid_nor_failed(acme, phone, open_chat, stripe):
     Merchant.objects.filter(id=acme.id).update(currency="huf")
     chat = open_chat(phone, token=acme.keys["agent"], locale="ja")
-    checkout_id = chat.call("create_checkout", line_items=items(TOTE=9), **DELIVERY)["id"]
+    checkout_id = chat.call("create_checkout", line_items=items(TOTE=9), **DELIVERY)["checkout_id"]
     stripe.fault("drop_after", account=acme.account, method="POST")
     stripe.fault("error_before", account=acme.account, method="GET", times=None)
 
