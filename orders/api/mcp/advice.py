@@ -222,8 +222,8 @@ CORRECT_ITEMS = (
     f" the SKU of each variant that is for sale. {_NO_PLACE}"
 )
 NO_OTHER_OPTIONS = (
-    "The shop has no options beyond the arguments (no VAT number, delivery date or gift wrap): if"
-    " asked for one, tell the buyer first."
+    "The shop has no other options (VAT number, delivery date, gift wrap): if"
+    " asked, tell the buyer first."
 )
 OPEN_LINK = (
     "You cannot open this link with a tool, which does not mean that nothing was paid. Tell the"
