@@ -186,6 +186,12 @@ class RequestResult:
         return _("The request is still open for %(items)s.") % {"items": self._names(units)}
 
     @property
+    def approval_message(self) -> str:
+        if self.request.withdrawal:
+            return _("Send the items back. You are refunded once they have arrived.")
+        return _("Send the items back. They are refunded or replaced once they have arrived.")
+
+    @property
     def replacement_message(self) -> str:
         if self.status == CLOSED or not (units := replaced_units(self.request)):
             return ""
@@ -210,7 +216,7 @@ class RequestResult:
         if remainder and self.waiting_for == "merchant" and not self.request.withdrawal:
             stage = ""  # the merchant has acted on part of it
         if self.waiting_for == "items" and requested_units(self.request):
-            details = [_("Send the items back: they are refunded once they have arrived.")]
+            details = [self.approval_message]
         elif self.waiting_for != "buyer":
             details = [self.closure_message, self.shortfall_message, self.payment_message]
         elif can_email_link(self.request.order):

@@ -55,7 +55,7 @@ def decided(request: OrderRequest, *, payment_message: str = "") -> MailContent:
     is_approval, heading = result.stage == "approved", _("Message from %(shop)s:") % names
     paragraphs = [
         "\n".join([_("Requested address:"), *result.address]) if result.address else "",
-        _("Send the items back. You are refunded once they have arrived.") if is_approval else "",
+        result.approval_message if is_approval else "",
         result.shortfall_message,
         payment_message,
         f"{heading}\n{request.message}" if request.message else "",

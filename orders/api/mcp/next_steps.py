@@ -149,10 +149,14 @@ def number_note(number: str) -> str:
     return f"To the buyer this is order {name}; `order_id` is only for tools."
 
 
-def request_step(result: RequestResult, *, is_new: bool) -> str:
-    warnings = ["" if is_new else advice.REPEATED, *_request_warnings(result)]
-    items = ", ".join(result.items) if result.waiting_for and not result.remainder_message else ""
-    notes = [items and advice.REQUESTED_ITEMS.format(items)]
+def request_step(result: RequestResult, *, is_new: bool, is_combined: bool) -> str:
+    repeated = advice.STILL_PENDING if result.waiting_for else advice.REPEATED
+    warnings = ["" if is_new else repeated, *_request_warnings(result)]
+    items = ", ".join(result.items) if is_combined and result.waiting_for else ""
+    notes = [
+        items and advice.COMBINED.format(items),
+        advice.NO_TAKING_BACK if result.waiting_for == "merchant" else "",
+    ]
     return compose(_request_report(result), warnings=warnings, notes=notes)
 
 

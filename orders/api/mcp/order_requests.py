@@ -90,11 +90,12 @@ def _request(
     order.refresh_from_db()
     [result] = results_of([request_of(order, orjson.loads(response.body)["id"])])
     is_new = "Location" in response.headers and not response.replayed
+    is_combined = quantities_of(result.request.line_items) != new.quantities
     document = {
         "order_id": order.id,
         "checkout_id": order.checkout_id,
         "request": public_request(result),
-        "next_step": request_step(result, is_new=is_new),
+        "next_step": request_step(result, is_new=is_new, is_combined=is_combined),
     }
     document = as_shown_to(caller, order, document)
     return document if new.address else with_withdrawal(caller, order, document)

@@ -31,7 +31,8 @@ from orders.purchases.purchases import order_of_checkout
 COMPLETE = (StatusFlag.AUTHORISED, StatusFlag.TO_CONFIRM, StatusFlag.TO_SHIP, StatusFlag.SHIPPED)
 ENDED = (StatusFlag.CANCELLED, StatusFlag.REFUNDED)
 WITHDRAW = (
-    "If the buyer withdraws, give them `withdrawal_url`: a request may not refund the delivery."
+    "To withdraw from the purchase, the buyer opens `withdrawal_url`. A request is no withdrawal,"
+    " and may not refund the postage."
 )
 
 

@@ -121,7 +121,7 @@ TOOLS = (
     _tool(
         order_requests.request_return,
         "Ask to return items",
-        "Ask the shop to take back and refund shipped items, when the buyer wants that. This"
+        "Ask to refund or replace shipped items. `reason` has the buyer's wish. This"
         " moves no money: get_order shows the decision. Safe to retry."
         " If the buyer withdraws and get_order has a `withdrawal_url`, give them that instead.",
         schemas.REQUEST_RETURN,

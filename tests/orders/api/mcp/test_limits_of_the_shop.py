@@ -1,5 +1,7 @@
 """A model learns what the shop cannot do or does not have."""
 
+from functools import partial
+
 import pytest
 
 from orders.api.mcp.server import SERVER
@@ -7,8 +9,10 @@ from orders.models import Product
 from tests.protocols.guests import Chat
 from tests.protocols.models import Model, suggested_call
 from tests.support.buyers.budgets import SAVED, Assistant, stocked
+from tests.support.buyers.order_requests import decide, shipped_items
 from tests.support.shops.clothes_shop import ADDRESS, stock_clothes
 from tests.support.shops.stores import items
+from tests.support.shops.vat_shop import units
 
 pytestmark = pytest.mark.slow
 
@@ -89,3 +93,16 @@ def test_a_search_offers_only_what_is_in_stock(model):
     Product.objects.filter(merchant=model.shop.id, group="shirt").update(stock=0)
     assert advice(q="shirt") == sold_out
     assert advice(q="shirt", limit=2) == ("All on this page are sold out", None)
+
+
+def test_an_exchange_is_not_announced_as_a_refund_and_cannot_be_taken_back(acme):
+    model, order_id = Model(acme), shipped_items(acme)
+    ask = partial(model.call, "request_return", order_id=order_id, line_items=units(1))
+    assert "exchange" in model.call("get_order", order_id=order_id)["next_step"]
+
+    first, second = ask(reason="Swap it for a blue one"), ask(reason="Another one leaks")
+    decide(acme, second["request"] | {"order_id": order_id}, "approve")
+
+    assert "To take it back, the buyer must contact the shop" in first["next_step"]
+    assert ("in all" in first["next_step"], "in all" in second["next_step"]) == (False, True)
+    assert "refunded or replaced" in model.call("get_order", order_id=order_id)["next_step"]
