@@ -23,8 +23,7 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
     """A request and the merchant's decision. The request itself moves no money.
 
     `line_items` is a list of `ItemQuantity`, empty to cancel all unshipped units. Each also has the
-    line's counts by then: `returned_before`, and `removed_before` or else `exchanged_before` and
-    the order's `parcels_before`.
+    line's counts by then: `returned_before`, and `exchanged_before` or `removed_before`.
     `reasons` is the buyer's text, and `message` is the merchant's reply.
     `orders.core.rules.request_rules` says when a request is closed.
 

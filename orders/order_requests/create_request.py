@@ -14,7 +14,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import track_changes
 from orders.accounting.line_items import line_name
-from orders.accounting.order_units import parcels_of, units_of
+from orders.accounting.order_units import units_of
 from orders.accounting.replacements import exchanged_units, held_names
 from orders.base.actor_names import connection_id_of
 from orders.base.geography.addresses import store_address, with_company
@@ -32,7 +32,7 @@ from orders.models import Order, OrderRequest
 from orders.models.order_requests import new_order_request_id
 from orders.order_requests.close_requests import close_if_obsolete, withdraw
 from orders.order_requests.further_requests import Complaint, combined, is_part_of
-from orders.order_requests.records import OrderRequestError, recorded
+from orders.order_requests.records import ADD_REASON, OrderRequestError, recorded
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 
@@ -147,7 +147,7 @@ def _with_reasons(request: OrderRequest, reasons: str, origin: Origin) -> keys.C
     if is_changed:
         track_changes(request).reasons = reasons
     response = success_response(request_document(results_of([request])[0]))
-    rows = recorded(request, origin=origin) if is_changed else []
+    rows = recorded(request, mutation_type=ADD_REASON, origin=origin) if is_changed else []
     return keys.Change(response=response, result_id=request.id, rows=rows)
 
 
@@ -212,7 +212,6 @@ def _replace_pending(last: OrderRequest | None, request: OrderRequest, origin: O
 
 
 def _lines(order: Order, new: NewRequest) -> list[dict[str, Any]]:
-    require_lines(order, new.quantities)
     lines, exchanged, items = units_of(order), exchanged_units(order), []
     names = held_names(order)
     for index, quantity in sorted(new.quantities.items()):
@@ -228,7 +227,5 @@ def _lines(order: Order, new: NewRequest) -> list[dict[str, Any]]:
         if quantity > limit:
             raise TooManyUnits(order, TOO_MANY[new.type], limit=limit, name=name, quantity=quantity)
         before["returned_before"] = line.shipped - line.returnable
-        if new.type == OrderRequest.Type.RETURN:
-            before["parcels_before"] = len(parcels_of(order))
         items.append({"index": index, "quantity": quantity, **before})
     return items

@@ -10,13 +10,20 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from django.utils.translation import gettext_noop
+
 from orders.accounting.order_units import units_of
 from orders.accounting.replacements import held_names
 from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.request_rules import requested_units
 from orders.models import OrderRequest
+from orders.order_requests.records import OrderRequestError
 
 LABEL = re.compile(r"^\d+ × .+: ", re.MULTILINE)
+MAY_ADD_OR_CORRECT = gettext_noop(
+    "The order has a pending request for more items. Send the whole list: with a reason to add"
+    " items, or without one to remove items."
+)
 
 
 class Complaint(NamedTuple):
@@ -50,8 +57,8 @@ def combined(pending: OrderRequest, new: Complaint, *, is_whole_list: bool) -> C
 def _units(pending: OrderRequest, new: Complaint) -> Mapping[int, int]:
     """Add the units of a further complaint, up to those that the buyer can ask for.
 
-    A list is complete if it has no new reason, extends the pending one, or names only units that
-    a single earlier complaint has.
+    A list is complete if it has no new reason, extends the pending one, or can add nothing to a
+    single earlier complaint. So is a reworded cancellation.
     """
     earlier, units = Counter(requested_units(pending)), Counter(new.quantities)
     is_about_others = pending.reasons not in ("", new.reason) or not earlier & units
@@ -60,7 +67,13 @@ def _units(pending: OrderRequest, new: Complaint) -> Mapping[int, int]:
     is_return = pending.type == OrderRequest.Type.RETURN
     limits = {u.index: u.returnable if is_return else u.to_ship for u in units_of(pending.order)}
     total = (earlier + units) & Counter(limits)
-    return new.quantities if total == earlier and not LABEL.search(pending.reasons) else total
+    if LABEL.search(pending.reasons):
+        return total
+    if total == earlier or (units == earlier and not is_return):
+        return new.quantities
+    if units < earlier:
+        raise OrderRequestError(MAY_ADD_OR_CORRECT, pending.order)
+    return total
 
 
 def _labelled(request: OrderRequest, complaint: Complaint) -> str:
@@ -70,4 +83,4 @@ def _labelled(request: OrderRequest, complaint: Complaint) -> str:
 
 
 def _folded(text: str) -> str:
-    return text.strip().casefold()
+    return re.sub(r"[^\w\n]", "", text.strip().casefold())

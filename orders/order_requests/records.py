@@ -20,6 +20,7 @@ MUTATION_TYPES = {
     "declined": "decline_request",
     CLOSED: "close_request",
 }
+ADD_REASON = "add_reason"
 EMAILED_CLOSURES = (Closure.SHIPPED, Closure.CANCELLED, Closure.EXCHANGED, Closure.REPLACED)
 
 
@@ -74,6 +75,6 @@ def recorded(
         request, others=list(pending) if order.noted_holds else [], origin=origin
     )
     rows: Rows = [request, order, entry, event, *holds]
-    if closure_of(request) not in (None, *EMAILED_CLOSURES):
-        return rows  # a refund has its own email, and the buyer knows of the other closures
+    if mutation_type == ADD_REASON or closure_of(request) not in (None, *EMAILED_CLOSURES):
+        return rows  # a refund has its own email, and the buyer knows of the other changes
     return [*rows, *mail_events.order_request(request, traceparent=origin.traceparent)]

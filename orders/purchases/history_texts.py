@@ -115,6 +115,7 @@ OTHERS = {
     "approve_return": "Return approved",
     "request_address_change": "Address change requested",
     "request_withdrawal": "Withdrawal received",
+    "add_reason": "Buyer added a reason to their request",
     "confirm_address": "New address confirmed by the buyer",
     "accept_request": "Buyer's request accepted",
     "decline_request": "Buyer's request declined",

@@ -53,19 +53,23 @@ def apply_shipment(order: Order, row: StoreOrder, stored: StoredOrder, *, origin
     if is_shipped:
         _apply_remainder(order, row, stored, origin)
         _apply_swaps(order, origin)
-    elif stored.status == StoredStatus.OPEN and order.parcels and has_shipped(order):
+    elif stored.status == StoredStatus.OPEN and order.parcels and _was_completed(order):
         set_parcel(order, {**order.parcels[-1], "is_reopened": True})
         write([order])
 
 
+def _was_completed(order: Order) -> bool:
+    """A store's order can stay open after its fulfilments have shipped everything."""
+    is_fulfilled = any("stored_id" in parcel for parcel in parcels_of(order))
+    return has_shipped(order) and (has_final_parcel(order) or not is_fulfilled)
+
+
 def _apply_swaps(order: Order, origin: Origin) -> None:
-    """Without a new box, a swap has shipped if staff completed the order again, or do not track."""
+    """Without a new box, a swap has shipped if staff completed the order again."""
     record_exchange(order, origin=origin)
-    if swaps_of(order):
-        last = parcels_of(order)[-1]
-        if "is_reopened" in last or not last["tracking_number"]:
-            write(_ship(order, {}, origin, StoredParcel(id="", quantities={}), {}))
-            record_exchange(order, origin=origin)
+    if swaps_of(order) and "is_reopened" in parcels_of(order)[-1]:
+        write(_ship(order, {}, origin, StoredParcel(id="", quantities={}), {}))
+        record_exchange(order, origin=origin)
 
 
 def _apply_parcel(

@@ -108,6 +108,19 @@ def test_a_swap_is_not_refunded_before_it_ships_and_can_be_undone(sale, manager)
     assert order_requests.decide(sale.merchant, request, "accept").status == 200
 
 
+def test_a_swap_alone_is_no_shipment_at_a_shop_that_does_not_track(sale):
+    take_steps(sale, "complete")
+    request = order_requests.requested(sale.merchant, sale.id, 1)
+
+    take_steps(sale, "remove add")
+
+    assert (result(request), parcels(sale)) == ((M, "pending", ""), [(None, M, False)])
+
+    take_steps(sale, "hold, complete")
+
+    assert (result(request), parcels(sale)[1]) == (exchanged(M), (None, L, True))
+
+
 def test_an_exchange_needs_no_request_and_its_goods_can_be_returned(sale, staff):
     sale.act("ship", carrier="UPS", tracking_number="A")
 

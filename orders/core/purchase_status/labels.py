@@ -57,11 +57,14 @@ def _with_shipping_warning(facts: PurchaseFacts, label: str) -> str:
 
 
 def charged_twice(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
+    advice = f"Refund the extra payment in the {facts.dashboard}"
+    if 0 < facts.amount_captured <= facts.amount_refunded:
+        advice += " only if the buyer keeps no goods: the order's own payment is refunded"
     return StatusText(
         _("Charged twice"),
         _("Charged twice: %(amount)s was paid a second time.")
         % {"amount": _money(facts.amount_unknown, facts)},
-        f"Refund the extra payment in the {facts.dashboard}.",
+        f"{advice}.",
     )
 
 

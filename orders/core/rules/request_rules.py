@@ -12,6 +12,7 @@ from django.utils.translation import gettext_noop
 from orders.accounting.order_units import has_shipped, parcels_of, units_of
 from orders.accounting.replacements import exchanged_units, last_shipped_at
 from orders.accounting.shipments import is_pickup
+from orders.base.json_documents import time_text
 from orders.core.rules.address_request_rules import address_obstacle
 from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.withdrawal_rules import delivery_owed, withdrawn_units
@@ -160,13 +161,14 @@ def replaced_units(request: OrderRequest) -> Counter[int]:
 
     A replacement that is itself sent again counts once.
     """
-    parcels, units = parcels_of(request.order), Counter[int]()
-    for item in request.line_items:
-        index, count = item["index"], item.get("parcels_before", len(parcels))
-        earlier = {parcel["id"] for parcel in parcels[:count]}
-        sent = (p["line_items"] for p in parcels[count:] if p.get("replaces") in earlier)
-        units[index] = min(sum(quantities_of(s).get(index, 0) for s in sent), item["quantity"])
-    return +units
+    if request.type != Type.RETURN or request.withdrawal:
+        return Counter()
+    made_at, units = str(time_text(request.created_at)), Counter[int]()
+    later = {p["id"]: p for p in parcels_of(request.order) if (p["shipped_at"] or "") > made_at}
+    for parcel in later.values():
+        if "replaces" in parcel and parcel["replaces"] not in later:
+            units.update(quantities_of(parcel["line_items"]))
+    return units & Counter(quantities_of(request.line_items))
 
 
 def cancelled_units(request: OrderRequest) -> dict[int, int]:

@@ -19,7 +19,7 @@ from orders.core.rules.request_rules import is_open, replaced_units, requested_u
 from orders.core.rules.withdrawal_rules import units_to_send_back
 from orders.currencies import format_amount
 from orders.errors import ServiceError
-from orders.fulfilment.restock_items import replaced_rows
+from orders.fulfilment.restock_items import IN_STORE, is_in_store, replaced_rows
 from orders.models import Operation, Order, OrderRequest
 from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import (
@@ -253,7 +253,9 @@ class AcceptRequest(RequestAction):
             return Button(label=f"Accept and release {self.money(plan.amount)}")
         if not (plan.action and plan.items):
             units = requested_units(self.request) if values.get("restock_returned") else {}
-            note = "" if plan.items else restock_summary(replaced_rows(self.row, units))
+            rows = replaced_rows(self.row, units)
+            note = IN_STORE if rows and is_in_store(self.row) else restock_summary(rows)
+            note = "" if plan.items else note
             return Button(label="Accept without a refund", explanation=note)
         warning = "" if values.get(REPLACED) else replacement_warning(self.row, plan.items)
         return Button(

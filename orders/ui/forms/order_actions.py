@@ -82,7 +82,9 @@ class OrderAction(Action[Order]):
             return None
         if (payment := double_charge_of(order)) or (other := extra_order(order)) == order:
             return payment
-        reason = "has not shipped" if parcels_of(order) and not parcels_of(other) else "is newer"
+        if parcels_of(other):
+            return None  # both have shipped
+        reason = "has not shipped" if parcels_of(order) else "is newer"
         slug = "refund-all" if other.amount_captured else "void"
         return DoubleCharge(
             other.payment_reference,

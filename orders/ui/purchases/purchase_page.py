@@ -12,6 +12,7 @@ from django.http import HttpRequest, HttpResponse
 from django.urls import reverse
 from django.views.decorators.http import require_safe
 
+from orders.accounting.order_units import parcels_of
 from orders.accounting.shipping_holds import Code
 from orders.anomalies.double_charge_rules import NO_MONEY, with_lost_charge
 from orders.anomalies.extra_payments import double_charge_of
@@ -170,7 +171,10 @@ def _heading(viewer: Viewer, purchase: Purchase, page: dict[str, Any]) -> dict[s
         main = None
     if extra := page["double_charge"]:
         main = refund = None  # Refund and Void return the order's own payment
-        if extra.url and viewer.has_permission(Refund.permission):
+        is_last_payment = (
+            order and parcels_of(order) and 0 < order.amount_captured <= order.amount_refunded
+        )
+        if extra.url and not is_last_payment and viewer.has_permission(Refund.permission):
             links.insert(0, main := ActionLink(label=extra.label, url=extra.url, is_main=True))
     buttons, menu = list[ActionLink](), list[ActionLink]()
     for link in links:

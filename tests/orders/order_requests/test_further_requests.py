@@ -32,14 +32,14 @@ def complain(shop, order_id, way, reason):
 def test_the_merchant_sees_a_complaint_about_the_other_unit(acme, way):
     order_id = buy(acme, mugs=2, ships=True)
 
-    reasons = ("Chipped", "Chipped", "Leaks", "Leaks", "Chipped")
+    reasons = ("Chipped", "chipped!", "Leaks", "Leaks", "Chipped")
     steps = [complain(acme, order_id, way, reason) for reason in reasons]
 
     both, first = requests_of(acme, order_id)
     assert (both["line_items"], first["status"]) == (line(MUG, 2), "closed")
     assert both["reason"] == "1 × Mug: Chipped\n1 × Mug: Leaks"
     assert "1 × Mug: Leaks" in member_of(acme, "manager").see(f"/orders/{order_id}")
-    assert way != "mcp" or "is now for 2 × Mug" in steps[2]
+    assert way != "mcp" or "is for 2 × Mug in all" in steps[2]
     assert decide(acme, first, "accept").status == 409
     assert decide(acme, both, "accept").json()["amount"] == 1820
 
@@ -103,6 +103,26 @@ def test_a_whole_list_replaces_the_pending_one_and_keeps_its_reason(acme):
 
     assert both["line_items"] == line(MUG, 2)
     assert both["reason"] == "1 × Mug: Chipped\n2 × Mug: Another leaks"
+
+
+def test_a_shorter_list_with_a_reason_may_add_or_correct_so_it_is_refused(acme):
+    order_id = buy(acme, mugs=3, ships=True)
+    pending = requested(acme, order_id, 0, 2, reason="Two are chipped")
+
+    refused = send_request(acme, order_id, 0, 1, reason="Correction: only one is chipped")
+
+    assert (refused.status, current(acme, pending)["status"]) == (409, "pending")
+    assert "without one to remove items" in refused.json()["detail"]
+
+
+def test_a_reworded_cancellation_cancels_no_more(acme):
+    order_id = buy(acme, mugs=2)
+    for reason in ("One too many", "I only need one"):
+        send_request(acme, order_id, type="cancel", line_items=line(MUG), reason=reason)
+
+    [request] = requests_of(acme, order_id)
+
+    assert (request["line_items"], "I only need one" in request["reason"]) == (line(MUG), True)
 
 
 def test_a_cancellation_can_be_narrowed_with_a_reason(acme):

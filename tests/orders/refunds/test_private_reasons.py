@@ -159,7 +159,8 @@ def test_an_earlier_releases_form_is_still_a_retry(acme, monkeypatch):
     order_id = buy_items(acme)
     manager, path = member_of(acme, "manager"), f"/orders/{order_id}/refund"
     with monkeypatch.context() as earlier_release:
-        earlier_release.delitem(RefundForm.base_fields, "message")
+        for name in ("message", "despite_extra_payment"):
+            earlier_release.delitem(RefundForm.base_fields, name)
         earlier_release.setattr(RefundForm, "show_only_if", lambda *_, **__: None)
         form = manager.opens(path, extra="5.00")
         form.send()  # shows the total

@@ -5,7 +5,7 @@ from html import unescape
 
 import pytest
 
-from orders.models import Merchant, Product, RefundRequest
+from orders.models import Merchant, Order, Product, RefundRequest
 from tests.orders.api.intents import make_intent
 from tests.orders.fulfilment.test_goods_in_and_out import replace
 from tests.orders.ui.conftest import in_both_uis
@@ -194,6 +194,17 @@ class TestAnOrderThatWasChargedTwice:
         form.fields["despite_extra_payment"] = "on"
         assert "44.70 EUR refunded" in form.send().text
 
+    def test_keeps_the_last_payment_for_shipped_goods(self, acme, stripe, manager):
+        order_id = buy(acme, ships=True)
+        make_intent(stripe, acme, acme.operations()[0]["id"])
+        own = Order.objects.get(id=order_id).payment_reference
+        stripe.dashboard_refund(own, None, account=acme.account)
+        acme.post_events(stripe)
+
+        page = manager.see(f"/orders/{order_id}")
+
+        assert (primary(page), "only if the buyer keeps no goods" in page) == ([], True)
+
     def test_is_ordinary_once_the_extra_payment_is_back(self, acme, stripe, manager):
         order_id = acme.bought(capture="manual")
         extra = make_intent(stripe, acme, acme.operations()[0]["id"])
@@ -219,3 +230,5 @@ class TestAnOrderThatWasChargedTwice:
         assert (leads(first, second), leads(second, first)) == (True, False)
         acme.ship_anyway(second)
         assert (leads(first, second), leads(second, first)) == (False, True)
+        acme.ship_anyway(first)
+        assert (leads(first, second), leads(second, first)) == (False, False)
