@@ -308,12 +308,13 @@ def units_in_open_return(order: Order) -> Counter[int]:
 
 
 def units_to_cancel(order: Order) -> Counter[int]:
-    """Return the units, by line, that open cancellations of some items and withdrawals name."""
+    """Return the unshipped units, by line, that open withdrawals and partial cancellations name."""
     units: Counter[int] = Counter()
     for request in filter(is_open, order.requests.filter(status=Status.PENDING)):
-        if request.withdrawal or (request.type == Type.CANCEL and request.line_items):
+        is_partial = request.line_items or order.parcels
+        if request.withdrawal or (request.type == Type.CANCEL and is_partial):
             units |= Counter(requested_units(request))
-    return units
+    return units & Counter({line.index: line.to_ship for line in units_of(order)})
 
 
 def pending_requests() -> QuerySet[OrderRequest]:

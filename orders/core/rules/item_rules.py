@@ -219,7 +219,8 @@ def are_free(order: Order, choice: ItemChoice) -> bool:
 def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
     """Return the items that this capture omits. Raises `Invalid` if it exceeds the order.
 
-    A capture's `amounts` are released from lines that stay on the order.
+    A capture's `amounts` are released from lines that stay on the order. Shipped units are never
+    restocked.
     """
     require_lines(order, captured.quantities)
     omitted = {}
@@ -239,7 +240,8 @@ def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
         amounts=captured.amounts,
         shipping=sum(parts) if parts else shipping,
         shipping_parts=parts if any(parts) else [],
-        restock=captured.restock,
+        restock=captured.restock and not order.parcels,
+        restocks_unshipped=captured.restock if order.parcels else None,
         is_goodwill=True,
     )
 

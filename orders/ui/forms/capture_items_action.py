@@ -12,6 +12,7 @@ from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.order_account import account_of
+from orders.accounting.order_units import Units
 from orders.core.request_results import units_to_cancel
 from orders.core.rules.item_rules import amount_to_capture, released_by
 from orders.currencies import decimal_text, format_amount
@@ -27,6 +28,14 @@ class CaptureItemsForm(ItemFields):
     restock = forms.BooleanField(label="Restock the other items", required=False)
     field_order = ("shipping", "restock")
     unshipped_label = "Quantity"
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self.fields.pop("restock_returned", None)
+
+    def line_fields(self, units: Units) -> list[forms.BoundField]:
+        """One field counts a line's shipped and unshipped units."""
+        return super().line_fields(replace(units, shipped=0))
 
     def clean(self) -> dict[str, Any]:
         values = super().clean()
@@ -63,7 +72,9 @@ class CaptureItems(Capture):
 
     def get_effects(self) -> list[str]:
         effect = "The buyer pays for these items. The others are released, and do not ship."
-        return [*filter(None, [why_less_is_owed(self.row)]), effect]
+        shipped = "Shipped items that you leave out are not paid for, and not restocked."
+        effects = [why_less_is_owed(self.row), effect, shipped if self.row.parcels else ""]
+        return [*filter(None, effects)]
 
     def amount(self, form_data: dict[str, Any]) -> int:
         return amount_to_capture(self.row, chosen_items(self.row, form_data), None)
