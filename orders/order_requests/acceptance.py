@@ -141,10 +141,13 @@ def _resend(order: Order, earlier: Operation) -> Acceptance:
 
 
 def _needs_capture(request: OrderRequest) -> bool:
-    """A void would also cancel the items that the buyer keeps."""
+    """A void would give away the items that the buyer keeps, or has yet to send back.
+
+    An approved withdrawal is accepted when its items have arrived.
+    """
     if request.order.payment_status != Order.Payment.AUTHORIZED:
         return False
-    if parcels_of(request.order) and not request.withdrawal:
+    if parcels_of(request.order) and not (request.withdrawal and request.approved_at):
         return True
     return not (is_full_withdrawal if request.withdrawal else is_full_cancellation)(request)
 
@@ -220,11 +223,9 @@ def _payment_obstacle(request: OrderRequest) -> str:
     if not order.amount_captured and pending_capture_or_void(order):
         return "A capture or void of this payment is in progress. Wait for its result."
     if _needs_capture(request):
-        return (
-            CAPTURE_SHIPPED
-            if parcels_of(order) and request.type == Type.RETURN
-            else CAPTURE_REMAINDER
-        )
+        has_goods = units_to_send_back(request) if request.withdrawal else None
+        is_return = has_goods or request.type == Type.RETURN
+        return CAPTURE_SHIPPED if parcels_of(order) and is_return else CAPTURE_REMAINDER
     if request.line_items and swapped_lines(order) & requested_units(request).keys():
         return SWAPPED
     if order_closure(order, request.type) == Closure.DISPUTED:  # only a withdrawal is still open

@@ -6,10 +6,10 @@ from dataclasses import dataclass
 
 from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.shipments import is_pickup
-from orders.core.request_results import RequestResult, results_by_order
+from orders.core.request_results import RequestResult, results_by_order, units_to_cancel
 from orders.core.rules.request_rules import Closure, closure_of
 from orders.models import Order, OrderRequest
-from orders.order_requests.acceptance import CAPTURE_REMAINDER
+from orders.order_requests.acceptance import CAPTURE_REMAINDER, CAPTURE_SHIPPED
 from orders.ui.forms.accept_request_action import AcceptRequest
 from orders.ui.forms.available_actions import ActionLink
 from orders.ui.forms.capture_items_action import CaptureItems
@@ -88,16 +88,20 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     accept = AcceptRequest.of(viewer, request.order, request.id)
     decline = DeclineRequest(viewer, request.order, request.id)
     notes, links = accept.get_violations(), []
+    needs_items = CAPTURE_REMAINDER in notes or (
+        CAPTURE_SHIPPED in notes and units_to_cancel(request.order)
+    )
     if accept.has_permission() and not notes:
         label = "Items arrived" if request.approved_at else "Accept"
         links.append(ActionLink(label=label, url=accept.url, is_main=True))
-    elif CAPTURE_REMAINDER in notes and CaptureItems(viewer, request.order).is_offered():
+    elif needs_items and CaptureItems(viewer, request.order).is_offered():
         url = viewer.url(CaptureItems.slug, order_id=request.order_id)
-        links.append(ActionLink(label="Capture the kept items", url=url, is_main=True))
+        label = "Capture the kept items" if CAPTURE_REMAINDER in notes else CaptureItems.title
+        links.append(ActionLink(label=label, url=url, is_main=True))
     elif not accept.has_permission():
         notes.append(f"{'Finance' if viewer.is_staff else 'A manager'} can accept it.")
     if (approve := ApproveReturn(viewer, request.order, request.id)).is_offered():
-        if links and CAPTURE_REMAINDER not in notes:
+        if links and not needs_items:
             notes.append("“Accept” refunds now, without waiting for the items.")
         links.append(ActionLink(label="Approve, refund on arrival", url=approve.url))
     if decline.has_permission():
