@@ -227,11 +227,22 @@ def shipping_holds(
     texts = {Code.REFUND_PENDING: _PAID_ANOTHER_WAY} if order.amount_refunded_offline else {}
     if not applies[Code.ADDRESS_MISSING] and (hold := _missing_details(order)):
         applies[hold.code], texts[hold.code] = True, hold
+    if not resending and (hold := _shipped_before(order)):
+        applies[hold.code], texts[hold.code] = True, hold
     return [
         replace(texts.get(code, hold), detail=found.get(code, ""))
         for code, hold in HOLDS.items()
         if applies.get(code) or code in found
     ]
+
+
+def _shipped_before(order: Order) -> Hold | None:
+    """Return a hold if the order pays for items that have shipped under a lapsed authorisation."""
+    if not (name := order.checkout.shipped_order):
+        return None
+    message = f"Items of this purchase have already shipped as order {name}, which was not paid."
+    advice = "Keep this payment, mark them as shipped without sending them, and check their stock."
+    return Hold(Code.LIKELY_DUPLICATE, "earlier shipment", message, advice)
 
 
 def _missing_details(order: Order) -> Hold | None:

@@ -15,6 +15,7 @@ from orders.accounting.shipments import is_pickup, item_names, parcel_names
 from orders.accounting.split_refunds import SplitRefund
 from orders.base.locales import labelled
 from orders.base.order_items import RELEASED, ItemQuantity, ItemRefund, Parcel, price_of
+from orders.core.purchase_status.labels import ALREADY_SHIPPED
 from orders.currencies import local_amount
 from orders.mails.receipts import receipt
 from orders.mails.write import MailContent
@@ -80,6 +81,8 @@ def cancelled(order: Order) -> MailContent:
     summary = f"{subject}."
     if order.operations.filter(reversal_reason=Operation.EXPIRED).exists():
         summary += " " + _("The payment's authorisation expired before the shop charged it.")
+    if order.checkout.shipped_order:
+        summary += " " + _(ALREADY_SHIPPED)
     return update_content(
         Mail.Kind.ORDER_CANCELLED,
         order,

@@ -101,6 +101,8 @@ class CheckoutSession(QuickTransitions, QuickInit):
     last_mandates = models.JSONField(null=True)
     # The checkout that its last payment was confirmed to repeat (`orders.checkouts.repeats`).
     repeat_of = models.CharField(max_length=40, blank=True, default="", db_default="")
+    # The name of its order that had parcels when the authorisation lapsed. It holds later orders.
+    shipped_order = models.TextField(blank=True, default="", db_default="")
     # The search vector (`orders.search.searchable_fields`), kept until there is an order.
     # It is empty while the checkout awaits indexing.
     search = SearchVectorField(null=True)

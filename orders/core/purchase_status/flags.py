@@ -124,6 +124,7 @@ class PurchaseFacts:
     amount_refunded_offline: int = 0
     has_refund_after_offline: bool = False  # a late or dashboard refund followed that payment
     release: Release = Release.VOIDED
+    has_shipped_unpaid: bool = False  # under an authorisation that has lapsed since
     has_unconfirmed_refund: bool = False  # a user released one that may still complete
     holds: tuple[Hold, ...] = ()  # only for merchants and staff
     store_notice: str = ""  # about changes by the store's staff that have moved no money

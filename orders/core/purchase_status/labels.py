@@ -24,6 +24,7 @@ from orders.models.orders import CAPTURE_FAILED
 
 BANK_DELAY_NOTICE = gettext_noop("Banks usually take 5 to 10 days.")
 NO_MONEY_TAKEN = gettext_noop("No money was taken.")
+ALREADY_SHIPPED = gettext_noop("Items of this purchase have already shipped.")
 SETTLE_TO_RELEASE = "The buyer cannot pay again until the payment is resolved."
 FREE_ORDER = gettext_noop("Free order: there is nothing to pay.")
 DECLINED = "Declined"
@@ -429,7 +430,14 @@ def lapsed(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
             "Not paid: the authorisation of %(amount)s expired or was cancelled at the "
             "payment provider before it was captured."
         )
-    return StatusText(label, " ".join([reason % {"amount": money}, _(NO_MONEY_TAKEN)]), advice)
+    sentences = [reason % {"amount": money}, _(NO_MONEY_TAKEN)]
+    if facts.has_shipped_unpaid:
+        sentences.append(_(ALREADY_SHIPPED))
+        advice = (
+            "Ask the buyer to pay for them, if they have not yet. A new order from the same"
+            " checkout is put on hold, so that they do not ship twice."
+        )
+    return StatusText(label, " ".join(sentences), advice)
 
 
 def not_charged(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:

@@ -215,7 +215,7 @@ def voided(order: Order, *, has_expired: bool = False, origin: Origin) -> Rows:
     return [entry, *order_updated(order, origin=origin), *notices]
 
 
-def reopen(checkout: CheckoutSession) -> None:
+def reopen(checkout: CheckoutSession, order: Order) -> None:
     """Reopen a checkout whose authorisation the provider released without a void from Sarvex.
 
     The checkout stays completed after a restore, because the database may have lost a void, and a
@@ -232,6 +232,8 @@ def reopen(checkout: CheckoutSession) -> None:
     if checkout.status == CheckoutSession.Status.COMPLETED and not was_paid_twice:
         give_up_lost_charges(checkout)
         checkout.reopen()
+        if order.parcels and not checkout.shipped_order:
+            checkout.shipped_order = order.name
         write([checkout])
         if _is_held(checkout):
             checkout.begin()
