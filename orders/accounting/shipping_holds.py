@@ -241,7 +241,7 @@ def _shipped_before(order: Order) -> Hold | None:
     if not (name := order.checkout.shipped_order):
         return None
     message = f"Items of this purchase have already shipped as order {name}, which was not paid."
-    advice = "Keep this payment, mark them as shipped without sending them, and check their stock."
+    advice = "Keep this payment, send only what that order's parcels lack, and check the stock."
     return Hold(Code.LIKELY_DUPLICATE, "earlier shipment", message, advice)
 
 

@@ -26,6 +26,10 @@ MAY_ADD_OR_CORRECT = gettext_noop(
 )
 
 
+class UnclearRequest(OrderRequestError):
+    """A shorter list with a new reason could add to the pending request, or correct it."""
+
+
 class Complaint(NamedTuple):
     """Units by line, and the buyer's reason. A cancellation without units is for all of them."""
 
@@ -67,13 +71,11 @@ def _units(pending: OrderRequest, new: Complaint) -> Mapping[int, int]:
     is_return = pending.type == OrderRequest.Type.RETURN
     limits = {u.index: u.returnable if is_return else u.to_ship for u in units_of(pending.order)}
     total = (earlier + units) & Counter(limits)
-    if LABEL.search(pending.reasons):
-        return total
-    if total == earlier or (units == earlier and not is_return):
-        return new.quantities
-    if units < earlier:
-        raise OrderRequestError(MAY_ADD_OR_CORRECT, pending.order)
-    return total
+    if units < earlier < total:
+        raise UnclearRequest(MAY_ADD_OR_CORRECT, pending.order)
+    is_reworded = units == earlier and not is_return
+    is_narrowed = total == earlier and not LABEL.search(pending.reasons)
+    return new.quantities if is_reworded or is_narrowed else total
 
 
 def _labelled(request: OrderRequest, complaint: Complaint) -> str:

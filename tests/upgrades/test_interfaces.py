@@ -134,7 +134,10 @@ def response_changes(before, after):
             yield f"{name}: {old.status} became {new.status}"
             continue
         yield from (f"{name}: no {header}" for header in old.headers if header not in new.headers)
-        yield from changed_fields(old.json(), new.json(), same_data=False, path=name)
+        document = new.json()
+        if exchange.path == "/mcp":  # the changelog sends programs to the full result
+            document["result"]["structuredContent"] = document["result"]["_meta"]["sarvex/full"]
+        yield from changed_fields(old.json(), document, same_data=False, path=name)
 
 
 def test_the_same_requests_get_compatible_responses(old, shared, repeated):

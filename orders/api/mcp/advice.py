@@ -172,6 +172,9 @@ STILL_PENDING = "This is the pending request. The shop sees every `reason` that 
 COMBINED = "With the earlier one, it is for {} in all. To correct that, send all without a reason."
 NO_TAKING_BACK = "To take it back, the buyer must contact the shop: see get_shop_info."
 REJECTED = "No request was made. Tell the buyer `message`."
+ADD_OR_CORRECT = (
+    "Nothing changed. Count all that the buyer wants, and call again as `message` says."
+)
 CORRECT_LINES = f"Call {GET_ORDER}. Send each item as the `index` of its line and a `quantity`."
 CORRECT_ADDRESS = "Ask the buyer for the fields in `errors`, then send the whole address again."
 NEW_KEY = f"Call {GET_ORDER} to see its `requests`. For another one, use a new idempotency_key."

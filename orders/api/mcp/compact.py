@@ -23,10 +23,10 @@ HIDDEN = {
 }
 # A field with this value is left out. So is a zero among an order's sums and counts.
 USUAL = {"capture": "automatic", "livemode": True, "requires_shipping": True}
-USUAL |= dict.fromkeys(["near", "pickup", "includes_tax"], False)
+USUAL |= dict.fromkeys(["near", "pickup"], False)
 COUNTERS = ("amount_ref", "amount_disputed", "quantity_")
 # Their keys are not Sarvex's, or their empty values have a meaning.
-VERBATIM = {"metadata", "options", "texts", "error", "mandate"}
+VERBATIM = {"metadata", "options", "texts", "error", "mandate", "prices"}
 KEPT_EMPTY = {"data", "next_cursor", "store_line_items"}
 
 

@@ -29,6 +29,7 @@ from orders.core.rules.item_rules import quantities_of
 from orders.errors import Invalid
 from orders.models import OrderRequest
 from orders.order_requests.create_request import NewRequest, create_request
+from orders.order_requests.further_requests import UnclearRequest
 from orders.order_requests.records import OrderRequestError, request_of
 from orders.payments.retries.keys import KeyReused
 
@@ -79,7 +80,9 @@ def _request(
         )
     except (OrderRequestError, Invalid, KeyReused) as error:
         step = error_step({"code": error.code, **error.extra_fields}, tool=TOOLS[request_type])
-        if isinstance(error, OrderRequestError):
+        if isinstance(error, UnclearRequest):
+            step = advice.ADD_OR_CORRECT
+        elif isinstance(error, OrderRequestError):
             offer = possible_request(caller, order, results_by_order([order])[order.id])
             step = compose(advice.REJECTED, notes=[advice.OFFERS.get(offer, "")])
         fields = {"next_step": step}

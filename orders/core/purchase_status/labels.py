@@ -435,7 +435,7 @@ def lapsed(facts: PurchaseFacts, zone: ZoneInfo) -> StatusText:
         sentences.append(_(ALREADY_SHIPPED))
         advice = (
             "Ask the buyer to pay for them, if they have not yet. A new order from the same"
-            " checkout is put on hold, so that they do not ship twice."
+            " checkout is put on hold. Any other order for them is not, so do not ship them twice."
         )
     return StatusText(label, " ".join(sentences), advice)
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from datetime import datetime, timedelta
 from functools import partial
 
 from django.db.models import Q
@@ -39,6 +40,8 @@ from orders.payments.effects import refunded_items, stock
 from orders.payments.effects.code_uses import return_code_uses
 from orders.payments.effects.reservations import sync_order_reservation
 from orders.search.searchable_fields import shipping_search
+
+TIME_TO_PAY_FOR_SHIPPED = timedelta(days=14)
 
 
 def captured(
@@ -215,7 +218,7 @@ def voided(order: Order, *, has_expired: bool = False, origin: Origin) -> Rows:
     return [entry, *order_updated(order, origin=origin), *notices]
 
 
-def reopen(checkout: CheckoutSession, order: Order) -> None:
+def reopen(checkout: CheckoutSession, order: Order, *, now: datetime) -> None:
     """Reopen a checkout whose authorisation the provider released without a void from Sarvex.
 
     The checkout stays completed after a restore, because the database may have lost a void, and a
@@ -234,6 +237,7 @@ def reopen(checkout: CheckoutSession, order: Order) -> None:
         checkout.reopen()
         if order.parcels and not checkout.shipped_order:
             checkout.shipped_order = order.name
+            checkout.expires_at = max(checkout.expires_at, now + TIME_TO_PAY_FOR_SHIPPED)
         write([checkout])
         if _is_held(checkout):
             checkout.begin()

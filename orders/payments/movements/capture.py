@@ -72,5 +72,5 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
     rows = balance.voided(
         order, has_expired=has_expired, origin=provider_origin(operation, now=now)
     )
-    balance.reopen(operation.purchase, order)
+    balance.reopen(operation.purchase, order, now=now)
     return [*rows, *sync_merchant_order_hold(operation.purchase, order)]

@@ -194,7 +194,7 @@ def _apply_status(order: Order, payment: ProviderPayment, *, origin: Origin) -> 
     if payment.status == "voided":
         rows = balance.voided(order, has_expired=payment.has_expired, origin=origin)
         if not _voided_by_us(order):
-            balance.reopen(order.checkout, order)
+            balance.reopen(order.checkout, order, now=origin.now)
         return rows
     return []
 

@@ -108,6 +108,9 @@ def complain_about_another_unit(sale):
     body = {"line_items": line_items([unit]), "reason": f"Fault {len(sale.log)}"}
     before = {"taken_before": order.returned, "exchanged_before": order.exchanged.copy()}
     quantities = counts([*earlier, unit])
+    if counts([unit]) < counts(earlier):  # it could be a correction
+        sale.expect(409, "requests", {"type": "return", **body}, role="agent")
+        body["line_items"] = line_items([*earlier, unit])
     _request(sale, "return", body, quantities=quantities, reason=body["reason"], **before)
     retry = sale.expect(200, "requests", {"type": "return", **body}, role="agent")
     assert (retry["id"], skus_in(retry["line_items"])) == (sale.requests["return"].id, quantities)

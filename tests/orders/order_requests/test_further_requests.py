@@ -105,19 +105,22 @@ def test_a_whole_list_replaces_the_pending_one_and_keeps_its_reason(acme):
     assert both["reason"] == "1 × Mug: Chipped\n2 × Mug: Another leaks"
 
 
-def test_a_shorter_list_with_a_reason_may_add_or_correct_so_it_is_refused(acme):
+@pytest.mark.parametrize("reasons", [["Two are chipped"], ["Chipped", "Another leaks"]])
+def test_a_shorter_list_with_a_reason_may_add_or_correct_so_it_is_refused(acme, reasons):
     order_id = buy(acme, mugs=3, ships=True)
-    pending = requested(acme, order_id, 0, 2, reason="Two are chipped")
+    for count, reason in enumerate(reasons, start=3 - len(reasons)):
+        pending = requested(acme, order_id, 0, count, reason=reason)
 
     refused = send_request(acme, order_id, 0, 1, reason="Correction: only one is chipped")
 
     assert (refused.status, current(acme, pending)["status"]) == (409, "pending")
     assert "without one to remove items" in refused.json()["detail"]
+    assert "call again as `message` says" in complain(acme, order_id, "mcp", "Only one")
 
 
 def test_a_reworded_cancellation_cancels_no_more(acme):
     order_id = buy(acme, mugs=2)
-    for reason in ("One too many", "I only need one"):
+    for reason in ("One too many", "I only need one", "Cancel the extra"):
         send_request(acme, order_id, type="cancel", line_items=line(MUG), reason=reason)
 
     [request] = requests_of(acme, order_id)

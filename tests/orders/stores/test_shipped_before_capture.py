@@ -4,8 +4,9 @@ from html import unescape
 
 import pytest
 from django.test import Client
+from django.utils import timezone
 
-from orders.models import Order
+from orders.models import CheckoutSession, Order
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_buyer_updates import new_mails
 from tests.orders.order_requests.test_pages import link_of, requests_of
@@ -131,7 +132,10 @@ class TestLapsedAuthorisation:
         return sync(order_id)
 
     def test_holds_the_next_order(self, acme, woo, row, manager, lapse):  # noqa: F811
-        lapse(first := ship(woo, row))
+        first = ship(woo, row)
+        # An authorisation outlasts its checkout by days.
+        CheckoutSession.objects.filter(id=first.checkout_id).update(expires_at=timezone.now())
+        lapse(first)
 
         second = self.pay_again(acme, first)
 
@@ -155,7 +159,7 @@ class TestLapsedAuthorisation:
         lapse(order)
 
         page = manager.see(f"/orders/{order.id}")
-        assert "so that they do not ship twice" in page
+        assert "Any other order for them is not" in page
         assert ALREADY_SHIPPED in Client().get(link_of(order.id), follow=True).text
         [mail] = new_mails(acme, mails, to=order.buyer["email"])
         assert ALREADY_SHIPPED in mail
