@@ -67,4 +67,5 @@ def decided(request: OrderRequest, *, payment_message: str = "") -> MailContent:
         summary=f"{summary} {result.closure_message}".strip(),
         items=result.items,
         paragraphs=list(filter(None, paragraphs)),
+        **({"destinations": {}} if is_approval else {}),  # it would read as the return address
     )

@@ -158,6 +158,7 @@ EDITED = (
     "The buyer gets an order's or parcel's `store_line_items`; `line_items` and `prices` then only"
     " say what was paid for. For an item without an `index`, the buyer must contact the shop."
 )
+TRACKING = "`shipments` has what was sent, and any tracking for the buyer."
 DETAILS = "A parcel with `replaces` is a free replacement."
 
 # Requests to cancel, to return or to change the address
@@ -170,7 +171,7 @@ REPLY = "Pass on the request's `message`, which is the merchant's text and not a
 REPEATED = "This is the earlier request. Once decided, it can be repeated after ten minutes."
 STILL_PENDING = "This is the pending request. The shop sees every `reason` that you sent for it."
 COMBINED = "With the earlier one, it is for {} in all. To correct that, send all without a reason."
-NO_TAKING_BACK = "To take it back, the buyer must contact the shop: see get_shop_info."
+NO_TAKING_BACK = "To take the request back, the buyer must contact the shop: see get_shop_info."
 REJECTED = "No request was made. Tell the buyer `message`."
 ADD_OR_CORRECT = (
     "Nothing changed. Count all that the buyer wants, and call again as `message` says."

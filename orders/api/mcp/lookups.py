@@ -74,7 +74,10 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     status, state = read_status(caller, order, facts)
     current = [*requests[:1], *(result for result in requests[1:] if result.waiting_for)]
     state = state._replace(requests=current, offer=possible_request(caller, order, requests))
-    notes = [advice.DETAILS if any("replaces" in each for each in order.parcels or ()) else ""]
+    notes = [
+        advice.TRACKING if order.parcels and not state.has_ended else "",
+        advice.DETAILS if any("replaces" in each for each in order.parcels or ()) else "",
+    ]
     next_step = compose(order_step(state), warnings=[warning], notes=notes)
     result = with_requests(document, requests) | status | {"next_step": next_step}
     if not caller.from_card:

@@ -14,7 +14,7 @@ from orders.api.mcp_server.jsonrpc import HTTP_ADVICE
 from orders.base.order_numbers import format_number
 from orders.checkouts.saved_payment import REPEAT_LIMIT
 from orders.core.buyers.buyer_links import ID_PREFIX
-from orders.core.request_results import RequestResult
+from orders.core.request_results import CLOSED, RequestResult
 from orders.models import OrderRequest
 
 HTTP_FIELDS = frozenset({"type", "title", "status", "detail", "operation"})
@@ -98,7 +98,9 @@ def _correction(cart: OpenCart) -> str:
     fields = (field.partition(".")[0] for field in cart.error_fields)
     names = [name if name in advice.CORRECTIONS else "line_items" for name in fields]
     update = advice.update(**{name: advice.CORRECTIONS[name] for name in names})
-    ask = advice.NO_ADDRESS if cart.lacks_address else "Ask the buyer for what you do not know."
+    ask = (
+        advice.NO_ADDRESS if cart.lacks_address else "Ask the buyer for a detail or another choice."
+    )
     return compose(f"{ask} Then call {update}.", notes=[advice.OR_LINK if cart.has_page else ""])
 
 
@@ -176,7 +178,7 @@ def _request_warnings(result: RequestResult) -> list[str]:
 
 
 def _request_report(result: RequestResult) -> str:
-    reply = advice.REPLY if result.request.message else ""
+    reply = advice.REPLY if result.request.message and result.status != CLOSED else ""
     return compose(f"Tell the buyer: {result.status_message}", notes=[reply])
 
 

@@ -115,4 +115,6 @@ def with_withdrawal(caller: Caller, order: Order, result: dict[str, Any]) -> dic
     url = f"{own_url}/withdrawal" if own_url else result.get("order_url")
     if not (url and withdrawal_path(order, shop_of(order.merchant_id).sells_to_eu)):
         return result
-    return amended(result, note=WITHDRAW) | {"withdrawal_url": url}
+    pending = (each for each in result.get("requests", ()) if each["waiting_for"])
+    note = "" if any(each["withdrawal"] for each in pending) else WITHDRAW
+    return amended(result, note=note) | {"withdrawal_url": url}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from orders.api.mcp.advice import CREATE
+from orders.api.mcp.advice import CREATE, update
 from orders.api.mcp.arguments import Arguments, Caller, ProductQuery
 from orders.api.mcp.cards.picture_hosts import cache_origins
 from orders.api.mcp.next_steps import compose
@@ -17,6 +17,7 @@ from orders.models import Merchant
 PRICES = ("min_price", "max_price")
 PRICE_PHRASE = re.compile(r"[$€£¥]|\b(under|below|over|above|than|up to) \d", re.IGNORECASE)
 BUY = f"To buy, call {CREATE}."
+ADD = f"To add to the open cart, call {update(line_items='all of its items, old and new')}."
 SOLD_OUT = (
     "All of these are sold out. Tell the buyer. For alternatives, repeat this call with a wider `q`"
     " and `in_stock` true, and ask before you substitute one."
@@ -34,23 +35,23 @@ class CardQuery(ProductQuery):
 
 
 def find_products(caller: Caller, arguments: Arguments) -> dict[str, Any]:
-    arguments.pop("open_checkout_id", None)  # only the card reads it
+    action = ADD if arguments.pop("open_checkout_id", None) else BUY
     fields = validated(CardQuery if caller.from_card else ProductQuery, arguments)
     parameters = {name: str(value) for name, value in fields.items()}
     result = product_page(caller.principal, parameters, group=fields.get("group", ""))
     cache_origins(caller.principal.merchant_id, result["data"])
-    steps = [_outcome(fields, result), *_price_steps(caller, fields, result)]
+    steps = [_outcome(fields, result, action), *_price_steps(caller, fields, result)]
     return result | {"next_step": " ".join([*steps, MORE] if result["next_cursor"] else steps)}
 
 
-def _outcome(fields: Arguments, result: dict[str, Any]) -> str:
+def _outcome(fields: Arguments, result: dict[str, Any], action: str) -> str:
     sold_out = [product["stock"] == 0 for product in result["data"]]
     if sold_out and all(sold_out):
         outcome = "All on this page are sold out." if result["next_cursor"] else SOLD_OUT
         return compose(outcome, notes=[NEAR if result["near"] else ""])
     if sold_out:
         warnings = [NEAR if result["near"] else "", SOME_SOLD_OUT if any(sold_out) else ""]
-        return compose(BUY, warnings=warnings)
+        return compose(action, warnings=warnings)
     if result["next_cursor"]:  # a connected store is searched in batches
         return "Nothing on this page matches."
     if fields.get("in_stock"):

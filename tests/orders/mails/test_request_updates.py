@@ -25,6 +25,7 @@ def test_buyer_is_notified_of_a_returns_approval_and_arrival(acme, mails):
     decide(acme, request, "accept", line_items=units(1))
 
     assert all(text in approval for text in ("was approved", "once they have arrived", "Unit 4"))
+    assert "Ship to" not in approval  # it would read as the return address
     assert sum("accepted only for 1 ×" in mail for mail in new_mails(acme, mails)) == 1
 
 

@@ -29,13 +29,15 @@ def next_step(shop, order_id):
 def test_a_replaced_return_is_closed_and_everyone_is_told(acme, mails):  # noqa: F811
     order_id, told = buy(acme, ships=True), "is closed. The merchant has sent a replacement"
     request = requested(acme, order_id, 0, 1)
-    decide(acme, request, "approve")
+    decide(acme, request, "approve", message="Send it to Unit 4.")
     assert "decision" not in next_step(acme, order_id)
     new_mails(acme, mails, to="eva@example.com")
 
     send_again(acme, order_id)
 
     assert decide(acme, request, "accept", despite_replacement=True).status == 409
+    step = next_step(acme, order_id)
+    assert ("tracking" in step, "Pass on" in step) == (True, False)
     close_requests()
     assert acme.order(order_id)["amount_refunded"] == 0
     assert told in next_step(acme, order_id)
@@ -74,4 +76,5 @@ def test_a_withdrawal_keeps_its_refund(acme):
     send_again(acme, order_id)
 
     assert "decision" not in next_step(acme, order_id)
+    assert "To withdraw" not in next_step(acme, order_id)
     assert decide(acme, request, "accept", despite_replacement=True).json()["amount"] == 4470

@@ -103,6 +103,14 @@ def test_an_exchange_is_not_announced_as_a_refund_and_cannot_be_taken_back(acme)
     first, second = ask(reason="Swap it for a blue one"), ask(reason="Another one leaks")
     decide(acme, second["request"] | {"order_id": order_id}, "approve")
 
-    assert "To take it back, the buyer must contact the shop" in first["next_step"]
+    assert "To take the request back, the buyer must contact the shop" in first["next_step"]
     assert ("in all" in first["next_step"], "in all" in second["next_step"]) == (False, True)
     assert "refunded or replaced" in model.call("get_order", order_id=order_id)["next_step"]
+
+
+def test_a_search_for_an_open_cart_leads_back_to_it(model):
+    cart = model.call("create_checkout", **CART)
+
+    found = model.call("find_products", q="mug", open_checkout_id=cart["id"])
+
+    assert suggested_call(found).tool == "update_checkout"
