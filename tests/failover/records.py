@@ -31,7 +31,7 @@ class Purchase:
     def order(self) -> Document:
         """Return the order in the response."""
         document = json.loads(self.response or b"")
-        return document["result"]["structuredContent"]["order"] if self.is_cart else document
+        return document["result"]["_meta"]["sarvex/full"]["order"] if self.is_cart else document
 
 
 @dataclass

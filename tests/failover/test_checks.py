@@ -29,7 +29,7 @@ def clean_records():
         }
         for n in amounts
     ]
-    cart = {"result": {"structuredContent": {"order": orders[2]}}}
+    cart = {"result": {"_meta": {"sarvex/full": {"order": orders[2]}}}}
     bodies = [json.dumps(document).encode() for document in (*orders[:2], cart)]
 
     def events():
