@@ -20,7 +20,12 @@ from orders.core.request_results import (
 from orders.core.responses import success_response
 from orders.core.rules.item_rules import ItemChoice, quantities_of
 from orders.core.rules.order_rules import AmountRefundedChanged, amount_to_capture_or_void
-from orders.core.rules.request_rules import cancelled_units, is_full_cancellation, requested_units
+from orders.core.rules.request_rules import (
+    cancelled_units,
+    is_full_cancellation,
+    is_open,
+    requested_units,
+)
 from orders.currencies import format_amount
 from orders.errors import Invalid, first_or_404
 from orders.fulfilment.restock_items import restock_replaced
@@ -40,6 +45,7 @@ from orders.payments.modify import Modification, order_of
 from orders.refunds.refund_command import RefundCommand, require_clear_restock
 from orders.refunds.refund_request_rules import RefundTotalsSnapshot
 from orders.refunds.send_refund import send_refund
+from orders.refunds.store_request_rules import confirm_goods_with_store
 
 REFUND, VOID = Operation.Type.REFUND, Operation.Type.VOID
 
@@ -78,6 +84,8 @@ def accept_request(
     accept = _Accept(replace(claim, key=""), request_id, decision, action, now)
     if not action:
         return accept.without_payment()
+    if is_open(request):
+        confirm_goods_with_store(request.order)
     route = f"{action}_order"
     own_claim = replace(
         claim,

@@ -1,12 +1,16 @@
-"""Checks that a refund request from a store still matches the store and the order."""
+"""Checks that a request still matches the order, and the store's copy of it."""
 
 from __future__ import annotations
+
+from collections.abc import Callable
+
+from django.db.models import QuerySet
 
 from orders.accounting.store_changes import amount_unpaid
 from orders.core.rules.order_rules import InvalidTransition
 from orders.models import Order, RefundRequest, StoreOrder
 from orders.stores.base import StoreError
-from orders.stores.staff_changes import has_changed_again
+from orders.stores.staff_changes import has_changed_again, have_goods_changed
 
 CHANGED = "The order has changed since this request. Check its page again in a moment."
 UNREADABLE = "The store could not confirm this request. Try again later, or use “Refund”."
@@ -18,10 +22,21 @@ def confirm_with_store(request: RefundRequest) -> None:
 
 def confirm_order_with_store(order_id: str) -> None:
     """Raise `InvalidTransition` unless the store is as last read. Call it outside a transaction."""
-    rows = StoreOrder.objects.filter(order=order_id)
+    _confirm(StoreOrder.objects.filter(order=order_id), has_changed_again)
+
+
+def confirm_goods_with_store(order: Order) -> None:
+    """Likewise for the goods of any order. A poll that has not reported a parcel proves nothing."""
+    if store := order.merchant.store:
+        rows = StoreOrder.objects.filter(order=order, store=store).exclude(stored_id="")
+        if rows.exists():
+            _confirm(rows, have_goods_changed)
+
+
+def _confirm(rows: QuerySet[StoreOrder], ask: Callable[[StoreOrder], bool]) -> None:
     row = rows.select_related("store", "order__checkout").get()
     try:
-        has_changed = has_changed_again(row)
+        has_changed = ask(row)
     except StoreError as error:
         raise outdated_error(row.order, UNREADABLE) from error
     if has_changed:

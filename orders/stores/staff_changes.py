@@ -9,6 +9,7 @@ from datetime import timedelta
 from django.db.models.functions import Now
 
 from idempotency.rows import write
+from orders.accounting.order_units import has_shipped
 from orders.accounting.store_changes import (
     StoreChanges,
     amount_charged,
@@ -26,10 +27,11 @@ from orders.models import Order, RefundRequest, Store, StoreOrder
 from orders.models.refund_requests import MAX_UNSENT_AGE
 from orders.stores.adjustments import CODES
 from orders.stores.base import OrderLines
-from orders.stores.compare import is_closed, is_edited
+from orders.stores.compare import digest, is_closed, is_edited, shipping_digest
 from orders.stores.records import OrderSnapshot, Progress, StoredOrder, StoredStatus
 from orders.stores.refund_matching import Matching, outdated_refunds
 from orders.stores.registry import connector_for
+from orders.stores.shipped_statuses import with_shipped_status
 from orders.stores.snapshots import snapshot_of
 from orders.stores.staff_entries import paid_for_total, staff_entries, total_change
 from orders.stores.staff_requests import update_request
@@ -89,6 +91,19 @@ def has_changed_again(row: StoreOrder) -> bool:
         stored = connector.read_lines(snapshot, stored)
     has_changed = _changes_in(snapshot, stored) != snapshot.known_changes
     return has_changed or bool(outdated_refunds(snapshot, stored))
+
+
+def have_goods_changed(row: StoreOrder) -> bool:
+    """Ask the store whether it has shipped or swapped goods since its sync. Raises `StoreError`."""
+    stored = connector_for(row.store).read_order(row.order_id, row.stored_id)
+    if stored is None or stored.status == StoredStatus.DELETED:
+        return False
+    stored = with_shipped_status(row.store, stored)
+    is_ahead = stored.status == StoredStatus.SHIPPED and not has_shipped(row.order)
+    if is_ahead and digest(stored) != row.stored_digest:
+        return True
+    # A rejected sync applies the store's changes, but keeps the earlier digests.
+    return row.state != row.State.REJECTED and shipping_digest(stored) != row.shipping_digest
 
 
 def resync_unsettled(store: Store) -> None:

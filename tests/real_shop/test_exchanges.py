@@ -108,6 +108,24 @@ def test_a_swap_is_not_refunded_before_it_ships_and_can_be_undone(sale, manager)
     assert order_requests.decide(sale.merchant, request, "accept").status == 200
 
 
+@pytest.mark.parametrize("change", ["swap", "shipment"])
+def test_accept_asks_the_shop_instead_of_waiting_for_the_poll(sale, change):
+    if change == "swap":
+        take_steps(sale, "A complete")
+        request = order_requests.requested(sale.merchant, sale.id, 1)
+        [line] = sale.in_shop()["line_items"]
+        lines = [{"id": line["id"], "quantity": 0}, {"sku": "POLO-L", "quantity": 1}]
+        sale.staff.rest("PUT", sale.route, {"line_items": lines})
+    else:
+        request = order_requests.requested(sale.merchant, sale.id)
+        sale.staff.rest("PUT", sale.route, {"status": "completed"})
+
+    response = order_requests.decide(sale.merchant, request, "accept")
+
+    assert (response.status, sale.in_sarvex()["amount_refunded"]) == (409, 0)
+    assert "has changed" in response.json()["detail"]
+
+
 def test_a_swap_alone_is_no_shipment_at_a_shop_that_does_not_track(sale):
     take_steps(sale, "complete")
     request = order_requests.requested(sale.merchant, sale.id, 1)

@@ -40,6 +40,17 @@ def ship(woo, row, mugs=0):
     return poll(row)
 
 
+def test_a_cancellation_voids_nothing_until_the_store_says_that_it_has_not_shipped(acme, woo, row):
+    request = requested(acme, row.order_id)
+    woo.fault("error_before", route="orders/*", method="GET")
+    assert "could not confirm" in decide(acme, request, "accept").json()["detail"]
+
+    woo.complete(row.stored_id)
+
+    assert decide(acme, request, "accept").status == 409
+    assert (poll(row).status, current(acme, request)["status"]) == ("created", "closed")
+
+
 def released(row):
     """Return the released units by line, and the restocked ones by SKU."""
     [entry] = Order.objects.get(id=row.order_id).item_refunds
