@@ -19,7 +19,11 @@ from orders.core.request_results import (
 )
 from orders.core.responses import success_response
 from orders.core.rules.item_rules import ItemChoice, quantities_of
-from orders.core.rules.order_rules import AmountRefundedChanged, amount_to_capture_or_void
+from orders.core.rules.order_rules import (
+    AmountRefundedChanged,
+    InvalidTransition,
+    amount_to_capture_or_void,
+)
 from orders.core.rules.request_rules import (
     cancelled_units,
     is_full_cancellation,
@@ -84,8 +88,12 @@ def accept_request(
     accept = _Accept(replace(claim, key=""), request_id, decision, action, now)
     if not action:
         return accept.without_payment()
-    if is_open(request):
-        confirm_goods_with_store(request.order)
+    try:
+        if _would_send(request):
+            confirm_goods_with_store(request.order)
+    except InvalidTransition:
+        if _would_send(requests.get()):  # otherwise a duplicate has sent it, and has the result
+            raise
     route = f"{action}_order"
     own_claim = replace(
         claim,
@@ -100,6 +108,12 @@ def accept_request(
     return send_refund(
         accept.command, claim=own_claim, prepare=accept.prepare, on_held=accept.on_held, now=now
     )
+
+
+def _would_send(request: OrderRequest) -> bool:
+    """Whether accepting may move money, instead of replaying an earlier result."""
+    latest = latest_operations([request]).get(request.id)
+    return PaymentAction.of(latest).status == "failed" if latest else is_open(request)
 
 
 def _with_implied_choice(request: OrderRequest, decision: Decision) -> Decision:

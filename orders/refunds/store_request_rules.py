@@ -11,9 +11,12 @@ from orders.core.rules.order_rules import InvalidTransition
 from orders.models import Order, RefundRequest, StoreOrder
 from orders.stores.base import StoreError
 from orders.stores.staff_changes import has_changed_again, have_goods_changed
+from orders.stores.transport import time_limit
 
 CHANGED = "The order has changed since this request. Check its page again in a moment."
 UNREADABLE = "The store could not confirm this request. Try again later, or use “Refund”."
+UNCONFIRMED = "The store could not confirm what has shipped. Check the order, and try again."
+TIME_LIMIT = 10.0  # seconds
 
 
 def confirm_with_store(request: RefundRequest) -> None:
@@ -22,7 +25,7 @@ def confirm_with_store(request: RefundRequest) -> None:
 
 def confirm_order_with_store(order_id: str) -> None:
     """Raise `InvalidTransition` unless the store is as last read. Call it outside a transaction."""
-    _confirm(StoreOrder.objects.filter(order=order_id), has_changed_again)
+    _confirm(StoreOrder.objects.filter(order=order_id), has_changed_again, UNREADABLE)
 
 
 def confirm_goods_with_store(order: Order) -> None:
@@ -30,15 +33,18 @@ def confirm_goods_with_store(order: Order) -> None:
     if store := order.merchant.store:
         rows = StoreOrder.objects.filter(order=order, store=store).exclude(stored_id="")
         if rows.exists():
-            _confirm(rows, have_goods_changed)
+            with time_limit(TIME_LIMIT):
+                _confirm(rows, have_goods_changed, UNCONFIRMED)
 
 
-def _confirm(rows: QuerySet[StoreOrder], ask: Callable[[StoreOrder], bool]) -> None:
+def _confirm(
+    rows: QuerySet[StoreOrder], ask: Callable[[StoreOrder], bool], unreadable: str
+) -> None:
     row = rows.select_related("store", "order__checkout").get()
     try:
         has_changed = ask(row)
     except StoreError as error:
-        raise outdated_error(row.order, UNREADABLE) from error
+        raise outdated_error(row.order, unreadable) from error
     if has_changed:
         StoreOrder.wake(rows)
         raise outdated_error(row.order)

@@ -127,6 +127,8 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
         _end_holds(order)
     if is_own and stored is not None:
         _apply_store_changes(order, lease.row, stored)
+        rows = StoreOrder.objects.filter(order=order)
+        rows.update(stored_digest=digest(stored), shipping_digest=shipping_digest(stored))
     if is_own:
         sync_staff_changes(order, snapshot_of(order), stored, origin=_origin())
     health.record_success(lease.row.store)

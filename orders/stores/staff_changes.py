@@ -6,10 +6,11 @@ from collections.abc import Collection
 from dataclasses import replace
 from datetime import timedelta
 
+from django.db import connection
 from django.db.models.functions import Now
 
 from idempotency.rows import write
-from orders.accounting.order_units import has_shipped
+from orders.accounting.order_units import has_shipped, parcels_of, units_of
 from orders.accounting.store_changes import (
     StoreChanges,
     amount_charged,
@@ -26,7 +27,7 @@ from orders.mails.store_notices import added_in_store, changed_in_store, collect
 from orders.models import Order, RefundRequest, Store, StoreOrder
 from orders.models.refund_requests import MAX_UNSENT_AGE
 from orders.stores.adjustments import CODES
-from orders.stores.base import OrderLines
+from orders.stores.base import OrderLines, ShippingDetails
 from orders.stores.compare import digest, is_closed, is_edited, shipping_digest
 from orders.stores.records import OrderSnapshot, Progress, StoredOrder, StoredStatus
 from orders.stores.refund_matching import Matching, outdated_refunds
@@ -95,15 +96,23 @@ def has_changed_again(row: StoreOrder) -> bool:
 
 def have_goods_changed(row: StoreOrder) -> bool:
     """Ask the store whether it has shipped or swapped goods since its sync. Raises `StoreError`."""
-    stored = connector_for(row.store).read_order(row.order_id, row.stored_id)
+    order, connector, snapshot = row.order, connector_for(row.store), snapshot_of(row.order)
+    connection.close()  # a slow store must not hold it
+    stored = connector.read_order(order.id, row.stored_id)
     if stored is None or stored.status == StoredStatus.DELETED:
-        return False
+        return row.state != StoreOrder.State.MISSING  # the order's page then says so
     stored = with_shipped_status(row.store, stored)
-    is_ahead = stored.status == StoredStatus.SHIPPED and not has_shipped(row.order)
+    is_ahead = stored.status == StoredStatus.SHIPPED and not has_shipped(order)
     if is_ahead and digest(stored) != row.stored_digest:
         return True
-    # A rejected sync applies the store's changes, but keeps the earlier digests.
-    return row.state != row.State.REJECTED and shipping_digest(stored) != row.shipping_digest
+    if shipping_digest(stored) != row.shipping_digest:
+        return True
+    if not (stored.parcels_status and isinstance(connector, ShippingDetails)):
+        return False
+    # A further parcel changes neither digest.
+    known, lines = {parcel.get("stored_id") for parcel in parcels_of(order)}, units_of(order)
+    parcels = connector.read_shipping(snapshot, stored).parcels
+    return any(lines[i].unshipped for p in parcels if p.id not in known for i in p.quantities)
 
 
 def resync_unsettled(store: Store) -> None:

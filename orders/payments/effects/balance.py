@@ -237,6 +237,7 @@ def reopen(checkout: CheckoutSession, order: Order, *, now: datetime) -> None:
         checkout.reopen()
         if order.parcels and not checkout.shipped_order:
             checkout.shipped_order = order.name
+        if checkout.shipped_order and not checkout.is_rebuilt:  # a rebuilt one cannot be paid
             checkout.expires_at = max(checkout.expires_at, now + TIME_TO_PAY_FOR_SHIPPED)
         write([checkout])
         if _is_held(checkout):

@@ -15,6 +15,7 @@ from tests.orders.stores.test_store_shipping import poll
 from tests.orders.ui.forms.test_safe_choices import confirm, manager, opened  # noqa: F401
 from tests.orders.ui.purchases.test_purchase_page import primary
 from tests.support.buyers.order_requests import current, decide, requested
+from tests.support.database.threads import at_once
 from tests.support.shops.bookshop import line
 from tests.support.shops.shop import new_key
 from tests.support.shops.users import filled_in
@@ -49,6 +50,27 @@ def test_a_cancellation_voids_nothing_until_the_store_says_that_it_has_not_shipp
 
     assert decide(acme, request, "accept").status == 409
     assert (poll(row).status, current(acme, request)["status"]) == ("created", "closed")
+
+
+def test_accepting_again_after_an_unsent_void_asks_the_store_too(acme, woo, row, stripe):
+    request = requested(acme, row.order_id)
+    stripe.fault("rate_limited", account=acme.account, path="/v1/payment_intents/*", method="POST")
+    assert decide(acme, request, "accept").status == 503
+
+    woo.complete(row.stored_id)
+
+    assert decide(acme, request, "accept").status == 409
+    poll(row)
+    assert (decide(acme, request, "accept").status, poll(row).status) == (409, "created")
+
+
+def test_a_duplicate_that_cannot_read_the_store_gets_the_first_result(acme, woo, row):
+    request = requested(acme, row.order_id)
+    woo.fault("hang", route="orders/*", method="GET")
+
+    responses = at_once(*[lambda: decide(acme, request, "accept")] * 2)
+
+    assert [response.status for response in responses] == [200, 200]
 
 
 def released(row):
@@ -157,6 +179,15 @@ class TestLapsedAuthorisation:
         assert "refund or void one order" not in page
         assert acme.order_action(second.order_id, "ship").status >= 400
         do(acme, second.order_id, "ship", despite_holds=["likely_duplicate"])
+
+    def test_keeps_the_checkout_payable_after_a_second_lapse(self, acme, woo, row, lapse):
+        lapse(first := ship(woo, row))
+        order_id = acme.complete(first.checkout_id, new_key()).json()["order_id"]
+        CheckoutSession.objects.filter(id=first.checkout_id).update(expires_at=timezone.now())
+
+        lapse(Order.objects.get(id=order_id))
+
+        assert acme.complete(first.checkout_id, new_key()).status == 200
 
     def test_holds_nothing_if_nothing_has_shipped(self, acme, woo, row, lapse):
         lapse(first := poll(row))

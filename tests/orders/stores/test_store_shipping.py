@@ -16,6 +16,8 @@ from tests.support.shops.users import member_of
 
 pytestmark = pytest.mark.slow
 
+REFUSAL = {"status": 400, "code": "woocommerce_rest_invalid_order_refund", "times": None}
+
 
 @pytest.fixture
 def row(shop):  # noqa: F811
@@ -88,6 +90,31 @@ class TestFulfilments:
         assert "Capture" in decide(shop, request, "accept").json()["detail"]
         do(shop, row.order_id, "capture", line_items=[{"index": 0, "quantity": 3}])
         assert (poll(row).status, current(shop, request)["status"]) == ("shipped", "closed")
+
+    def test_that_no_poll_has_seen_stop_a_cancellation(self, acme, woo, row):
+        woo.fulfil(row.stored_id, {0: 1}, tracking_number="A")
+        poll(row)
+        request = requested(acme, row.order_id)
+        woo.fulfil(row.stored_id, {0: 2}, tracking_number="B")
+
+        assert decide(acme, request, "accept").status == 409
+
+        poll(row)
+        assert decide(acme, request, "accept").status == 200
+
+    @pytest.mark.parametrize("is_swapped", [False, True])
+    def test_are_checked_while_a_write_is_rejected(self, acme, woo, row, is_swapped):
+        woo.add_product("CAP", "19.99")
+        woo.fulfil(row.stored_id, tracking_number="A")
+        woo.fault("error_before", route="orders/*/refunds", method="POST", **REFUSAL)
+        do(acme, row.order_id, "refund", line_items=ONE)
+        poll(row)
+        assert StoreOrder.objects.get(order=row.order_id).state == "rejected"
+        request = requested(acme, row.order_id, 0, 1)
+        if is_swapped:
+            swap_shirt(woo, row)
+
+        assert decide(acme, request, "accept").status == (409 if is_swapped else 200)
 
     @pytest.mark.parametrize("number", ["A", ""])
     def test_of_a_swapped_item_replace_its_parcel(self, acme, woo, row, number):
