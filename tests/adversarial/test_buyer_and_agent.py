@@ -3,8 +3,6 @@
 import time
 from collections import Counter
 
-import pytest
-
 from orders.models import Operation
 from tests.protocols.buyers import BUYERS, DECLINED, NativeBuyer
 from tests.support.buyers.buyer import ADDRESS, Tab, add_public_keys
@@ -40,7 +38,6 @@ def race(shop, agent, head_start):
     return "buyer" if charge.handler_request["token"] == card else "agent"
 
 
-@pytest.mark.timeout(300)
 def test_each_race_makes_one_charge(acme, web):
     shop, winners, head_start = acme.at(web), Counter(), 0
     add_product(shop, stock=2 * RACES)

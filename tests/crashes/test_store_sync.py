@@ -120,7 +120,6 @@ def test_purchases_and_their_refunds_reach_the_store_once(stack, sender):
 
 
 @pytest.mark.extended
-@pytest.mark.timeout(300)
 def test_a_hanging_store_delays_no_other_merchant_and_loses_nothing(stack, stripe, sender):
     (stuck, stuck_woo), (healthy, healthy_woo) = (open_store(stack, n) for n in ("acme", "rival"))
     # The store accepts requests, and finally drops them. The sender never gives up on one.

@@ -34,7 +34,6 @@ def accept(visitor):
 
 @pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
-@pytest.mark.timeout(300)
 def test_a_merchant_gets_a_team(visit, size):
     staff, manager, colleague = (visit(size=size) for _ in range(3))
     suffix, referers = secrets.token_hex(3), []

@@ -17,7 +17,7 @@ from tests.journeys.browser import DESKTOP, PHONE
 from tests.journeys.chat_host import ChatHost
 from tests.support.shops.stores import items
 
-pytestmark = [pytest.mark.extended, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.extended
 
 BUYER = NAMES[0]
 CONNECT = f"""

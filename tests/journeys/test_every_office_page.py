@@ -77,7 +77,6 @@ def page_paths(orders: dict[str, SampleOrder], shop_id: str) -> dict[str, str]:
     }
 
 
-@pytest.mark.timeout(300)
 class TestEveryPageOfTheBackOffice:
     """`make screenshots` selects this class by its name."""
 

@@ -49,7 +49,6 @@ def tour(visit: Visit, size: ViewportSize) -> tuple[Visitor, CheckPage]:
     return visitor, check_page
 
 
-@pytest.mark.timeout(300)
 class TestEveryPage:
     """`make screenshots` selects this class by its name."""
 

@@ -50,7 +50,6 @@ def inspect(browser, name, text):
 
 @pytest.mark.extended
 @pytest.mark.parametrize("size", WIDTHS)
-@pytest.mark.timeout(300)
 def test_an_invited_manager_refunds_a_first_order(visit, size, stripe, woo, mails, merchant_id):  # noqa: F811
     staff, manager, email = visit(size=size), visit(size=size), f"{merchant_id}@example.com"
     staff.act_as(staff_of("support"))

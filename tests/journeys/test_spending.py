@@ -26,7 +26,6 @@ def shown_id(browser):
     return browser.page.url.rpartition("/")[2]
 
 
-@pytest.mark.timeout(300)
 class TestEveryPage:
     """`make screenshots` selects this class by its name."""
 

@@ -73,7 +73,6 @@ def create(browser, tab, noun, fields):
     inspect(browser, noun.split()[0], f"The {noun} is saved.")
 
 
-@pytest.mark.timeout(300)
 class TestEveryPage:
     """`make screenshots` selects this class by its name."""
 

@@ -137,7 +137,6 @@ def close_the_month(manager):
 
 @pytest.mark.extended
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
-@pytest.mark.timeout(300)
 def test_a_merchant_does_the_weeks_work(acme, stripe, visit, size):
     part_shipped, discounted = buy_items(acme), buy_items(acme, codes=["TEN"], TEE=2)
     unwanted, disputed = buy_items(acme, MUG=1), buy_items(acme, TEE=1)

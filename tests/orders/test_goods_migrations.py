@@ -12,7 +12,6 @@ from tests.support.shops.vat_shop import units
 
 
 @pytest.mark.extended
-@pytest.mark.timeout(300)
 @pytest.mark.usefixtures("alone", "stripe")
 def test_one_request_and_the_standard_rate_survive_migrating_back_and_forth(acme):
     order_id = buy(open_roastery(acme)).id

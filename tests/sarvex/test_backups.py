@@ -80,7 +80,6 @@ def command_error(*arguments):
 
 
 class TestALostDatabase:
-    @pytest.mark.timeout(300)
     def test_is_restored_and_the_later_order_is_recovered(self, shop, stripe_url, file, tmp_path):
         kept = shop.bought()
         seal_audit_log()

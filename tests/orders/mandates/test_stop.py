@@ -179,7 +179,6 @@ class TestWorker:
 
 
 class TestRevocationRace:
-    @pytest.mark.timeout(300)
     def test_reports_whether_the_payment_was_cancelled_or_counted(self, acme, stripe, monkeypatch):
         barrier, racer, lock, outcomes = Barrier(2), local(), locks.mandate, Counter()
 

@@ -14,7 +14,6 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.extended
-@pytest.mark.timeout(300)
 @pytest.mark.usefixtures("alone")
 def test_open_operations_and_credentials_survive_migrating_back_and_forth(acme, stripe):
     order_id = acme.bought("pm_card_pendingRefund")

@@ -75,7 +75,6 @@ def buy(merchant: Shop) -> None:
 
 class TestAShop:
     @pytest.mark.extended
-    @pytest.mark.timeout(300)
     def test_gets_every_event_while_senders_workers_and_itself_are_killed(
         self, database: str, stripe_url: str, tmp_path: Path
     ) -> None:

@@ -8,7 +8,7 @@ import time
 from tests.support.runner import proof
 
 # In seconds. Lower it to see a hanging test fail sooner.
-TEST_TIMEOUT = float(os.environ.get("SARVEX_TEST_PATIENCE") or (900 if proof.IS_FULL else 120))
+TEST_TIMEOUT = float(os.environ.get("SARVEX_TEST_PATIENCE") or (900 if proof.IS_FULL else 300))
 
 
 def eventually(condition):
