@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import threading
 from contextlib import contextmanager
+from copy import deepcopy
 from dataclasses import dataclass
 
 import pytest
@@ -104,6 +105,7 @@ class ExampleStore:
         """Execute the request, then call `change(body)`, which may alter the response or wait."""
 
         def edited(status, body):
+            body = deepcopy(body)  # it shares the store's constants with later tests
             change(body)
             return status, body
 
